@@ -46,7 +46,7 @@ var actions = []Action{
 	{Name: Promote, Timeout: 30 * time.Second,
 		Short: "Makes the standby the primary, unless a better candidate is known or the switchover was cancelled."},
 	{Name: Demote, Timeout: 120 * time.Second,
-		Short: "Shuts the primary down cleanly and starts it as a standby."},
+		Short: "Shuts the primary down cleanly and starts it as a standby. In a switchover, that start follows the promotion."},
 	{Name: Monitor, Role: RolePromoted, Timeout: 10 * time.Second, Interval: time.Second,
 		Short: "Finds out whether the instance runs and in which role. On the primary, keeps the promotion scores up to date."},
 	{Name: Monitor, Role: RoleUnpromoted, Timeout: 10 * time.Second, Interval: 2 * time.Second,

@@ -66,7 +66,7 @@ var outcomes = []Outcome{
 	{Promote, 1, "was refused (another node holds more WAL, an acknowledged commit may be elsewhere, the switchover was cancelled), or PostgreSQL did not promote in time"},
 	{Promote, 7, "does not run"},
 
-	{Demote, 0, "runs as a standby; also when it was one before; or is down, when the transition stops it next"},
+	{Demote, 0, "runs as a standby; also when it was one before; or is down, when the transition stops it next, or until the promotion of a switchover is over"},
 	{Demote, 1, "could not be shut down cleanly or did not come back as a standby"},
 	{Demote, 2, "the control file of the instance is damaged, or something stands in the place of standby.signal"},
 	{Demote, 4, "the system user may not create standby.signal, or does not own the data directory: it is down and stays so"},

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/crm"
@@ -43,12 +44,12 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
 	}
-	var standby, startLater bool
+	var deferral server.Deferral
 	var senders map[int]pg.WALSender
 	var asking sync.WaitGroup
 	asking.Go(func() { senders = a.Server.WALSenders(ctx) })
-	asking.Go(func() { startLater = a.mayStartLater(ctx) })
-	standby = a.Server.IsStandby(ctx)
+	asking.Go(func() { deferral = a.startDeferral(ctx) })
+	standby := a.Server.IsStandby(ctx)
 	asking.Wait()
 	if standby {
 		return ocf.Success, nil
@@ -60,27 +61,34 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("demote-down")
-	return a.demoteDown(ctx, startLater)
+	return a.demoteDown(ctx, deferral)
 }
 
-// mayStartLater reports whether another node's promotion waits for this demotion, and a monitor will follow that can start the standby.
-func (a *agent) mayStartLater(ctx context.Context) bool {
+// startDeferral returns how long the start of the standby can wait. It does so only if another node's promotion waits for this
+// demotion, and a monitor will follow.
+func (a *agent) startDeferral(ctx context.Context) server.Deferral {
 	if a.Req.Transition().Kind != election.Switchover || !a.Req.HasSuccessor() {
-		return false
+		return server.NotDeferred
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	cib, err := a.CRM.CIB(ctx)
 	if err != nil {
-		return false
+		return server.NotDeferred
 	}
 	resource, _ := cib.Resource(a.Req.Instance)
-	return slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) })
+	switch {
+	case !slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) }):
+		return server.NotDeferred
+	case len(cib.Followers(resource)) == 0:
+		return server.UntilPromotion
+	}
+	return server.UntilMonitor
 }
 
 // demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby or
 // defers that. The instance may also have been a standby that did not answer.
-func (a *agent) demoteDown(ctx context.Context, startLater bool) (ocf.ExitCode, error) {
+func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
 		a.Log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
@@ -107,16 +115,12 @@ func (a *agent) demoteDown(ctx context.Context, startLater bool) (ocf.ExitCode, 
 	if !known {
 		return a.startAndPublishEnd(ctx)
 	}
-	start := a.Server.StartStandby
-	if startLater {
-		start = a.Server.DeferStart
-	}
 	err = parallel.Beside(
 		func() {
 			a.Ballots.PublishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
 		},
-		func() error { return start(ctx) })
+		func() error { return a.Server.DeferStart(ctx, deferral) })
 	if err != nil {
 		return reason.Refuse(err)
 	}

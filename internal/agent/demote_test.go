@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -40,8 +42,16 @@ func TestWhichDemotionMayStartLater(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration, cluster.Failing = monitoredAs(c.monitored), c.cibErr
 		agenttest.NextAction(a, "demote", append(c.lists, "promoted_uname=b", "demote_uname=b")...)
-		assert.Equal(t, c.want, actionsOn(a.Parts).mayStartLater(t.Context()), name)
+		assert.Equal(t, c.want, actionsOn(a.Parts).startDeferral(t.Context()) == server.UntilPromotion, name)
 	}
+}
+
+func TestAVirtualIPDoesNotWaitForTheOldPrimarysStart(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	cluster.Configuration = monitoredAs(crm.RoleUnpromoted)
+	cluster.Configuration.Colocations = []crm.Colocation{{Resource: "vip", With: "pgsqld", WithRole: crm.RolePromoted, Score: crm.Infinity}}
+	agenttest.NextAction(a, "demote", "promote_uname=a", "promoted_uname=b", "demote_uname=b")
+	assert.Equal(t, server.UntilMonitor, actionsOn(a.Parts).startDeferral(t.Context()))
 }
 
 func TestWhichActionsStartADeferredStandby(t *testing.T) {
@@ -50,18 +60,21 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 		action   string // empty for a recurring monitor
 		lists    []string
 		launches int
+		until    server.Deferral
 	}{
-		"a recurring monitor": {(*agent).monitor, "", nil, 1},
-		"a probe":             {(*agent).monitor, "monitor", nil, 0},
-		"reload":              {(*agent).reload, "reload", nil, 1},
-		"promote":             {(*agent).promote, "promote", []string{"promote_uname=b"}, 1},
-		"pre-demote":          {(*agent).notify, "notify", []string{"type=pre", "operation=demote", "demote_uname=a"}, 1},
-		"pre-promote":         {(*agent).notify, "notify", []string{"type=pre", "operation=promote", "promote_uname=c"}, 1},
+		"a recurring monitor":             {(*agent).monitor, "", nil, 1, ""},
+		"a probe":                         {(*agent).monitor, "monitor", nil, 0, ""},
+		"reload":                          {(*agent).reload, "reload", nil, 1, ""},
+		"promote":                         {(*agent).promote, "promote", []string{"promote_uname=b"}, 1, ""},
+		"pre-demote":                      {(*agent).notify, "notify", []string{"type=pre", "operation=demote", "demote_uname=a"}, 1, ""},
+		"pre-promote":                     {(*agent).notify, "notify", []string{"type=pre", "operation=promote", "promote_uname=c"}, 1, ""},
+		"post-promote":                    {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 1, server.UntilPromotion},
+		"post-promote, with a virtual IP": {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 0, ""},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.WithoutServer(t)
 			db := a.UseDownInstance()
-			require.NoError(t, a.Server.DeferStart(t.Context()))
+			require.NoError(t, a.Server.DeferStart(t.Context(), cmp.Or(c.until, server.UntilMonitor)))
 			a.Next()
 			if agenttest.NextAction(a, c.action, c.lists...); c.action == "" {
 				a.UseRequest(agenttest.MonitorOf("Unpromoted", "3.16.1"))
@@ -70,7 +83,7 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 			defer cancel()
 			_, _ = c.run(actionsOn(a.Parts), ctx) // the start fails
 			assert.Equal(t, c.launches, db.Launches)
-			assert.Equal(t, c.launches == 0, a.Remembered().StartDeferred)
+			assert.Equal(t, c.launches == 0, a.Server.Deferral() != server.NotDeferred)
 		}))
 	}
 }

@@ -22,7 +22,7 @@ var phases = map[string]func(*agent, context.Context) error{
 	"pre-start":        (*agent).beforeStart,
 	"pre-demote":       (*agent).beforeDemote,
 	action.PrePromote:  (*agent).beforePromote,
-	action.PostPromote: func(a *agent, ctx context.Context) error { return a.Standby.AfterPromote(ctx) },
+	action.PostPromote: (*agent).afterPromote,
 	action.PostStop:    func(a *agent, ctx context.Context) error { return a.List.AfterStop(ctx) },
 }
 
@@ -68,6 +68,14 @@ func (a *agent) beforeStart(ctx context.Context) error {
 func (a *agent) beforePromote(ctx context.Context) error {
 	a.Server.StartIfDeferred(ctx)
 	return a.Voter.BeforePromote(ctx)
+}
+
+// afterPromote handles the end of a switchover on the nodes that are standbys now.
+func (a *agent) afterPromote(ctx context.Context) error {
+	if a.Server.Deferral() == server.UntilPromotion {
+		a.Server.StartIfDeferred(ctx)
+	}
+	return a.Standby.AfterPromote(ctx)
 }
 
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.

@@ -14,7 +14,7 @@ func (r *Record) Anticipates(next Record, known map[string]Knowledge) bool {
 	}
 	attempt := next.Next[0]
 	rule := attempt.Rule
-	if attempt.At.Timeline != r.History.Timeline || rule.Need == 0 || rule.IsAlone() {
+	if attempt.At.Timeline != r.History.Timeline || rule.Need == 0 {
 		return false
 	}
 	var named []string

@@ -34,12 +34,15 @@ func (pm *Monitor) AnnouncePromotion(ctx context.Context) {
 	if !pm.records.HasUnwrittenPromotion() {
 		return
 	}
-	record, err := pm.records.ReadBriefly(ctx) // which writes it, unless the CIB has a later one
-	if err != nil {
+	if _, err := pm.records.ReadBriefly(ctx); err != nil { // which writes it, or stores a later one
 		pm.log.Warnf("the CIB does not show this node's promotion yet: %v", err)
+	}
+	self, record, running := pm.req.Node(), pm.records.Stored().Record, pm.server.PromotedBy()
+	if record == nil || record.LastToldToPromote() != self {
 		return
 	}
-	if self := pm.req.Node(); record != nil && record.LastToldToPromote() == self && !pm.server.PromotedAt().IsZero() {
-		pm.scores.PreferSelf(ctx, self, record.Node, pm.server.PromotedBy())
+	if pm.server.PromotedAt().IsZero() { // the promotion has failed, and a stopped old primary's score would hold up the next one
+		running = pm.req.Transition().Voters
 	}
+	pm.scores.PreferSelf(ctx, self, record.Node, running)
 }

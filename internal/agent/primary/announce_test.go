@@ -18,6 +18,19 @@ import (
 	"pgsqlms/internal/pg"
 )
 
+// slowCIB is a cluster whose record cannot be read, if there is an error.
+type slowCIB struct {
+	system.Cluster
+	err error
+}
+
+func (c slowCIB) Property(ctx context.Context, resource string) (string, bool, error) {
+	if c.err != nil {
+		return "", false, c.err
+	}
+	return c.Cluster.Property(ctx, resource)
+}
+
 func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		written, failed bool // by the promotion
@@ -26,10 +39,10 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 		record, scores  bool // are written
 	}{
 		"a planned promotion":         {record: true, scores: true},
-		"one that has failed":         {failed: true, record: true},
+		"one that has failed":         {failed: true, record: true, scores: true},
 		"one that has written itself": {written: true, record: true},
 		"the CIB has a later record":  {later: "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"},
-		"the CIB cannot be read":      {cibErr: errors.New("no connection")},
+		"the CIB cannot be read":      {cibErr: errors.New("no connection"), scores: true},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
@@ -40,7 +53,9 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 			if !c.failed {
 				a.Remember(func(m *assembly.ActionState) { m.Promoted, m.Voters = time.Now(), []string{"a", "b", "c"} })
 			}
-			cluster.Record, cluster.Failing = cmp.Or(c.later, cluster.Record), c.cibErr
+			cluster.Record = cmp.Or(c.later, cluster.Record)
+			a.CRM = slowCIB{cluster, c.cibErr}
+			a.Next()
 			a.Primary.AnnouncePromotion(t.Context())
 			assert.Equal(t, c.record, cluster.Record == next.String(), cluster.Record)
 			if !c.scores {

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/ocf"
 )
 
@@ -32,8 +33,8 @@ func TestWhenAStartIsDeferred(t *testing.T) {
 			}
 			db := a.UseDownInstance()
 			a.Conf.StartRefusal, db.SignalErr = c.refusal, c.signalErr
-			require.ErrorIs(t, a.Server.DeferStart(t.Context()), c.want)
-			assert.Equal(t, c.want == nil, a.Remembered().StartDeferred)
+			require.ErrorIs(t, a.Server.DeferStart(t.Context(), server.UntilMonitor), c.want)
+			assert.Equal(t, c.want == nil, a.Server.Deferral() == server.UntilMonitor)
 			assert.Equal(t, c.refusal == nil && c.signalErr == nil, db.IsStandby)
 		})
 	}
@@ -53,7 +54,7 @@ func TestADeferredStartIsTriedOnce(t *testing.T) {
 			a, _ := agenttest.WithoutServer(t)
 			db := a.UseDownInstance()
 			a.Server.StartIfDeferred(t.Context())
-			require.NoError(t, a.Server.DeferStart(t.Context()))
+			require.NoError(t, a.Server.DeferStart(t.Context(), server.UntilMonitor))
 			require.Zero(t, db.Launches)
 			db.Found.Postmaster, db.ProcessesErr = c.postmaster, c.processesErr
 			for range 2 {

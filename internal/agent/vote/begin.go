@@ -60,14 +60,14 @@ func (v *Voter) begin(
 }
 
 // announce writes this node's score, and replaces the record by next. Either aborts Pacemaker's transition, and the virtual IP has to
-// wait for another one. So both are left to the first monitor if the old primary is down with no more WAL than this node, and the
-// stored votes stand in for the record.
+// wait for another one. So both are left to the first monitor if the old primary is down with no more WAL than this node, commits
+// need nothing of that monitor, and the stored votes stand in for the record.
 func (v *Voter) announce(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) error {
 	t := v.req.Transition()
 	old := t.OldPrimary
 	if record != nil {
 		failpoint.Hit("promote-record")
-		planned := a.hasAllWAL && old == record.Node && v.conf.SyncGuard
+		planned := a.hasAllWAL && old == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
 		if planned && record.Anticipates(next, known) && v.records.StoreBegun(ctx, next) {
 			return nil
 		}

@@ -22,6 +22,7 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 		lists, end string // end is the shutdown LSN
 		change     func(*agenttest.Agent)
 		unaware    string // the node that has stored no vote
+		need       int    // by the candidate's rule, if not 1
 		lowered    string // whose score; empty if nothing is written
 	}{
 		"a switchover":                  {lists: moved, end: "2#500"},
@@ -32,6 +33,8 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 		"the old primary has failed":    {lists: stopped + ",start_uname=a", end: "2#500", lowered: "a"},
 		"Pacemaker names none":          {end: "2#500", lowered: "a"},
 		"another one than the record's": {lists: "promoted_uname=c,demote_uname=c", end: "2#500", lowered: "c"},
+		"too few standbys run":          {lists: moved + ",stop_uname=c", end: "2#500", need: 2, lowered: "a"},
+		"enough run for two":            {lists: moved, end: "2#500", need: 2},
 		"a vote is not stored":          {lists: moved, end: "2#500", unaware: "c", lowered: "a"},
 		"without sync_guard":            {lists: moved, end: "2#500", change: unguard, lowered: "a"},
 		"the disk fails":                {lists: moved, end: "2#500", change: failDisk, lowered: "a"},
@@ -49,6 +52,7 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 				}
 			}
 			delete(known, c.unaware)
+			next.Next[0].Rule.Need = max(c.need, 1)
 			if c.change != nil {
 				c.change(a)
 			}

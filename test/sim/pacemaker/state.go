@@ -158,6 +158,7 @@ func (d *daemons) queryCIB() (crm.CIB, error) {
 		Name: c.Resource, Clone: c.Clone, Params: maps.Clone(c.Params), Meta: map[string]string{"promotable": "true", "notify": "true"},
 		Ops: []crm.Op{monitorOp(crm.RolePromoted, c.PromotedInterval), monitorOp(crm.RoleUnpromoted, c.UnpromotedInterval)},
 	}}
+	parsed.Colocations = []crm.Colocation{{Resource: addressName, With: c.Clone, WithRole: crm.RolePromoted, Score: crm.Infinity}}
 	parsed.Locations = slices.Clip(parsed.Locations)
 	for _, l := range d.cib.locations {
 		if l.Unprobed {
