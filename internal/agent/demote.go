@@ -2,17 +2,13 @@ package agent
 
 import (
 	"context"
-	"slices"
 	"sync"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/server"
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/crm"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -44,11 +40,11 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
 	}
-	var deferral server.Deferral
+	var deferral demoted.Deferral
 	var senders map[int]pg.WALSender
 	var asking sync.WaitGroup
 	asking.Go(func() { senders = a.Server.WALSenders(ctx) })
-	asking.Go(func() { deferral = a.startDeferral(ctx) })
+	asking.Go(func() { deferral = a.Demoted.Choose(ctx) })
 	standby := a.Server.IsStandby(ctx)
 	asking.Wait()
 	if standby {
@@ -64,31 +60,9 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	return a.demoteDown(ctx, deferral)
 }
 
-// startDeferral returns how long the start of the standby can wait. It does so only if another node's promotion waits for this
-// demotion, and a monitor will follow.
-func (a *agent) startDeferral(ctx context.Context) server.Deferral {
-	if a.Req.Transition().Kind != election.Switchover || !a.Req.HasSuccessor() {
-		return server.NotDeferred
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	cib, err := a.CRM.CIB(ctx)
-	if err != nil {
-		return server.NotDeferred
-	}
-	resource, _ := cib.Resource(a.Req.Instance)
-	switch {
-	case !slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) }):
-		return server.NotDeferred
-	case len(cib.Followers(resource)) == 0:
-		return server.UntilPromotion
-	}
-	return server.UntilMonitor
-}
-
 // demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby or
 // defers that. The instance may also have been a standby that did not answer.
-func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.ExitCode, error) {
+func (a *agent) demoteDown(ctx context.Context, deferral demoted.Deferral) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
 		a.Log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)
@@ -120,7 +94,7 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 			a.Ballots.PublishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
 		},
-		func() error { return a.Server.DeferStart(ctx, deferral) })
+		func() error { return a.Demoted.DeferStart(ctx, deferral) })
 	if err != nil {
 		return reason.Refuse(err)
 	}

@@ -25,7 +25,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.Receiver.ReleaseOverdue(ctx)
 	if a.Req.Recurring() {
-		a.Server.StartIfDeferred(ctx)
+		a.Demoted.StartIfDeferred(ctx)
 	}
 	if a.Req.RolePromoted() {
 		a.Primary.AwaitFirstStandby(ctx)

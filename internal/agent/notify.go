@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/standby"
@@ -66,14 +67,14 @@ func (a *agent) beforeStart(ctx context.Context) error {
 
 // beforePromote has this node vote.
 func (a *agent) beforePromote(ctx context.Context) error {
-	a.Server.StartIfDeferred(ctx)
+	a.Demoted.StartIfDeferred(ctx)
 	return a.Voter.BeforePromote(ctx)
 }
 
 // afterPromote handles the end of a switchover on the nodes that are standbys now.
 func (a *agent) afterPromote(ctx context.Context) error {
-	if a.Server.Deferral() == server.UntilPromotion {
-		a.Server.StartIfDeferred(ctx)
+	if a.Demoted.Deferral() == demoted.UntilPromotion {
+		a.Demoted.StartIfDeferred(ctx)
 	}
 	return a.Standby.AfterPromote(ctx)
 }
@@ -82,7 +83,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
-	a.Server.StartIfDeferred(ctx)
+	a.Demoted.StartIfDeferred(ctx)
 	a.Primary.AnnouncePromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error

@@ -16,7 +16,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
 	a.Voter.CompleteStops() // beside fencing, Pacemaker names only one of the nodes that it stops
-	a.Server.StartIfDeferred(ctx)
+	a.Demoted.StartIfDeferred(ctx)
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {
 		conn = nil

@@ -9,7 +9,7 @@ import (
 
 // reload writes the cluster's settings, and makes PostgreSQL read its configuration files again.
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
-	a.Server.StartIfDeferred(ctx)
+	a.Demoted.StartIfDeferred(ctx)
 	processes, err := a.DB.Processes()
 	if err != nil {
 		return a.stateUnknown(err)

@@ -17,7 +17,7 @@ var agentFloors = [][]string{
 	{"state", "journal", "peers", "validate"},
 	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim"},
 	{"server"},
-	{"score", "judge", "promotion", "restart"},
+	{"score", "judge", "promotion", "restart", "demoted"},
 	{"cause", "archive", "consumers", "slots", "outsider"},
 	{"record"},
 	{"storage", "syncrep", "upstream", "crash"},

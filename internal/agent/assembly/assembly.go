@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/delay"
+	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
@@ -76,6 +77,7 @@ type Parts struct {
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
+	Demoted    *demoted.Starter
 	Validator  *validate.Validator
 	Scores     *score.Keeper
 	Cause      *cause.Finder
@@ -123,6 +125,7 @@ func (a *Parts) Wire() {
 	a.Site = site.New(a.Conf.RemotePrimary, a.Log, a.DB)
 	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim, a.Settings)
 	view := a.Server.View
+	a.Demoted = demoted.New(a.Req, a.Log, a.CRM, a.DB, state.Field(all, demotedPart), a.Server)
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
 	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view, a.Nodes)
 	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)

@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/delay"
+	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/nodes"
@@ -54,6 +55,7 @@ type ActionState struct {
 	ConfigureState
 	NodesState
 	DelayState
+	DemotedState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -81,6 +83,7 @@ type (
 	ConfigureState  = configure.State
 	NodesState      = nodes.State
 	DelayState      = delay.State
+	DemotedState    = demoted.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -107,6 +110,7 @@ func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
 func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }
 func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
 func delayPart(m *ActionState) *delay.State           { return &m.DelayState }
+func demotedPart(m *ActionState) *demoted.State       { return &m.DemotedState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.

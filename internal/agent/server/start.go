@@ -33,15 +33,8 @@ func (s *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying 
 
 // startStandby starts the instance as a standby. In the start action it waits only as long as wait for a crash recovery that
 // makes progress, and then returns replaying.
-//
-// It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
-// changed its owner since the last start (see config.Config.StartRefusal). A user that could not be looked up in time does not
-// ban the node.
 func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replaying bool, err error) {
-	if s.conf.StartRefusal != nil {
-		return false, s.req.SoftenIfLate(s.conf.StartRefusal)
-	}
-	if err := s.setStandby(ctx); err != nil {
+	if err := s.PrepareStandby(ctx); err != nil {
 		return false, err
 	}
 	failpoint.Hit("start-signal")
@@ -70,8 +63,15 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	return replaying, nil
 }
 
-// setStandby creates standby.signal, and turns a failure into an exit reason.
-func (s *Server) setStandby(ctx context.Context) error {
+// PrepareStandby creates standby.signal, and turns a failure into an exit reason.
+//
+// It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
+// changed its owner since the last start (see config.Config.StartRefusal). A user that could not be looked up in time does not
+// ban the node.
+func (s *Server) PrepareStandby(ctx context.Context) error {
+	if s.conf.StartRefusal != nil {
+		return s.req.SoftenIfLate(s.conf.StartRefusal)
+	}
 	switch err := s.db.SetStandby(ctx); {
 	case err == nil:
 		return nil

@@ -11,8 +11,6 @@ type State struct {
 	Promoted time.Time `json:"promoted,omitzero"`
 	Voters   []string  `json:"voters,omitempty"`
 
-	StartDeferred Deferral `json:"startDeferred,omitempty"` // a demotion has left the start of the standby to a later action
-
 	// The replay of a server that accepts no connections yet: its current WAL file and since when it has been at that file; when
 	// a monitor first saw the replay, and how many bytes were left then.
 	ReplayFile         string    `json:"replays,omitempty"`

@@ -1,4 +1,4 @@
-package server_test
+package demoted_test
 
 import (
 	"io/fs"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/ocf"
 )
 
@@ -33,8 +33,8 @@ func TestWhenAStartIsDeferred(t *testing.T) {
 			}
 			db := a.UseDownInstance()
 			a.Conf.StartRefusal, db.SignalErr = c.refusal, c.signalErr
-			require.ErrorIs(t, a.Server.DeferStart(t.Context(), server.UntilMonitor), c.want)
-			assert.Equal(t, c.want == nil, a.Server.Deferral() == server.UntilMonitor)
+			require.ErrorIs(t, a.Demoted.DeferStart(t.Context(), demoted.UntilMonitor), c.want)
+			assert.Equal(t, c.want == nil, a.Demoted.Deferral() == demoted.UntilMonitor)
 			assert.Equal(t, c.refusal == nil && c.signalErr == nil, db.IsStandby)
 		})
 	}
@@ -53,13 +53,13 @@ func TestADeferredStartIsTriedOnce(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, _ := agenttest.WithoutServer(t)
 			db := a.UseDownInstance()
-			a.Server.StartIfDeferred(t.Context())
-			require.NoError(t, a.Server.DeferStart(t.Context(), server.UntilMonitor))
+			a.Demoted.StartIfDeferred(t.Context())
+			require.NoError(t, a.Demoted.DeferStart(t.Context(), demoted.UntilMonitor))
 			require.Zero(t, db.Launches)
 			db.Found.Postmaster, db.ProcessesErr = c.postmaster, c.processesErr
 			for range 2 {
 				a.Killed()
-				a.Server.StartIfDeferred(t.Context())
+				a.Demoted.StartIfDeferred(t.Context())
 				assert.Equal(t, c.launches, db.Launches)
 			}
 		})

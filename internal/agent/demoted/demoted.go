@@ -1,0 +1,122 @@
+// Package demoted starts the old primary of a switchover as a standby, after the promotion. It owns State.
+//
+// The promotion waits for the demotion, and does not need that standby. Started so early, it would also accept the clients and the
+// other standbys at the virtual IP, whose connections hang when the address moves. So the demotion leaves the start to a later action.
+package demoted
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	CIB(ctx context.Context) (crm.CIB, error)
+}
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	Processes() (pg.Processes, error)
+}
+
+// Deferral says until when a demotion defers the start of the standby.
+type Deferral string
+
+// The deferrals. An earlier action that needs the server starts it, too.
+const (
+	NotDeferred    Deferral = ""
+	UntilPromotion Deferral = "promotion" // the notification after it, which also comes if maintenance mode begins meanwhile
+	UntilMonitor   Deferral = "monitor"   // for a cluster whose virtual IP would wait for that notification
+)
+
+// State is the package's part of the state file. If it is lost, a monitor finds the instance down, and Pacemaker starts it.
+type State struct {
+	StartDeferred Deferral `json:"startDeferred,omitempty"`
+}
+
+// startShare is the share of a later action's time that the start gets. Of a monitor's 10 s it leaves enough to find that
+// restore_command hangs, and to start without it.
+const startShare = 0.7
+
+// Starter defers the start, and makes up for it.
+type Starter struct {
+	req    *action.Request
+	log    *ocf.Logger
+	crm    Cluster
+	db     Postgres
+	state  state.Section[State]
+	server *server.Server
+}
+
+// New returns the Starter of one action.
+func New(req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, state state.Section[State], server *server.Server) *Starter {
+	return &Starter{req: req, log: log, crm: crm, db: db, state: state, server: server}
+}
+
+// Choose returns how long this demotion can defer the start. It does so only if another node's promotion waits for it, and a monitor
+// will follow.
+func (s *Starter) Choose(ctx context.Context) Deferral {
+	if s.req.Transition().Kind != election.Switchover || !s.req.HasSuccessor() {
+		return NotDeferred
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	cib, err := s.crm.CIB(ctx)
+	if err != nil {
+		return NotDeferred
+	}
+	resource, _ := cib.Resource(s.req.Instance)
+	switch {
+	case !slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) }):
+		return NotDeferred
+	case len(cib.Followers(resource)) == 0:
+		return UntilPromotion
+	}
+	return UntilMonitor
+}
+
+// DeferStart sets a cleanly shut down instance up as a standby, and leaves its start to StartIfDeferred. With NotDeferred, or if
+// the deferral cannot be noted, it starts the standby now.
+func (s *Starter) DeferStart(ctx context.Context, until Deferral) error {
+	if until == NotDeferred {
+		return s.server.StartStandby(ctx)
+	}
+	if err := s.server.PrepareStandby(ctx); err != nil {
+		return err
+	}
+	s.state.Update(func(m *State) { m.StartDeferred = until })
+	if err := s.state.Flush(); err != nil {
+		s.state.Update(func(m *State) { m.StartDeferred = NotDeferred })
+		return s.server.StartStandby(ctx)
+	}
+	return nil
+}
+
+// Deferral returns until when the start of the standby is deferred.
+func (s *Starter) Deferral() Deferral { return s.state.Get().StartDeferred }
+
+// StartIfDeferred starts the standby that DeferStart has left. It tries once, and only logs a failure: the caller then finds a server
+// that is down or still starting, and judges it like any other.
+func (s *Starter) StartIfDeferred(ctx context.Context) {
+	if s.Deferral() == NotDeferred {
+		return
+	}
+	s.state.Save(func(m *State) { m.StartDeferred = NotDeferred })
+	if processes, err := s.db.Processes(); err != nil || processes.Running() { // somebody has started it
+		return
+	}
+	ctx, cancel := timing.Part(ctx, startShare)
+	defer cancel()
+	if err := s.server.StartStandby(ctx); err != nil {
+		s.log.Warnf("the old primary is not up as a standby: %v", err)
+	}
+}
