@@ -46,8 +46,8 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 	}, time.Second, 100*time.Millisecond)
 }
 
-// demoted is the request for a demotion after which another node is promoted.
-func demoted(a agenttest.RealInstance) {
+// demoting makes the request one for a demotion after which another node is promoted.
+func demoting(a agenttest.RealInstance) {
 	a.Req.Notify.Available, a.Req.Notify.Promote = []string{"a", "b"}, []string{"a"}
 }
 
@@ -61,7 +61,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 		workers, err := a.DB.Workers()
 		return err == nil && len(workers) > 0 && len(workers[0].Programs) > 0
 	}, time.Minute, timing.PollInterval)
-	demoted(a)
+	demoting(a)
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second) // half of what the command takes
 	defer cancel()
 	code, err := actionsOn(a.Parts).demote(ctx) // which proves that the shutdown was clean

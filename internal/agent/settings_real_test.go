@@ -68,7 +68,7 @@ func TestRealDemotionAfterALowering(t *testing.T) {
 		a.Promoted(t)
 		setForAll(a, settings)
 		a.Settings.Write(t.Context())
-		demoted(a)
+		demoting(a)
 		_, err := actionsOn(a.Parts).demote(t.Context())
 		require.NoError(t, err, settings)
 		require.Equal(t, "120", a.SQL(t, "SHOW max_connections"))

@@ -4,6 +4,7 @@ package recordfile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 )
 
 // DefaultDir belongs to root, and purging the package removes it. DirVariable in Pacemaker's environment overrides it.
@@ -31,6 +33,15 @@ type File struct {
 
 	// Copy is the path of a copy below /run. It holds what is known to be flushed, and can be read without waiting for a disk.
 	Copy string
+}
+
+// Of returns the record file of a resource, for a process with this environment.
+func Of(environ []string, resource string) File {
+	name := past.FileName(resource) + ".record"
+	return File{
+		Path: cmp.Or(command.Variable(environ, DirVariable), DefaultDir) + "/" + name,
+		Copy: cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir) + "/pgsqlms-" + name,
+	}
 }
 
 // content is the file's format.

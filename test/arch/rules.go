@@ -27,7 +27,10 @@ var mayImport = map[string][]string{
 		"internal/pg/rejoin", "internal/pg/settings",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
-	"internal/health":          {"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command", "metadata"},
+	"internal/health": {
+		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command",
+		"internal/recordfile", "metadata",
+	},
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
@@ -47,7 +50,7 @@ var mayImport = map[string][]string{
 
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
 
-	"internal/recordfile": {"internal/election", "internal/command"},
+	"internal/recordfile": {"internal/past", "internal/election", "internal/command"},
 
 	"internal/pool": {"internal/libpq", "internal/command", "internal/pg"},
 

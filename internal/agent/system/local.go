@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/recordfile"
 )
 
 // Local returns this machine. environ is the process's environment, in which Pacemaker names its directories.
@@ -43,7 +44,7 @@ type localHost struct {
 func (localHost) Now() time.Time { return time.Now() }
 
 func (h localHost) RecordFile(resource string) RecordFile {
-	return localRecordFile{recordFile(h.environ, resource), h.program, resource}
+	return localRecordFile{recordfile.Of(h.environ, resource), h.program, resource}
 }
 
 func (localHost) CIBSaved() (time.Time, error) {

@@ -1,7 +1,6 @@
 package system
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,7 +11,6 @@ import (
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/recordfile"
 )
 
@@ -28,17 +26,9 @@ const (
 // exitChanged is that process's exit code for recordfile.ErrChanged.
 const exitChanged = ocf.ErrArgs
 
-func recordFile(environ []string, resource string) recordfile.File {
-	name := past.FileName(resource) + ".record"
-	return recordfile.File{
-		Path: cmp.Or(command.Variable(environ, recordfile.DirVariable), recordfile.DefaultDir) + "/" + name,
-		Copy: cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir) + "/pgsqlms-" + name,
-	}
-}
-
 // StoreRecord is the main function of that process.
 func StoreRecord(environ []string, resource string, stderr io.Writer) ocf.ExitCode {
-	err := recordFile(environ, resource).Replace(command.Variable(environ, beforeVariable), command.Variable(environ, afterVariable))
+	err := recordfile.Of(environ, resource).Replace(command.Variable(environ, beforeVariable), command.Variable(environ, afterVariable))
 	switch {
 	case err == nil:
 		return ocf.Success
