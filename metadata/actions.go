@@ -50,7 +50,7 @@ var actions = []Action{
 	{Name: Monitor, Role: RolePromoted, Timeout: 10 * time.Second, Interval: time.Second,
 		Short: "Finds out whether the instance runs and in which role. On the primary, keeps the promotion scores up to date."},
 	{Name: Monitor, Role: RoleUnpromoted, Timeout: 10 * time.Second, Interval: 2 * time.Second,
-		Short: "Finds out whether the instance runs and in which role."},
+		Short: "Finds out whether the instance runs and in which role. After a switchover, starts the old primary as a standby."},
 	{Name: Notify, Timeout: 60 * time.Second,
 		Short: "Prepares and cleans up around the other actions: the vote before a promotion, the checkpoint before a demotion."},
 	{Name: MetaData, Timeout: 5 * time.Second,

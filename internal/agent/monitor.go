@@ -12,7 +12,8 @@ import (
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
-// promotion score or the CIB has changed, or periodic upkeep is due.
+// promotion score or the CIB has changed, or periodic upkeep is due. After a switchover, the first one on the
+// old primary starts it as a standby.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()

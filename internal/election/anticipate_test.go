@@ -50,7 +50,8 @@ func TestWhatARecordAnticipates(t *testing.T) {
 			next, _ := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
 			m := move{record, next, &next.Next[0].Rule, map[string]Knowledge{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
 			c.change(&m)
-			assert.Equal(t, c.want, m.record.Anticipates(m.next, m.known))
+			assert.Equal(t, c.want, m.record.Anticipates(m.next, m.known, "a", "b", "c"))
+			assert.False(t, m.record.Anticipates(m.next, m.known, "a", "b", "c", "e"), "a node that runs, and has no vote")
 		})
 	}
 	assert.False(t, (*Record)(nil).Anticipates(Record{Serial: 1, Next: []Attempt{{}}}, nil), "no record")

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -88,6 +89,7 @@ const nodeNameValidity = time.Minute
 type Prober struct {
 	Surveyor survey.Surveyor
 	Now      func() time.Time
+	Environ  []string // says where the agent keeps its files
 }
 
 // Cluster queries Pacemaker. It returns last if there is no answer.
@@ -100,7 +102,23 @@ func (l Prober) Cluster(ctx context.Context, last Cluster) Cluster {
 	if err != nil {
 		return last
 	}
-	return clusterOf(f, named)
+	c := clusterOf(f, named)
+	c.Record = l.withOwnPromotion(c)
+	return c
+}
+
+// withOwnPromotion returns the record, with a promotion of this node that the agent has stored and not yet written to the CIB. It reads
+// only the copy in memory, so that no disk can hold it up.
+func (l Prober) withOwnPromotion(c Cluster) string {
+	file := recordfile.Of(l.Environ, c.Resource)
+	inCIB, err := election.ParseRecord(c.Record)
+	if err != nil || !file.IsCopied() {
+		return c.Record
+	}
+	if stored, err := file.Read(); err == nil && stored.Record.BeginsPromotionAfter(inCIB, c.Node) {
+		return stored.Record.String()
+	}
+	return c.Record
 }
 
 // Database queries the resource's instance. It returns last if the instance neither answers nor refuses.

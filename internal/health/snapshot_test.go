@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/survey"
 )
 
@@ -136,4 +138,24 @@ func TestPrimaryWithoutPacemaker(t *testing.T) {
 		require.Equal(t, c.want, look(time.Hour, c.since), name)
 		require.Equal(t, c.want, look(time.Hour+time.Minute, nil), "%s: a standby may be restarted", name)
 	}
+}
+
+// After a switchover the CIB learns of the promotion only from the first monitor.
+func TestOwnPromotionCountsBeforeTheCIBHasIt(t *testing.T) {
+	const before = "serial=3 timeline=2 node=a from=1@0/100 sync=a:1:b,c"
+	const begun = "serial=4 timeline=2 node=a from=1@0/100 sync=a:1:b,c next=b:1:a,c:2@0/1F4,1@0/100"
+	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
+	l := Prober{Environ: []string{"HA_RSCTMP=" + t.TempDir()}}
+	c := Cluster{Resource: "pgsqld", Node: "b", Record: before}
+	require.Equal(t, before, l.withOwnPromotion(c), "nothing is stored")
+
+	record, err := election.ParseRecord(begun)
+	require.NoError(t, err)
+	text := recordfile.Encode(election.Stored{Record: &record})
+	require.NoError(t, os.WriteFile(recordfile.Of(l.Environ, c.Resource).Copy, []byte(text), 0o600))
+	require.Equal(t, begun, l.withOwnPromotion(c))
+	c.Record = later
+	require.Equal(t, later, l.withOwnPromotion(c))
+	c.Node, c.Record = "c", before
+	require.Equal(t, before, l.withOwnPromotion(c), "another node's")
 }

@@ -89,7 +89,7 @@ func (c *call) localSource(resource string) *health.Local {
 		return &health.Cache{Dir: c.runtimeDir(), Name: name + "." + of, Fresh: fresh, Wait: wait, First: firstProbeWait}
 	}
 	return &health.Local{
-		Prober:       health.Prober{Surveyor: patient, Now: c.now},
+		Prober:       health.Prober{Surveyor: patient, Now: c.now, Environ: c.Environ},
 		Clusters:     shelf("cluster", snapshotMaxAge, probeWait),
 		Databases:    shelf("database", snapshotMaxAge, probeWait),
 		Measure:      func(ctx context.Context) []byte { return c.metrics(ctx, s) },

@@ -136,11 +136,11 @@ func (p *switchoverPlanner) isWorthKnowing(one diagnosis.Case) bool {
 func (p *switchoverPlanner) steps() {
 	p.Steps = append(p.Steps,
 		fmt.Sprintf("%s makes a checkpoint and is shut down cleanly: its clients lose their connections, and no client can write", p.From),
-		fmt.Sprintf("%s starts again as a standby", p.From),
 		fmt.Sprintf("%s is promoted if it holds all that %s has written; otherwise the switchover is cancelled, and %[2]s is the primary again", p.Target, p.From))
 	if len(p.Followers) > 0 {
 		p.Steps = append(p.Steps, fmt.Sprintf("%s: stopped on %s, started on %s", strings.Join(p.Followers, ", "), p.From, p.Target))
 	}
+	p.Steps = append(p.Steps, fmt.Sprintf("%s starts again as a standby", p.From))
 	p.Steps = append(p.Steps, fmt.Sprintf("the constraint %s, which causes the switchover, is removed in any case; if this command is killed, the constraint expires",
 		crm.MoveID(p.Resource.Clone)))
 }

@@ -79,8 +79,9 @@ func killingOf(variant string) (k killing) {
 	return k
 }
 
-// demotion is the action that starts PostgreSQL as well, and thereDemoted are the failpoints of a start that it comes by.
-const demotion = "demote"
+// afterDemotion is the action that starts the old primary of a switchover, and thereDemoted are the failpoints of a start that it
+// comes by.
+const afterDemotion = "monitor"
 
 var thereDemoted = []string{"start-signal", "start-launched"}
 
@@ -100,7 +101,7 @@ func comesBy(s Shape, variant string) bool {
 }
 
 // stepsOf are the variants for each failpoint. The agent is not killed in a start or a stop: Pacemaker bans the node for the one
-// and fences it for the other, whatever the agent does. A demotion that is killed at the same place is neither.
+// and fences it for the other, whatever the agent does. A monitor that is killed at the same place is neither.
 func stepsOf(names []string) []string {
 	var variants []string
 	for _, name := range names {
@@ -109,7 +110,7 @@ func stepsOf(names []string) []string {
 			variants = append(variants, killing{point: name, what: killAgent}.String())
 		}
 		if slices.Contains(thereDemoted, name) {
-			variants = append(variants, killing{name, killAgent, demotion}.String())
+			variants = append(variants, killing{name, killAgent, afterDemotion}.String())
 		}
 		variants = append(variants, killing{point: name, what: killNode}.String())
 	}

@@ -42,12 +42,12 @@ func TestFailpointsAreListed(t *testing.T) {
 	}
 }
 
-// A start that is killed bans its node, whatever the agent does, and a stop has it fenced. A demotion that starts PostgreSQL is
+// A start that is killed bans its node, whatever the agent does, and a stop has it fenced. A monitor that starts PostgreSQL is
 // killed at the same places.
 func TestVariantsOfSteps(t *testing.T) {
 	f := everyStep("agent", []string{"start-signal", "start-launched", "start-up", pointHold, "stop-down"})
 	assert.Equal(t, []string{
-		"start-signal kill in demote", "start-signal node", "start-launched kill in demote", "start-launched node", "start-up node",
+		"start-signal kill in monitor", "start-signal node", "start-launched kill in monitor", "start-launched node", "start-up node",
 		"promote-hold kill", "promote-hold node", "stop-down node",
 	}, f.Variants)
 }
@@ -72,9 +72,9 @@ func TestStepsOfAMode(t *testing.T) {
 	assert.True(t, ok)
 }
 
-// The steps of a start that a demotion comes by are those of starting the server as a standby, which both do.
+// The steps of a start that follows a demotion are those of starting the server as a standby, which both do.
 func TestStepsOfADemotionsStart(t *testing.T) {
-	assert.Contains(t, body(t, "demote.go", "startAndPublishEnd"), ".StartStandby(ctx)")
+	assert.Contains(t, body(t, "demoted/demoted.go", "StartIfDeferred"), ".StartStandby(ctx)")
 	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".startStandby(ctx, ")
 	assert.Contains(t, body(t, "server/start.go", "startStandby"), ".launchStandby(ctx, wait)")
 	passed := body(t, "server/start.go", "startStandby") + body(t, "server/start.go", "launchStandby")
@@ -97,14 +97,14 @@ func body(t *testing.T, file, name string) string {
 
 func TestKillingsByTheirNames(t *testing.T) {
 	for variant, k := range map[string]killing{
-		"promote-told kill":           {"promote-told", killAgent, ""},
-		"start-up node":               {"start-up", killNode, ""},
-		"start-signal kill in demote": {"start-signal", killAgent, demotion},
+		"promote-told kill":            {"promote-told", killAgent, ""},
+		"start-up node":                {"start-up", killNode, ""},
+		"start-signal kill in monitor": {"start-signal", killAgent, afterDemotion},
 	} {
 		assert.Equal(t, k, killingOf(variant))
 		assert.Equal(t, variant, k.String())
 	}
-	assert.Equal(t, "start-signal kill demote\n", killing{"start-signal", killAgent, demotion}.line())
+	assert.Equal(t, "start-signal kill monitor\n", killing{"start-signal", killAgent, afterDemotion}.line())
 	assert.Equal(t, "start-up node\n", killing{"start-up", killNode, ""}.line())
 }
 
@@ -122,7 +122,7 @@ func TestTriggersOfAFailpoint(t *testing.T) {
 	}
 	assert.Len(t, names("promote-told kill"), 3)
 	assert.Len(t, names("start-signal node"), 3)
-	demoted := names("start-signal kill in demote")
+	demoted := names("start-signal kill in monitor")
 	require.Len(t, demoted, 1)
 	assert.Contains(t, demoted[0], "switchover to ")
 	assert.Equal(t, []string{"stop and start of the whole cluster"}, names(pointNominate))

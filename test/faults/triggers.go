@@ -44,7 +44,7 @@ func (p *Play) triggersOf(ctx context.Context, k killing) []trigger {
 		return []trigger{p.lossWithTheArchive(ctx)}
 	}
 	everyday := p.triggers(ctx)
-	if k.within == demotion { // after a crash or a power loss nobody is demoted who goes on
+	if k.within == afterDemotion { // after a crash or a power loss nobody is demoted who goes on
 		return everyday[:1]
 	}
 	if slices.Contains(notInASwitchover, k.point) {

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/metadata"
 )
 
 // AwaitFirstStandby holds back a new primary's first monitor until a standby has connected, for timing.NewPrimaryWarmup at most. The
@@ -11,7 +12,11 @@ import (
 // write, or if commits need it to shorten the list.
 func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 	left := timing.NewPrimaryWarmup - pm.host.Now().Sub(pm.server.PromotedAt())
-	if left <= 0 || pm.DefersWork() && !pm.records.HasUnwrittenPromotion() || !pm.records.Stored().Record.CanCommitWith(pm.server.PromotedBy()) {
+	if left <= 0 {
+		return
+	}
+	writes := !pm.DefersWork() || pm.records.HasUnwrittenPromotion()
+	if !writes || !pm.records.Stored().Record.CanCommitWith(pm.server.PromotedBy()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(left, timing.NewPrimaryWarmup))
@@ -31,18 +36,21 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 // monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the old primary's score if the constraint
 // of a move is cleared early. The new scores abort that transition.
 func (pm *Monitor) AnnouncePromotion(ctx context.Context) {
-	if !pm.records.HasUnwrittenPromotion() {
+	promoted := !pm.server.PromotedAt().IsZero()
+	// Another action may have read the record, and so written it without the scores.
+	unscored := promoted && pm.req.Action == metadata.Notify && pm.scores.Last().Verified.IsZero()
+	if !unscored && !pm.records.HasUnwrittenPromotion() {
 		return
 	}
 	if _, err := pm.records.ReadBriefly(ctx); err != nil { // which writes it, or stores a later one
-		pm.log.Warnf("the CIB does not show this node's promotion yet: %v", err)
+		pm.log.Infof("the promotion record cannot be read: %v", err)
 	}
-	self, record, running := pm.req.Node(), pm.records.Stored().Record, pm.server.PromotedBy()
-	if record == nil || record.LastToldToPromote() != self {
-		return
+	self, record := pm.req.Node(), pm.records.Stored().Record
+	switch {
+	case record == nil || record.LastToldToPromote() != self:
+	case promoted:
+		pm.scores.PreferSelf(ctx, self, record.Node, pm.server.PromotedBy())
+	default: // the promotion has failed, and the score of a stopped old primary would hold up the next one
+		pm.scores.LowerOldPrimary(ctx, self, record.Node, pm.req.Transition().Voters)
 	}
-	if pm.server.PromotedAt().IsZero() { // the promotion has failed, and a stopped old primary's score would hold up the next one
-		running = pm.req.Transition().Voters
-	}
-	pm.scores.PreferSelf(ctx, self, record.Node, running)
 }

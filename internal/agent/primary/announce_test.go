@@ -34,6 +34,7 @@ func (c slowCIB) Property(ctx context.Context, resource string) (string, bool, e
 func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		written, failed bool // by the promotion
+		demotion        bool
 		later           string
 		cibErr          error
 		record, scores  bool // are written
@@ -41,6 +42,7 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 		"a planned promotion":         {record: true, scores: true},
 		"one that has failed":         {failed: true, record: true, scores: true},
 		"one that has written itself": {written: true, record: true},
+		"written, before a demotion":  {written: true, demotion: true, record: true, scores: true},
 		"the CIB has a later record":  {later: "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"},
 		"the CIB cannot be read":      {cibErr: errors.New("no connection"), scores: true},
 	} {
@@ -56,13 +58,16 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 			cluster.Record = cmp.Or(c.later, cluster.Record)
 			a.CRM = slowCIB{cluster, c.cibErr}
 			a.Next()
+			if c.demotion {
+				agenttest.NextAction(a, "notify", "type=pre", "operation=demote")
+			}
 			a.Primary.AnnouncePromotion(t.Context())
 			assert.Equal(t, c.record, cluster.Record == next.String(), cluster.Record)
 			if !c.scores {
 				assert.Equal(t, agenttest.ScoresOfA(), cluster.ScoreOf)
 				return
 			}
-			assert.Equal(t, election.ScorePrimary, cluster.ScoreOf["b"])
+			assert.Equal(t, !c.failed, cluster.ScoreOf["b"] == election.ScorePrimary)
 			assert.Less(t, cluster.ScoreOf["a"], election.ScorePrimary)
 		}))
 	}

@@ -143,7 +143,7 @@ func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
 		return
 	}
 	if rk.HasUnwrittenPromotion() {
-		if err := rk.writePromotion(ctx, r); err != nil {
+		if err := rk.writeStoredPromotion(ctx, r); err != nil {
 			rk.log.Warnf("the CIB does not show this node's promotion yet: %v", err)
 		}
 		return

@@ -36,11 +36,16 @@ func TestWhatIsAnUnwrittenPromotion(t *testing.T) {
 
 // A primary's monitor does not take the record from its cache then, and does not warn of an older CIB.
 func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
-	for mode, raised := range map[string]int{"": 0, metadata.SyncStrict: 1} {
-		t.Run("sync="+mode, func(t *testing.T) {
+	for name, c := range map[string]struct {
+		mode   string
+		quorum bool
+		raised int
+	}{"a fixed list": {"", true, 0}, "a managed list": {metadata.SyncStrict, true, 1}, "in a minority": {metadata.SyncStrict, false, 0}} {
+		t.Run(name, func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
+			cluster.ClusterState.Quorum = c.quorum
 			var log bytes.Buffer
-			a.Conf.Sync, a.Log = mode, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+			a.Conf.Sync, a.Log = c.mode, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
 			a.Records.CIBChanged() // only a later change counts
 			require.True(t, a.Records.StoreBegun(t.Context(), next))
 			require.Equal(t, agenttest.RecordOfA, cluster.Record)
@@ -49,7 +54,7 @@ func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, next.String(), read.String())
 			assert.Equal(t, next.String(), cluster.Record)
-			assert.Equal(t, raised, cluster.Preferred)
+			assert.Equal(t, c.raised, cluster.Preferred)
 			assert.NotContains(t, log.String(), "WARNING")
 			a.Killed()
 			assert.False(t, a.Records.HasUnwrittenPromotion())

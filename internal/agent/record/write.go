@@ -59,7 +59,7 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	var storeErr error
 	err := parallel.Beside(
 		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
-		func() error { return rk.writePromotion(ctx, next) })
+		func() error { return rk.writePromotion(ctx, next, rk.KeepsList()) })
 	return errors.Join(err, storeErr)
 }
 
@@ -74,18 +74,25 @@ func (rk *Keeper) StoreBegun(ctx context.Context, next election.Record) bool {
 // HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an earlier record
 // in the CIB.
 func (rk *Keeper) HasUnwrittenPromotion() bool {
-	own := rk.Stored().Record
-	if own == nil || len(own.Next) == 0 || own.LastToldToPromote() != rk.req.Node() {
-		return false
-	}
 	seen, err := election.ParseRecord(rk.state.Get().Record)
-	return err == nil && seen.Serial < own.Serial
+	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.req.Node())
 }
 
-// writePromotion writes the record of a promotion's beginning to the CIB. With a managed list it also raises admin_epoch, so that no
-// returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
-func (rk *Keeper) writePromotion(ctx context.Context, next election.Record) error {
-	if rk.KeepsList() {
+// writeStoredPromotion writes what StoreBegun has left out. This node may have been cut off since, and the CIB of a minority must not
+// come to count as the newest.
+func (rk *Keeper) writeStoredPromotion(ctx context.Context, next election.Record) error {
+	raise := rk.KeepsList()
+	if raise {
+		s, err := rk.crm.State(ctx)
+		raise = err == nil && s.Quorum
+	}
+	return rk.writePromotion(ctx, next, raise)
+}
+
+// writePromotion writes the record of a promotion's beginning to the CIB. For a managed list it is also told to raise admin_epoch, so
+// that no returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
+func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, raiseAdminEpoch bool) error {
+	if raiseAdminEpoch {
 		if err := rk.RaiseAdminEpoch(ctx); err != nil {
 			return err
 		}

@@ -35,6 +35,15 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 	}
 }
 
+// LowerOldPrimary is PreferSelf for a node whose promotion has failed. Its own score stays as that has left it.
+func (k *Keeper) LowerOldPrimary(ctx context.Context, self, old string, running []string) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	if err := k.lowerOldPrimary(ctx, self, old, running); err != nil {
+		k.log.Infof("the old primary may keep its promotion score: %v", err)
+	}
+}
+
 // lowerOldPrimary takes the primary's score from the old primary.
 func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running []string) error {
 	if old == "" || old == self {

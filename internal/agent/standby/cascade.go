@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// In a switchover the old primary becomes a standby before the virtual IP leaves it, so other nodes may reconnect to it. Neither end
+// If the old primary of a switchover is started before the virtual IP leaves it, other nodes may reconnect to it. Neither end
 // notices when the address moves. The WAL receiver waits for its keepalives. The walsender reaches the end of the old timeline, and
 // spins on a full core until wal_sender_timeout (seen on PostgreSQL 15). The next monitors end both.
 

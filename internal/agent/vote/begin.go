@@ -68,7 +68,7 @@ func (v *Voter) announce(ctx context.Context, a approval, record *election.Recor
 	if record != nil {
 		failpoint.Hit("promote-record")
 		planned := a.hasAllWAL && old == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
-		if planned && record.Anticipates(next, known) && v.records.StoreBegun(ctx, next) {
+		if planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next) {
 			return nil
 		}
 		old = cmp.Or(old, record.Node) // if the transition was aborted after the demotion, Pacemaker names no old primary

@@ -71,7 +71,7 @@ func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 const maxShutdownRecordSize = 256
 
 // stoppedPrimary returns the vote of the record's primary, and whether it counts. It is needed after a handover whose
-// transition was aborted, since Pacemaker names no old primary then. The vote counts until another promotion has begun. It
+// transition was aborted, since Pacemaker names no old primary then. The vote counts until the record shows another promotion. It
 // does not if the candidate has WAL from after that shutdown, as when somebody has started the old primary by hand. Nor does
 // it while another candidate that the old primary voted for is silent: the old primary is asked for an offline vote then.
 func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {

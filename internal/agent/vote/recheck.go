@@ -97,6 +97,7 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 
 // checkVotesUnchanged reads the votes again after the record shows that this promotion has begun. A node that withdrew its
 // vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
+// If the record is left to the first monitor, the old primary is down and sends nothing.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
 	// A node that replays or is stopped receives no WAL.
 	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness })
