@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -103,6 +104,11 @@ func (c *cluster) exchange(node, agent string) {
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
 			if err := c.InstallAgentOn(node, c.files[agent]); err != nil {
 				return err
+			}
+			if agent != newest && c.Config().Agent == lab.AgentPAF { // a step of "Back to PAF" in the manual
+				if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name", crm.VersionAttribute(lab.Resource)); err != nil {
+					return err
+				}
 			}
 			return lab.Pause(ctx, c.pause)
 		},
