@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -142,7 +143,7 @@ func (b *Box) readVotes(
 	}
 	var ballots map[string]string
 	if len(voted) > 0 {
-		if ballots, err = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot)); err != nil {
+		if ballots, err = b.readBallots(ctx, voted, positions); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -154,6 +155,18 @@ func (b *Box) readVotes(
 		}
 	}
 	return found, missing, nil
+}
+
+// readBallots returns the ballots, and removes from positions the votes that were withdrawn meanwhile. Without its ballot such a vote
+// would pass for PAF's, and no longer say that its node cannot be promoted.
+func (b *Box) readBallots(ctx context.Context, voted []string, positions map[string]string) (map[string]string, error) {
+	ballots, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot))
+	if err != nil || !slices.ContainsFunc(voted, func(node string) bool { return ballots[node] == "" }) {
+		return ballots, err
+	}
+	again, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
+	maps.DeleteFunc(positions, func(node, position string) bool { return ballots[node] == "" && again[node] != position })
+	return ballots, err
 }
 
 // parseVote combines a node's two attributes. A position without a ballot is a vote of PAF's. One with the ballot of another

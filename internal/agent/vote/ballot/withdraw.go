@@ -23,8 +23,13 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	err := parallel.Each([]string{attrVote, attrBallot, judge.AttrMisses}, func(name string) error {
-		return b.crm.DeletePrivate(ctx, self, b.req.Attribute(name))
+	err := parallel.Each([][]string{{attrVote, attrBallot}, {judge.AttrMisses}}, func(names []string) error {
+		for _, name := range names { // a vote without its ballot would pass for PAF's
+			if err := b.crm.DeletePrivate(ctx, self, b.req.Attribute(name)); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	if err != nil {
 		b.log.Infof("the vote of this node could not be taken back: %v", err)
