@@ -3,6 +3,8 @@ package ballot_test
 import (
 	"context"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -46,14 +48,19 @@ func TestAWithdrawnVoteDoesNotPassForPAFs(t *testing.T) {
 }
 
 func TestTheBallotIsWithdrawnLast(t *testing.T) {
-	a, cluster := agenttest.New(map[string]string{"b lsn_location-pgsqld": "2#500", "b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4"})
-	a.CRM = interrupted{cluster, func(name string) {
-		if name == "ballot-pgsqld" {
-			_, voted, _ := cluster.Private(t.Context(), "b", "lsn_location-pgsqld")
-			assert.False(t, voted)
-		}
-	}}
-	a.Wire()
-	require.True(t, a.Ballots.Withdraw(t.Context()))
-	assert.Empty(t, cluster.Attributes)
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster := agenttest.New(map[string]string{"b lsn_location-pgsqld": "2#500", "b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4"})
+		a.CRM = interrupted{cluster, func(name string) {
+			switch name {
+			case "lsn_location-pgsqld":
+				time.Sleep(10 * time.Millisecond) // this deletion is the slower one
+			case "ballot-pgsqld":
+				_, voted, _ := cluster.Private(t.Context(), "b", "lsn_location-pgsqld")
+				assert.False(t, voted)
+			}
+		}}
+		a.Wire()
+		require.True(t, a.Ballots.Withdraw(t.Context()))
+		assert.Empty(t, cluster.Attributes)
+	})
 }
