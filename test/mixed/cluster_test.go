@@ -12,7 +12,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/crm"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -105,8 +104,8 @@ func (c *cluster) exchange(node, agent string) {
 			if err := c.InstallAgentOn(node, c.files[agent]); err != nil {
 				return err
 			}
-			if agent != newest && c.Config().Agent == lab.AgentPAF { // a step of "Back to PAF" in the manual
-				if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name", crm.VersionAttribute(lab.Resource)); err != nil {
+			if agent != newest && c.Config().Agent == lab.AgentPAF {
+				if err := c.deleteAttributes(ctx, node); err != nil {
 					return err
 				}
 			}
@@ -115,6 +114,16 @@ func (c *cluster) exchange(node, agent string) {
 	})
 	c.has[node] = agent
 	require.Equal(c.t, before, c.look(), "after %s got %s", node, agent)
+}
+
+// deleteAttributes deletes what would make other nodes take PAF for this agent, as "Back to PAF" in the manual does.
+func (c *cluster) deleteAttributes(ctx context.Context, node string) error {
+	for _, name := range []string{"version", "stored"} {
+		if _, err := c.Run(ctx, node, "attrd_updater", "--private", "--delete", "--name", name+"-"+lab.Resource); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // look says what an exchange must not change.
