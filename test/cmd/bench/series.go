@@ -238,6 +238,9 @@ func (s *series) play(ctx context.Context, c *cluster, what string) (faultFigure
 	c.say(what)
 	runner := scenario.Runner{Lab: c.Lab, Settle: settle, Metered: true, Repair: c.Rebuild, CPU: c.agent.CPU,
 		SteadyFrom: func(ctx context.Context) time.Duration { return steady(ctx, c.Lab, what, c.turn, s.options.n) }}
+	if c.agent.Settings == migrated { // until then the standbys of a fresh cluster have not stored the record
+		runner.SteadyFrom = func(context.Context) time.Duration { return slowestMonitor + leastSteady }
+	}
 	if slices.Contains(heavy, what) {
 		runner.Settle *= 3
 	}
