@@ -47,37 +47,55 @@ func (v *Voter) begin(
 	next, _ := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
 	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
-	if err := v.announce(ctx, a, record, next, known); err != nil {
-		return reason.RecordNotWritten.Because(err)
-	}
-	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
-		return reason.RecordNotWritten.Because(err)
-	}
-	if err := v.checkVotesUnchanged(ctx, votes); err != nil {
-		return err
-	}
-	return v.checkNoNewWAL(ctx, me, votes, record)
+	return v.announce(ctx, a, rule, record, next, known)
 }
 
-// announce writes this node's score, and replaces the record by next. Either aborts Pacemaker's transition, and the virtual IP has to
-// wait for another one. So both are left to the first monitor if the old primary is down with no more WAL than this node, commits
-// need nothing of that monitor, and the stored votes stand in for the record.
-func (v *Voter) announce(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) error {
+// announce replaces the record by next, checks again that the promotion is safe, and then has the scores written.
+func (v *Voter) announce(
+	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
+) (err error) {
+	planned := v.storeIfPlanned(ctx, a, record, next, known)
+	if !planned && record != nil {
+		err = v.records.WriteBegun(ctx, next)
+	}
+	if err == nil {
+		err = v.list.PrepareForPromotion(ctx, rule, record)
+	}
+	if err != nil {
+		err = reason.RecordNotWritten.Because(err)
+	} else if err = v.checkVotesUnchanged(ctx, a.votes); err == nil {
+		if err = v.checkNoNewWAL(ctx, a.me, a.votes, record); err != nil {
+			return err // it may have suspended the scores
+		}
+	}
+	if !planned { // also after a refusal: the score of a stopped old primary would hold up the next promotion
+		v.preferSelf(ctx, a.me.Node, record)
+	}
+	return err
+}
+
+// storeIfPlanned stores next on this node alone, and reports whether it has. A record or a score in the CIB aborts Pacemaker's
+// transition, and the virtual IP has to wait for another one. So both are left to the first monitor if the old primary is down with no
+// more WAL than this node, commits need nothing of that monitor, and the stored votes stand in for the record.
+func (v *Voter) storeIfPlanned(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) bool {
+	if record == nil {
+		return false
+	}
+	failpoint.Hit("promote-record")
+	t := v.req.Transition()
+	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
+	return planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next)
+}
+
+// preferSelf writes the scores while PostgreSQL is promoted. That is soon enough: the DC awaits this action before it computes another
+// transition, and the action awaits them.
+func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Record) {
 	t := v.req.Transition()
 	old := t.OldPrimary
 	if record != nil {
-		failpoint.Hit("promote-record")
-		planned := a.hasAllWAL && old == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
-		if planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next) {
-			return nil
-		}
 		old = cmp.Or(old, record.Node) // if the transition was aborted after the demotion, Pacemaker names no old primary
 	}
-	v.background.Go(func() { v.scores.PreferSelf(ctx, a.me.Node, old, t.Voters) })
-	if record == nil {
-		return nil
-	}
-	return v.records.WriteBegun(ctx, next)
+	v.background.Go(func() { v.scores.PreferSelf(ctx, self, old, t.Voters) })
 }
 
 // checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had

@@ -1,15 +1,20 @@
 package vote_test
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // Only a planned promotion leaves the CIB alone. The old primary is a, the candidate b.
@@ -41,6 +46,8 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
+			a.DB = halted{Postgres: a.DB, end: func() wal.Position { return candidate.Position }}
+			a.Wire()
 			agenttest.NextAction(a, "promote", append(strings.Split(c.lists, ","), "promote_uname=b")...)
 			record, known := a.Records.Stored().Record, map[string]election.Knowledge{}
 			for _, node := range []string{"a", "c"} {
@@ -72,6 +79,69 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 			assert.Equal(t, next.String(), cluster.Record)
 			assert.Equal(t, election.ScorePrimary, cluster.ScoreOf["b"])
 			assert.Less(t, cluster.ScoreOf[c.lowered], election.ScorePrimary)
+		}))
+	}
+}
+
+// halted is a standby whose WAL receiver is halted, and has no unread data.
+type halted struct {
+	system.Postgres
+	end func() wal.Position
+}
+
+func (h halted) WALPosition(context.Context) (pg.WALPosition, error) {
+	return pg.WALPosition{End: h.end(), Complete: true}, nil
+}
+
+func (halted) UnreadSender() (string, error) { return "", nil }
+
+func (halted) ResumeReceiver() error { return nil }
+
+// withdrawing is a cluster in which c withdraws its vote just before the record is written.
+type withdrawing struct{ *agenttest.FakeCluster }
+
+func (c withdrawing) SetProperty(ctx context.Context, resource, value string) error {
+	return errors.Join(c.DeletePrivate(ctx, "c", "lsn_location-pgsqld"), c.FakeCluster.SetProperty(ctx, resource, value))
+}
+
+func TestTheScoresFollowTheLastCheck(t *testing.T) {
+	for name, c := range map[string]struct {
+		received  wal.LSN // since the vote
+		withdrawn bool
+		refusal   string
+		preferred bool
+	}{
+		"a promotion":                 {preferred: true},
+		"a vote is withdrawn":         {withdrawn: true, refusal: "taken back the vote", preferred: true},
+		"the old primary still sends": {received: 8, refusal: "0/1FC"},
+	} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			a, cluster, next := agenttest.BeforePromotion(t)
+			cluster.Attributes["c lsn_location-pgsqld"] = "2#500"
+			cluster.Attributes["c ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
+			a.DB = halted{Postgres: a.DB, end: func() wal.Position {
+				synctest.Wait()
+				assert.Equal(t, next.String(), cluster.Record)
+				assert.Equal(t, agenttest.ScoresOfA(), cluster.ScoreOf)
+				return wal.Position{Timeline: 2, LSN: candidate.Position.LSN + c.received}
+			}}
+			if c.withdrawn {
+				a.CRM = withdrawing{cluster}
+			}
+			a.Wire()
+			agenttest.NextAction(a, "promote", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a", "stop_uname=a", "promote_uname=b")
+			me, record := candidate, a.Records.Stored().Record
+			me.History, me.Serial = record.History, record.Serial
+
+			err := a.Voter.DecideAndAnnounce(t.Context(), me, record, next, nil)
+			a.Background.Wait()
+			if c.refusal == "" {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, c.refusal)
+			}
+			assert.Equal(t, c.preferred, cluster.ScoreOf["b"] == election.ScorePrimary)
+			assert.Less(t, cluster.ScoreOf["a"], election.ScorePrimary)
 		}))
 	}
 }

@@ -55,5 +55,5 @@ func (v *Voter) DecideAndAnnounce(
 	if err != nil {
 		return err
 	}
-	return v.announce(ctx, a, record, next, known)
+	return v.announce(ctx, a, next.Next[0].Rule, record, next, known)
 }
