@@ -15,7 +15,7 @@ const (
 	// retransmit only after a second.
 	dialTimeout = 50 * time.Millisecond
 
-	// dialInterval is the pause between connection attempts.
+	// dialInterval is the time from the beginning of one connection attempt to that of the next.
 	dialInterval = 20 * time.Millisecond
 
 	// queryInterval is the pause after a server has turned out not to be a new primary. It may be the one being promoted, and
@@ -40,15 +40,11 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	}
 	addresses := lookUp(ctx, configs)
 	self.hurried = true
-	for ctx.Err() == nil {
-		wait := dialInterval
-		if anyListens(ctx, addresses) {
-			if u, found = i.laterPrimary(ctx, self); found {
-				return u, true, nil
-			}
-			wait = queryInterval
+	for awaitListener(ctx, func(ctx context.Context) bool { return anyListens(ctx, addresses) }) {
+		if u, found = i.laterPrimary(ctx, self); found {
+			return u, true, nil
 		}
-		_ = command.Pause(ctx, wait)
+		_ = command.Pause(ctx, queryInterval)
 	}
 	return Upstream{}, false, nil
 }
@@ -80,6 +76,22 @@ func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
 		all = append(all, address{network, at})
 	}
 	return all
+}
+
+// awaitListener repeats a connection attempt until one succeeds, and returns false if ctx ends first. The attempts overlap: one that
+// began before an address has moved only runs into its timeout.
+func awaitListener(ctx context.Context, listens func(context.Context) bool) bool {
+	attempts, connected := context.WithCancel(ctx)
+	defer connected()
+	for attempts.Err() == nil {
+		go func() {
+			if listens(attempts) {
+				connected()
+			}
+		}()
+		_ = command.Pause(attempts, dialInterval)
+	}
+	return ctx.Err() == nil
 }
 
 func anyListens(ctx context.Context, addresses []address) bool {
