@@ -98,14 +98,22 @@ var clusterConditions = []Condition{
 			return report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", "crm_attribute -n maintenance-mode -v false")
 		}},
 	{Code: "transition", Check: "transition", Level: LevelWarning, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case { return d.underWay("") }},
+		Find: func(d *Diagnosis) []Case { return d.underWay(d.State.UnderWay("")) }},
 	{Code: "transition-of-resource", Check: "transition", Level: LevelWarning, Blocks: BlocksRejoin,
-		Find: func(d *Diagnosis) []Case { return d.underWay(d.Resource.Name) }},
+		Find: func(d *Diagnosis) []Case { return d.underWay(awaitedByRejoin(d)) }},
 }
 
-// underWay reports the pending actions of a resource, or of all resources if the name is empty.
-func (d *Diagnosis) underWay(resource string) []Case {
-	busy := crm.Actions(d.State.UnderWay(resource))
+// awaitedByRejoin returns the resource's pending actions, but for the stop of this node's instance if none of its processes is left.
+// That stop follows every refused start, and changes no data.
+func awaitedByRejoin(d *Diagnosis) []crm.Instance {
+	return slices.DeleteFunc(d.State.UnderWay(d.Resource.Name), func(i crm.Instance) bool {
+		return i.Node == d.Node && i.Pending == crm.Stopping && d.rejoin != nil && d.rejoin.Stopped()
+	})
+}
+
+// underWay reports the pending actions of instances.
+func (d *Diagnosis) underWay(instances []crm.Instance) []Case {
+	busy := crm.Actions(instances)
 	if !d.Live() {
 		return nil
 	}

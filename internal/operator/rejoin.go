@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 )
 
@@ -44,7 +45,10 @@ func rejoin(ctx context.Context, c *call, a consent, o rejoinOptions) (ExitCode,
 }
 
 func rejoinBy(ctx context.Context, c *call, a consent, o rejoinOptions, s survey.Surveyor) (ExitCode, error) {
-	return runProcedure(ctx, c, a, &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun})
+	o.lockFirst = a.yes && !a.dryRun
+	p := &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun}
+	defer func() { p.found.unlock() }()
+	return runProcedure(ctx, c, a, p)
 }
 
 // rejoinProcedure is the procedure of pgsqlms rejoin.
@@ -54,7 +58,7 @@ type rejoinProcedure struct {
 	o      rejoinOptions
 	dryRun bool
 
-	found survey.RejoinFacts
+	found plannedRejoin
 	v     rejoinView
 }
 
@@ -63,8 +67,9 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 	if p.dryRun {
 		idle = nil
 	}
-	facts, plan, err := planForRejoin(ctx, p.s, p.o, p.c.now, idle)
-	p.found = facts
+	var err error
+	p.found, err = planForRejoin(ctx, p.s, p.o, p.c.now, idle)
+	facts, plan := p.found.facts, p.found.plan
 	p.v = rejoinView{
 		rejoinPlan: plan, Taken: facts.Taken, Resource: facts.Resource.Clone, primitive: facts.Resource.Name, DryRun: p.dryRun,
 	}
@@ -85,52 +90,73 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 
 func (p *rejoinProcedure) planText(s console.Style) string { return p.v.planText(s) }
 
-// recheck leaves the check to rejoiner.execute. That makes it under the lock of the data directory, and also without a
-// confirmation, because another rejoin may have run in between.
+// recheck leaves the check to rejoiner.execute, which makes it under the lock of the data directory.
 func (p *rejoinProcedure) recheck(context.Context) (outcome, error) { return proceed, nil }
 
 func (p *rejoinProcedure) execute(ctx context.Context) (ExitCode, error) {
-	return newRejoiner(p.c, p.s, p.o, p.found, p.v).execute(ctx)
+	r := newRejoiner(p.c, p.s, p.o, p.found.facts, p.v)
+	r.planLock = p.found.lock
+	return r.execute(ctx)
 }
 
 func (p *rejoinProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c, o) }
 
+// plannedRejoin is a plan with the facts from which it was made.
+type plannedRejoin struct {
+	facts survey.RejoinFacts
+	plan  rejoinPlan
+	lock  *pgrejoin.Rejoin // held since before the data were inspected; nil if it is not
+}
+
+// unlock releases the lock, if it is held.
+func (p *plannedRejoin) unlock() {
+	if p.lock != nil {
+		p.lock.Close()
+		p.lock = nil
+	}
+}
+
 // planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because there
-// always are some right after a failure.
-func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now func() time.Time, idle *idleWait) (facts survey.RejoinFacts, plan rejoinPlan, err error) {
+// always are some right after a failure. It keeps the lock only for a plan that can be executed.
+func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now func() time.Time, idle *idleWait) (p plannedRejoin, err error) {
 	idle.retry(ctx, func() (survey.Survey, bool) {
-		facts, plan, err = planOnce(ctx, s, o, now())
-		return facts.Survey, err == nil && plan.Refused && !plan.Nothing
+		if p, err = planOnce(ctx, s, o, now()); err != nil || p.plan.Refused || p.plan.Nothing {
+			p.unlock()
+		}
+		return p.facts.Survey, err == nil && p.plan.Refused && !p.plan.Nothing
 	})
-	return facts, plan, err
+	return p, err
 }
 
 // planOnce surveys and plans once. It queries the primary's size, which is slow, only if the plan depends on it.
-func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (survey.RejoinFacts, rejoinPlan, error) {
-	facts, err := surveyForRejoin(ctx, s, now)
-	if err != nil {
-		return facts, rejoinPlan{}, err
+func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
+	if o.lockFirst {
+		p.facts.Survey, p.lock, err = s.LookLocked(ctx, now)
+	} else {
+		p.facts.Survey, err = s.Look(ctx, now)
 	}
-	plan := planRejoin(facts, o)
-	if !plan.BySize || facts.SQLErr != nil {
-		return facts, plan, nil
+	if err == nil {
+		p.facts, err = surveyForRejoin(ctx, p.facts.Survey)
+	}
+	if err != nil {
+		return p, err
+	}
+	if p.plan = planRejoin(p.facts, o); !p.plan.BySize || p.facts.SQLErr != nil {
+		return p, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, survey.SizeWait)
 	defer cancel()
-	facts.UpstreamSize, _ = facts.Instance.AskSize(bounded, facts.From)
+	p.facts.UpstreamSize, _ = p.facts.Instance.AskSize(bounded, p.facts.From)
 	if ctx.Err() != nil {
-		return facts, plan, errNothingDone
+		return p, errNothingDone
 	}
-	return facts, planRejoin(facts, o), nil
+	p.plan = planRejoin(p.facts, o)
+	return p, nil
 }
 
-// surveyForRejoin surveys the cluster, this node's data and the primary. An error that wraps survey.ErrHangs means that the
-// storage hangs, which new data would not cure.
-func surveyForRejoin(ctx context.Context, s survey.Surveyor, now time.Time) (survey.RejoinFacts, error) {
-	found, err := s.Look(ctx, now)
-	if err != nil {
-		return survey.RejoinFacts{Survey: found}, err
-	}
+// surveyForRejoin adds this node's data and the primary to a survey. An error that wraps survey.ErrHangs means that the storage
+// hangs, which new data would not cure.
+func surveyForRejoin(ctx context.Context, found survey.Survey) (survey.RejoinFacts, error) {
 	if found.Instance.Instance == nil {
 		return survey.RejoinFacts{Survey: found}, found.Local.Err // the resource's parameters are invalid
 	}
@@ -153,4 +179,5 @@ type rejoinOptions struct {
 	checkpoint bool // request an immediate checkpoint
 	fromBackup bool // restore the new copy from a backup
 	onlyRewind bool // do not fall back to a new copy if pg_rewind fails
+	lockFirst  bool // make the plan under the lock, because nobody is asked to confirm it
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"pgsqlms/internal/diagnosis"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
@@ -74,10 +75,12 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 			return r.cloneInstead(ctx, err)
 		}
 	}
-	r.clearFailuresEarly(ctx)
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
+	var clearing sync.WaitGroup
+	clearing.Go(func() { r.clearFailuresEarly(ctx) })
+	defer clearing.Wait()
 	if err := r.runRewind(func() error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }); err != nil {
 		return r.cloneInstead(ctx, err)
 	}

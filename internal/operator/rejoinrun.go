@@ -21,6 +21,7 @@ const (
 	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
 	streamWait        = 2 * time.Minute  // for a running standby to stream, in addition to its start timeout
 	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
+	planValidity      = 3 * time.Second  // of a plan that was made under the lock; the command may have been suspended since
 )
 
 // checkpointHint is added to messages about waiting for the primary's checkpoint.
@@ -32,6 +33,8 @@ type rejoiner struct {
 	crm   *crm.Cluster
 	found survey.RejoinFacts
 	v     rejoinView
+
+	planLock *pgrejoin.Rejoin // the lock under which the plan was made, if any; execute takes it over
 
 	checkpoint bool // request an immediate checkpoint of the primary
 	automatic  bool // the repair process runs it
@@ -69,7 +72,9 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.found.Instance.Report(ctx) }
 	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.found.Instance.AskPrimary(ctx) }
 	r.replan = func(ctx context.Context) (survey.RejoinFacts, rejoinPlan, error) {
-		return planForRejoin(ctx, s, o, c.now, &idleWait{cluster: s.Cluster, say: func(line string) { r.say("%s", line) }})
+		o.lockFirst = false // it is held by now
+		p, err := planForRejoin(ctx, s, o, c.now, &idleWait{cluster: s.Cluster, say: func(line string) { r.say("%s", line) }})
+		return p.facts, p.plan, err
 	}
 	r.meter = console.Meter{Terminal: c.Terminal, Columns: c.style().Columns, Now: c.now}
 	if c.output == outputText {
@@ -78,18 +83,24 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 	return r
 }
 
-// execute locks the data directory, checks the plan again, bans the resource from this node, makes the new data, and
-// removes the ban. The ban is removed on every path, even after ctx has ended.
+// execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource from this
+// node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended.
 func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()
 	defer stop()
 	var err error
-	if r.work, err = r.found.Instance.LockRejoin(); err != nil {
-		return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
+	r.work, r.planLock = r.planLock, nil
+	current := r.work != nil && r.began.Sub(r.found.Taken) < planValidity && ctx.Err() == nil
+	if r.work == nil {
+		if r.work, err = r.found.Instance.LockRejoin(); err != nil {
+			return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
+		}
 	}
 	defer r.work.Close()
-	if o := r.recheckLocked(ctx); o != proceed {
-		return r.v.endUnchanged(r.c, o, r.v.Reason)
+	if !current {
+		if o := r.recheckLocked(ctx); o != proceed {
+			return r.v.endUnchanged(r.c, o, r.v.Reason)
+		}
 	}
 	uninterrupted := context.WithoutCancel(ctx)
 	r.c.constraint.Store(&activeConstraint{constraint: r.v.constraint(), remove: r.unbanOnce, byHand: r.v.clearByHand(), rest: "whatever it has made in " + r.work.Dir() +

@@ -104,7 +104,7 @@ type repairer struct {
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) ExitCode {
 	for pause := firstRepairPause; ; pause = min(2*pause, longestRepairPause) {
-		found, now := r.judge(ctx)
+		found, now := r.judge(ctx, pause == firstRepairPause)
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		} else if r.removeStaleBan(ctx, found) {
@@ -157,14 +157,21 @@ type repairSurvey struct {
 	repair.Facts
 	plan    rejoinPlan
 	options rejoinOptions
+	lock    *pgrejoin.Rejoin // see plannedRejoin
 }
 
-// judge plans a rejoin, and decides whether it may run automatically.
-func (r *repairer) judge(ctx context.Context) (found repairSurvey, now repair.Verdict) {
-	idle := &idleWait{cluster: r.s.Cluster, say: r.c.say}
-	var err error
-	found.options = rejoinOptions{checkpoint: true, automatic: true}
-	found.RejoinFacts, found.plan, err = planForRejoin(ctx, r.s, found.options, r.c.now, idle)
+// judge plans a rejoin, and decides whether it may run automatically. Only the first plan is made under the lock: while the process
+// waits for an obstacle, it must not be in the way of a person's rejoin. The lock is kept only for a repair.
+func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, now repair.Verdict) {
+	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
+	p, err := planForRejoin(ctx, r.s, found.options, r.c.now, &idleWait{cluster: r.s.Cluster, say: r.c.say})
+	defer func() {
+		if !now.Repair {
+			p.unlock()
+		}
+		found.lock = p.lock
+	}()
+	found.RejoinFacts, found.plan = p.facts, p.plan
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
@@ -185,12 +192,16 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	entry := past.Entry{
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
+	if found.lock != nil {
+		defer found.lock.Close()
+	}
 	if err := past.Append(r.journal, entry); err != nil { // the journal counts the attempts
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
 	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	v := rejoinView{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
 	w := r.rejoin(found, v)
+	w.planLock = found.lock
 	_, err := w.execute(ctx)
 	if err != nil {
 		r.log.Infof("repair: %v", err)

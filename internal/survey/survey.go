@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 )
@@ -132,6 +133,22 @@ func NewSurveyor(environment []string, resource string) Surveyor {
 // Look takes a full survey. It fails only if the cluster has no resource to look at, or several: then there is nothing to
 // show.
 func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
+	return s.lookWith(ctx, now, func(Instance) {})
+}
+
+// LookLocked is Look that takes the lock of a rejoin before it inspects this node's instance. The lock is nil if it cannot be had,
+// which a later attempt reports. Otherwise the caller closes it, also after an error.
+func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock *rejoin.Rejoin, err error) {
+	f, err = s.lookWith(ctx, now, func(i Instance) {
+		if held, err := i.LockRejoin(); err == nil {
+			lock = held
+		}
+	})
+	return f, lock, err
+}
+
+// lookWith is Look, and calls first before any query of this node's instance.
+func (s Surveyor) lookWith(ctx context.Context, now time.Time, first func(Instance)) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
 	f, err := s.Begin(ctx, now)
@@ -149,6 +166,7 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 		asked.Wait()
 		return f, nil
 	}
+	first(f.Instance)
 	f.askLocal(ctx)
 	if f.Local.OK() {
 		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })
