@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -32,19 +33,19 @@ func (v *Voter) gather(ctx context.Context, self string, t election.Transition) 
 	if t.Kind == election.Switchover { // where nobody has to vote
 		votes = v.ballots.PresentTimelines
 	}
-	return v.gatherWith(ctx, self, t, votes)
+	var found []election.Vote
+	err := parallel.Beside(
+		func() { e = v.gatherFromStopped(ctx, self, t) },
+		func() (err error) { found, err = votes(ctx, action.Without(t.Voters, self)); return err })
+	e.votes, e.votesErr = found, err
+	return e
 }
 
-// gatherWith is gather with the given way to read the votes.
-func (v *Voter) gatherWith(
-	ctx context.Context, self string, t election.Transition, votes func(context.Context, []string) ([]election.Vote, error),
-) (e evidence) {
+// gatherFromStopped is the part of gather that concerns the instances which do not run.
+func (v *Voter) gatherFromStopped(ctx context.Context, self string, t election.Transition) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.ends, e.endsErr = v.ballots.ShutdownLSNs(ctx) })
-	running.Go(func() { // without them the election waits
-		e.offline, _ = v.ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
-	})
-	e.votes, e.votesErr = votes(ctx, action.Without(t.Voters, self))
+	e.offline, _ = v.ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) // without them the election waits
 	running.Wait()
 	return e
 }

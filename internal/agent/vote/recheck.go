@@ -104,12 +104,11 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) 
 	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}
-	present, err := v.ballots.PresentVotes(ctx, election.NodesOf(votes))
+	unchanged, err := v.ballots.StillPublished(ctx, votes)
 	if err != nil {
 		return reason.VotesUnavailable.Because(err)
 	}
-	same := func(a, b election.Vote) bool { return a.Node == b.Node && a.Ballot() == b.Ballot() }
-	if !slices.EqualFunc(votes, present, same) {
+	if !unchanged {
 		return reason.VotesUnavailable.Because(errVotesChanged)
 	}
 	return nil

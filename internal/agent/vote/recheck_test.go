@@ -17,6 +17,8 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	require.Len(t, votes, 2)
 	require.NoError(t, a.Voter.CheckVotesUnchanged(t.Context(), votes))
 
+	cluster.Attributes["c ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
+	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "another one is being published")
 	cluster.Attributes["c lsn_location-pgsqld"] = "2#502"
 	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "another one")
 	delete(cluster.Attributes, "c lsn_location-pgsqld")

@@ -30,11 +30,10 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	var me election.Vote
 	var record *election.Record
 	err := parallel.Beside(
-		func() { e = v.gatherWith(ctx, self, t, v.ballots.EarlyVotes) },
+		func() { e = v.gatherFromStopped(ctx, self, t) },
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
-	if err == nil && e.votesErr == nil && len(e.votes) < len(voters) { // more may have come while this node read its own
-		e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
-	}
+	// The others need as long for their votes, so an earlier query would only take the CPU from them.
+	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
 	if e.attrdHangs() {
 		v.banPromotion(ctx)
 	}

@@ -1,6 +1,7 @@
 package ballot
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -80,6 +82,25 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 	defer cancel()
 	found, _, err := b.readVotes(ctx, nodes, false)
 	return inOrder(nodes, found), err
+}
+
+// StillPublished reports whether each of the votes is published as it was. It reads their two attributes at the same time: a vote that
+// is just being replaced or withdrawn differs in one of them, or has not changed yet.
+func (b *Box) StillPublished(ctx context.Context, votes []election.Vote) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	var positions, ballots map[string]string
+	var ballotsErr error
+	err := parallel.Beside(
+		func() { ballots, ballotsErr = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot)) },
+		func() (err error) { positions, err = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote)); return err })
+	if err = cmp.Or(err, ballotsErr); err != nil {
+		return false, err
+	}
+	return !slices.ContainsFunc(votes, func(was election.Vote) bool {
+		now, err := b.parseVote(was.Node, positions[was.Node], ballots[was.Node])
+		return err != nil || now.Ballot() != was.Ballot()
+	}), nil
 }
 
 // PresentTimelines returns the published votes without their ballots. A switchover needs only the timeline numbers that other
