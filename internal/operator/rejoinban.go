@@ -1,10 +1,12 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -17,15 +19,15 @@ func (r *rejoiner) ban(ctx context.Context) error {
 	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.v.Node)
 	ctx, cancel := context.WithTimeout(ctx, constraintWait)
 	defer cancel()
+	var cib crm.CIB
+	var cibErr error
+	var reading sync.WaitGroup
+	reading.Go(func() { cib, cibErr = r.crm.CIB(ctx) })
 	state, err := r.crm.State(ctx)
-	if err == nil {
+	if reading.Wait(); err == nil {
 		err = r.stillPrimary(state)
 	}
-	if err != nil {
-		return fmt.Errorf("%w; nothing was done", err)
-	}
-	cib, err := r.crm.CIB(ctx)
-	if err != nil {
+	if err = cmp.Or(err, cibErr); err != nil {
 		return fmt.Errorf("%w; nothing was done", err)
 	}
 	if slices.ContainsFunc(cib.Locations, r.isOurs) {
