@@ -159,8 +159,25 @@ func (r *report) gapBudgets(a agent) []budget {
 		r.all(judged("postmaster killed: acted on within 50 ms", a, known, known <= 0.05, "%.0f ms at most", known*1000), whatKillPG),
 		r.all(judged(fmt.Sprintf("node lost: token + consensus + fencing + %.1f s at most", lossSlack), a, loss, loss <= lossSlack,
 			"%.2f s beside these at most", loss), whatKillNode),
+		r.fencedBudget(a),
 		r.all(judged("node lost with dirty buffers on the voters: within 1 s of the one without", a, more, more <= 1,
 			"%+.2f s, %.0f MB dirty at least", more, r.leastDirty(a.Name)), whatKillNodeDirty, whatKillNodeClean))
+}
+
+// fencedBudget limits the time from the fencing's answer to the first commit.
+func (r *report) fencedBudget(a agent) budget {
+	const limit = 0.5
+	after := summarize(r.over(whatKillNode, a.Name, func(f faultFigures) (float64, bool) {
+		if f.Loss == nil || !f.Loss.complete() {
+			return 0, false
+		}
+		return f.Gap - f.Loss.FenceConfirmed, true
+	}))
+	if after.N == 0 {
+		after.Median = math.NaN()
+	}
+	what := fmt.Sprintf("node lost: the first commit within %.1f s of the fencing's answer", limit)
+	return r.all(judged(what, a, after.Median, after.Median <= limit, "%.2f s", after.Median), whatKillNode)
 }
 
 // programBudgets are half of what the agent of commit 43b5798 started, the address's programs included: medians of three turns.

@@ -36,6 +36,7 @@ func TestBudgets(t *testing.T) {
 		"kill-node: below 0.6 of paf":                                               "met: 0.50",
 		"postmaster killed: crash recovery + 1.5 s at most":                         "met: 1.00 s beside it at most",
 		"node lost: token + consensus + fencing + 0.7 s at most":                    "met: 0.30 s beside these at most",
+		"node lost: the first commit within 0.5 s of the fencing's answer":          "not met: 0.90 s",
 		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":    "not measured: -",
 		"node lost with dirty buffers on the voters: within 1 s of the one without": "not met: +1.50 s, 2048 MB dirty at least",
 		"switchover: 82 programs at most":                                           "not measured: -",

@@ -9,6 +9,7 @@
 //
 //   - make bench: the light four (monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the repairs,
 //     three turns; no turn begins after 90 min (-for); 55 min, 3 min more the first time, and 18 GB of disk
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md in one run; 40 min, 18 GB of disk
 //   - bin/bench -what repairs -settings equal -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb); 15 min
 //   - bin/bench -what heavy -n 3 -for 2h: switchover-load, kill-pg-dirty, kill-node-clean, kill-node-dirty, kill-node-backlog; 100
 //     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
@@ -273,7 +274,7 @@
 // a healthy monitor at most 1/20 of PAF's CPU, no forked process, less than 25 MB; one every second less than 1 % of a
 // core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on within
 // 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5 s; a lost node below 0.6 of PAF's, and at most
-// corosync's token and consensus, the fencing and 0.7 s; dirty buffers 1 s more than clean ones; an election less than 50 ms
+// corosync's token and consensus, the fencing and 0.7 s, with 0.5 s from the fencing's answer on; dirty buffers 1 s more than clean ones; an election less than 50 ms
 // more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
 // and with equal settings below 0.45 of Patroni in a switchover (1 with less CPU, 0.8 under load) and 0.9 in the rest. With PAF's

@@ -109,8 +109,9 @@ type options struct {
 	turns     []int // those of the n that are played
 	monitors  int
 	agents    []agent
-	sooner    time.Duration // after this no further turn begins
-	detection time.Duration // of equal settings
+	only      map[string][]string // by an agent's name: the part of what that is measured with it; all if it has no entry
+	sooner    time.Duration       // after this no further turn begins
+	detection time.Duration       // of equal settings
 	dirtyMB   int
 	loadMB    int
 	backlogMB int
@@ -131,12 +132,13 @@ type options struct {
 
 func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
-	var from, what, turns, agents, settings, cpus, instances, nodes, repairMB string
+	var from, published, what, turns, agents, settings, cpus, instances, nodes, repairMB string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&from, "from", "", "comma-separated: files that -json wrote; measure nothing, and print and save what is in all of them")
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
 		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), two-nodes (the last seven), all")
+	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
 	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
@@ -169,10 +171,14 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		return o, nil
 	}
 	var errs [8]error
-	o.what, errs[0] = chosen(what)
-	shares, err := numbers("cpu", cpus, 5, 100)
-	errs[5] = err
-	o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
+	if published != "" {
+		errs[0] = o.choosePublished(published, flags)
+	} else {
+		var shares []int
+		o.what, errs[0] = chosen(what)
+		shares, errs[5] = numbers("cpu", cpus, 5, 100)
+		o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
+	}
 	errs[6] = o.detectionIsEqual()
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
 	o.nodes, errs[3] = numbers("nodes", nodes, 2, 9)

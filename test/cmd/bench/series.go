@@ -32,7 +32,7 @@ func (s *series) run(ctx context.Context) error {
 	for _, turn := range s.options.turns {
 		for _, part := range parts {
 			for _, a := range s.options.agents {
-				what := slices.DeleteFunc(among(part.what, s.options.what), func(what string) bool { return !a.can(what) })
+				what := slices.DeleteFunc(among(part.what, s.options.what), func(what string) bool { return !s.options.measures(a, what) })
 				if len(what) == 0 {
 					continue
 				}
