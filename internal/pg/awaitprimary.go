@@ -78,8 +78,8 @@ func lookUp(ctx context.Context, configs []*pgconn.Config) []address {
 	return all
 }
 
-// awaitListener repeats a connection attempt until one succeeds, and returns false if ctx ends first. The attempts overlap: one that
-// began before an address has moved only runs into its timeout.
+// awaitListener repeats a connection attempt until one succeeds, and returns false if ctx ends first. The attempts overlap, because
+// one that began before an address moved would delay the next one until its timeout.
 func awaitListener(ctx context.Context, listens func(context.Context) bool) bool {
 	attempts, connected := context.WithCancel(ctx)
 	defer connected()

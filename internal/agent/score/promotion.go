@@ -14,7 +14,7 @@ import (
 // PreferSelf gives this node the primary's score, lowers that of the old primary, if any, and waits until the CIB has them. running
 // are the nodes that run an instance.
 //
-// It goes with writing the record, which makes Pacemaker compute a transition, often before the new primary has scored all
+// It follows the writing of the record, which makes Pacemaker compute a transition, often before the new primary has scored all
 // nodes. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
 // move prevents that, and somebody may clear it meanwhile.
 func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []string) {

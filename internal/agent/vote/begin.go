@@ -53,25 +53,22 @@ func (v *Voter) begin(
 // announce replaces the record by next, checks again that the promotion is safe, and then has the scores written.
 func (v *Voter) announce(
 	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
-) (err error) {
-	planned := v.storeIfPlanned(ctx, a, record, next, known)
-	if !planned && record != nil {
-		err = v.records.WriteBegun(ctx, next)
-	}
-	if err == nil {
-		err = v.list.PrepareForPromotion(ctx, rule, record)
-	}
-	if err != nil {
-		err = reason.RecordNotWritten.Because(err)
-	} else if err = v.checkVotesUnchanged(ctx, a.votes); err == nil {
-		if err = v.checkNoNewWAL(ctx, a.me, a.votes, record); err != nil {
-			return err // it may have suspended the scores
+) error {
+	if !v.storeIfPlanned(ctx, a, record, next, known) {
+		defer v.preferSelf(ctx, a.me.Node, record) // also after a refusal: the score of a stopped old primary would hold up the next promotion
+		if record != nil {
+			if err := v.records.WriteBegun(ctx, next); err != nil {
+				return reason.RecordNotWritten.Because(err)
+			}
 		}
 	}
-	if !planned { // also after a refusal: the score of a stopped old primary would hold up the next promotion
-		v.preferSelf(ctx, a.me.Node, record)
+	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
+		return reason.RecordNotWritten.Because(err)
 	}
-	return err
+	if err := v.checkVotesUnchanged(ctx, a.votes); err != nil {
+		return err
+	}
+	return v.checkNoNewWAL(ctx, a.me, a.votes, record)
 }
 
 // storeIfPlanned stores next on this node alone, and reports whether it has. A record or a score in the CIB aborts Pacemaker's
@@ -87,9 +84,12 @@ func (v *Voter) storeIfPlanned(ctx context.Context, a approval, record *election
 	return planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next)
 }
 
-// preferSelf writes the scores while PostgreSQL is promoted. That is soon enough: the DC awaits this action before it computes another
-// transition, and the action awaits them.
+// preferSelf writes the scores while PostgreSQL is promoted, unless abandonPromotion has suspended them. That is soon enough: the DC
+// awaits this action before it computes another transition, and the action awaits the scores.
 func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Record) {
+	if v.abandoned {
+		return
+	}
 	t := v.req.Transition()
 	old := t.OldPrimary
 	if record != nil {

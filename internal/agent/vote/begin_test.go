@@ -87,11 +87,14 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 type halted struct {
 	system.Postgres
 	end func() wal.Position
+	err error
 }
 
 func (h halted) WALPosition(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: h.end(), Complete: true}, nil
+	return pg.WALPosition{End: h.end(), Complete: true}, h.err
 }
+
+func (halted) Recovers() (bool, error) { return false, nil }
 
 func (halted) UnreadSender() (string, error) { return "", nil }
 
@@ -108,18 +111,20 @@ func TestTheScoresFollowTheLastCheck(t *testing.T) {
 	for name, c := range map[string]struct {
 		received  wal.LSN // since the vote
 		withdrawn bool
+		queryErr  error
 		refusal   string
 		preferred bool
 	}{
-		"a promotion":                 {preferred: true},
-		"a vote is withdrawn":         {withdrawn: true, refusal: "taken back the vote", preferred: true},
-		"the old primary still sends": {received: 8, refusal: "0/1FC"},
+		"a promotion":                  {preferred: true},
+		"a vote is withdrawn":          {withdrawn: true, refusal: "taken back the vote", preferred: true},
+		"the instance does not answer": {queryErr: errors.New("no connection"), refusal: "no connection", preferred: true},
+		"the old primary still sends":  {received: 8, refusal: "0/1FC"},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
 			cluster.Attributes["c lsn_location-pgsqld"] = "2#500"
 			cluster.Attributes["c ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
-			a.DB = halted{Postgres: a.DB, end: func() wal.Position {
+			a.DB = halted{Postgres: a.DB, err: c.queryErr, end: func() wal.Position {
 				synctest.Wait()
 				assert.Equal(t, next.String(), cluster.Record)
 				assert.Equal(t, agenttest.ScoresOfA(), cluster.ScoreOf)

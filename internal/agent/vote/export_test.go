@@ -57,3 +57,7 @@ func (v *Voter) DecideAndAnnounce(
 	}
 	return v.announce(ctx, a, next.Next[0].Rule, record, next, known)
 }
+
+func (v *Voter) YieldToBetterCandidate(ctx context.Context) error {
+	return v.yieldToBetterCandidate(ctx, v.req.Node(), v.req.Transition())
+}

@@ -133,6 +133,7 @@ func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 // abandonPromotion leaves the role to the old primary, which is alive, and returns why. It resumes this node's WAL receiver.
 // Nobody is promoted until the standbys find that there is no primary.
 func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
+	v.abandoned = true
 	v.status.ShowText(ctx, why.Error())
 	if err := v.scores.Suspend(ctx, v.req.CachedNodeName()); err != nil {
 		v.log.Warnf("Pacemaker may try the same promotion again: %v", err)

@@ -49,6 +49,7 @@ type Voter struct {
 	catchUp    *catchup.Runner
 
 	stopsInDoubt bool // more nodes may be stopped than this action's lists say; see CompleteStops
+	abandoned    bool // this action has left the role to the old primary; see abandonPromotion
 }
 
 // New returns the Voter of one action.

@@ -32,9 +32,9 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	err := parallel.Beside(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
-	// The others need as long for their votes, so an earlier query would only take the CPU from them.
+	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
 	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
-	if e.attrdHangs() {
+	if e.attrdHangs() && ctx.Err() == nil { // otherwise the action's time is over
 		v.banPromotion(ctx)
 	}
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {

@@ -59,7 +59,7 @@ func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, erro
 // earlyVotesTimeout is how long EarlyVotes waits. All nodes vote at once, within some tens of milliseconds, in notifications
 // that Pacemaker waits for anyway. But under load it runs one notification after the other (load-threshold), and the others
 // may then come after this one.
-const earlyVotesTimeout = 400 * time.Millisecond
+const earlyVotesTimeout = 800 * time.Millisecond
 
 // EarlyVotes waits briefly for the votes of all given nodes. If one is still missing then, it returns none.
 func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
@@ -84,7 +84,7 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 	return inOrder(nodes, found), err
 }
 
-// StillPublished reports whether each of the votes is published as it was. It reads their two attributes at the same time: a vote that
+// StillPublished reports whether all votes are still published unchanged. It reads their two attributes at the same time: a vote that
 // is just being replaced or withdrawn differs in one of them, or has not changed yet.
 func (b *Box) StillPublished(ctx context.Context, votes []election.Vote) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
