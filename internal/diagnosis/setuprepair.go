@@ -26,6 +26,7 @@ func (j *checker) repairNeeds() {
 	j.add("repair-role", check, j.Node, n.Source.Allowed, LevelWarning, "the role in primary_conninfo "+map[bool]string{true: "may", false: "may not"}[n.Source.Allowed]+" run pg_rewind",
 		"the right to call four functions, for "+setting, `docs/production.md, "The replication role"`)
 	if n.InPlace {
+		j.repairRoomInPlace(setting)
 		return
 	}
 	size, err := n.Size.Get()
@@ -36,6 +37,19 @@ func (j *checker) repairNeeds() {
 	free := j.Space[0].Free // on the data directory's file system
 	j.add("repair-room", check, j.Node, free > size+slack, LevelWarning, console.Bytes(free)+" are free for a repair",
 		fmt.Sprintf("about %s, for old and new data: without them %s does nothing", console.Bytes(size+slack), setting), "free disk space, or remove old data: pgsqlms check; or "+j.setInPlace())
+}
+
+// savedRoom is the space that a repair in place is expected to need beside the data: a few segments of diverged WAL.
+const savedRoom = 64 << 20
+
+// repairRoomInPlace checks the space in the data directory's parent, which may be on another volume.
+func (j *checker) repairRoomInPlace(setting string) {
+	if d, err := j.Repair.Layout.Get(); err == nil { // repairLayout reports the error
+		parent := parentOf(d.DataDir)
+		j.add("repair-room", "repair", j.Node, d.Free >= savedRoom, LevelWarning, console.Bytes(d.Free)+" are free for a repair",
+			fmt.Sprintf("at least %s in %s, for the diverged WAL: without room for it %s does nothing", console.Bytes(savedRoom), parent, setting),
+			"free disk space in "+parent)
+	}
 }
 
 // setInPlace returns the command that has repairs work in place.

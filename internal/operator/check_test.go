@@ -2,6 +2,7 @@ package operator
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -264,6 +265,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"a repair with a linked pg_wal":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},
 		"a repair in place, with logs on a volume": {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data", Mounted: []string{"/data/log"}})},
 		"a repair with root's lost+found":          {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{Unreadable: "/wal/lost+found"})},
+		"no room to repair in place":               {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data/main", Free: 16 << 20})},
 		"no right to repair":                       {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) { f.Repair = survey.RepairNeeds{Allowed: metadata.RepairRewind} }},
 		"no room to repair": {"repair", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			f.Repair = survey.RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}
@@ -611,6 +613,7 @@ func version(text string) func(*survey.CheckFacts) {
 
 // repairOf sets the facts of a node on which only the layout could keep a repair from working.
 func repairOf(inPlace bool, layout pgrejoin.Layout) func(*survey.CheckFacts) {
+	layout.Free = cmp.Or(layout.Free, gigabyte)
 	return func(f *survey.CheckFacts) {
 		f.Repair = survey.RepairNeeds{
 			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout), Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),

@@ -16,6 +16,7 @@ type Layout struct {
 	DataDir     string
 	Writable    bool
 	Closed      bool
+	Free        uint64
 	Mounted     []string
 	NestedLink  string
 	SharedSpace string
@@ -27,7 +28,7 @@ type Layout struct {
 // Layout returns that part of the state.
 func (p DataDirState) Layout() Layout {
 	return Layout{
-		DataDir: p.DataDir, Writable: p.Writable, Closed: p.Closed, Mounted: p.Mounted,
+		DataDir: p.DataDir, Writable: p.Writable, Closed: p.Closed, Free: p.Free, Mounted: p.Mounted,
 		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Unreadable: p.Unreadable, Elsewhere: p.Elsewhere,
 	}
 }
