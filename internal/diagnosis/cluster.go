@@ -103,11 +103,14 @@ var clusterConditions = []Condition{
 		Find: func(d *Diagnosis) []Case { return d.underWay(awaitedByRejoin(d)) }},
 }
 
-// awaitedByRejoin returns the resource's pending actions, but for the stop of this node's instance if none of its processes is left.
-// That stop follows every refused start, and changes no data.
+// awaitedByRejoin returns the resource's pending actions, except the stop that follows a failed start on this node. That changes no data
+// if no process is left.
 func awaitedByRejoin(d *Diagnosis) []crm.Instance {
+	refused := d.rejoin != nil && d.rejoin.Stopped() && slices.ContainsFunc(d.State.Failures, func(f crm.Failure) bool {
+		return f.Node == d.Node && f.Task == metadata.Start && f.Resource() == d.Resource.Name
+	})
 	return slices.DeleteFunc(d.State.UnderWay(d.Resource.Name), func(i crm.Instance) bool {
-		return i.Node == d.Node && i.Pending == crm.Stopping && d.rejoin != nil && d.rejoin.Stopped()
+		return refused && i.Node == d.Node && i.Failed && i.Pending == crm.Stopping
 	})
 }
 

@@ -10,7 +10,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 )
 
@@ -45,9 +44,8 @@ func rejoin(ctx context.Context, c *call, a consent, o rejoinOptions) (ExitCode,
 }
 
 func rejoinBy(ctx context.Context, c *call, a consent, o rejoinOptions, s survey.Surveyor) (ExitCode, error) {
-	o.lockFirst = a.yes && !a.dryRun
-	p := &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun}
-	defer func() { p.found.unlock() }()
+	p := newRejoinProcedure(c, a, o, s)
+	defer func() { p.found.lock.release() }()
 	return runProcedure(ctx, c, a, p)
 }
 
@@ -60,6 +58,11 @@ type rejoinProcedure struct {
 
 	found plannedRejoin
 	v     rejoinView
+}
+
+func newRejoinProcedure(c *call, a consent, o rejoinOptions, s survey.Surveyor) *rejoinProcedure {
+	o.lockFirst = a.yes && !a.dryRun
+	return &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun}
 }
 
 func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
@@ -85,7 +88,7 @@ func (p *rejoinProcedure) plan(ctx context.Context) (outcome, error) {
 	case plan.Refused:
 		return outcomeRefused, nil
 	}
-	return proceed, nil
+	return p.yieldToOtherRejoin(), nil
 }
 
 func (p *rejoinProcedure) planText(s console.Style) string { return p.v.planText(s) }
@@ -105,15 +108,7 @@ func (p *rejoinProcedure) end(o outcome) (ExitCode, error) { return p.v.end(p.c,
 type plannedRejoin struct {
 	facts survey.RejoinFacts
 	plan  rejoinPlan
-	lock  *pgrejoin.Rejoin // held since before the data were inspected; nil if it is not
-}
-
-// unlock releases the lock, if it is held.
-func (p *plannedRejoin) unlock() {
-	if p.lock != nil {
-		p.lock.Close()
-		p.lock = nil
-	}
+	lock  *planLock
 }
 
 // planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because there
@@ -121,7 +116,7 @@ func (p *plannedRejoin) unlock() {
 func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now func() time.Time, idle *idleWait) (p plannedRejoin, err error) {
 	idle.retry(ctx, func() (survey.Survey, bool) {
 		if p, err = planOnce(ctx, s, o, now()); err != nil || p.plan.Refused || p.plan.Nothing {
-			p.unlock()
+			p.lock.release()
 		}
 		return p.facts.Survey, err == nil && p.plan.Refused && !p.plan.Nothing
 	})
@@ -131,7 +126,8 @@ func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now 
 // planOnce surveys and plans once. It queries the primary's size, which is slow, only if the plan depends on it.
 func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
 	if o.lockFirst {
-		p.facts.Survey, p.lock, err = s.LookLocked(ctx, now)
+		p.lock = &planLock{}
+		p.facts.Survey, p.lock.held, err = s.LookLocked(ctx, now)
 	} else {
 		p.facts.Survey, err = s.Look(ctx, now)
 	}

@@ -62,6 +62,8 @@ func (r *rejoiner) awaitStopped(ctx context.Context) error {
 			return err, nil
 		case runs && placed.Role != crm.RoleStopped:
 			return errors.New("Pacemaker holds it for " + string(placed.Role)), nil
+		case runs && placed.UnderWay(): // a start has no process at first
+			return errors.New("Pacemaker is at work here: " + placed.Pending), nil
 		case runErr != nil:
 			return runErr, nil
 		case processes.Running():

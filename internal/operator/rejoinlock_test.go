@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/user"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
@@ -21,12 +24,13 @@ import (
 // Only a plan that was just made under the lock is executed without another survey.
 func TestWhichPlanIsCheckedAgain(t *testing.T) {
 	for name, c := range map[string]struct {
-		locked, again bool
-		age           time.Duration
+		locked, onlyRelease, again bool
+		age                        time.Duration
 	}{
-		"made under the lock": {locked: true},
-		"made without it":     {again: true},
-		"made a while ago":    {locked: true, age: planValidity, again: true},
+		"made under the lock":   {locked: true},
+		"made without it":       {again: true},
+		"only for a constraint": {locked: true, onlyRelease: true, again: true},
+		"made a while ago":      {locked: true, age: planValidity, again: true},
 	} {
 		w, r, found := newRepairFixture(t)
 		now, again := time.Now(), false
@@ -35,10 +39,8 @@ func TestWhichPlanIsCheckedAgain(t *testing.T) {
 			again = true
 			return w.r.found, w.r.v.rejoinPlan, nil
 		}
-		var err error
-		if c.locked {
-			found.lock, err = found.Instance.LockRejoin()
-			require.NoError(t, err)
+		if w.r.v.OnlyRelease = c.onlyRelease; c.locked {
+			found.lock = lockOf(t, found.Instance)
 		}
 		require.True(t, r.attempt(t.Context(), found).Final, "%s: %s", name, w.out.String())
 		assert.Equal(t, c.again, again, name)
@@ -46,11 +48,82 @@ func TestWhichPlanIsCheckedAgain(t *testing.T) {
 	}
 }
 
-func requireUnlocked(t *testing.T, i survey.Instance) {
+func lockOf(t *testing.T, i survey.Instance) *planLock {
 	t.Helper()
 	lock, err := i.LockRejoin()
 	require.NoError(t, err)
-	lock.Close()
+	return &planLock{lock}
+}
+
+func requireUnlocked(t *testing.T, i survey.Instance) {
+	t.Helper()
+	lockOf(t, i).release()
+}
+
+func TestALockedPlanThatIsNotExecuted(t *testing.T) {
+	w, r, found := newRepairFixture(t)
+	found.lock, r.journal = lockOf(t, found.Instance), w.dir
+	require.Contains(t, r.attempt(t.Context(), found).Reason, "the journal cannot be written")
+	requireUnlocked(t, found.Instance)
+
+	interrupted, cancel := context.WithCancel(t.Context())
+	cancel()
+	w.r.planLock, w.r.found.Taken = lockOf(t, found.Instance), time.Now()
+	_, err := w.r.execute(interrupted)
+	require.NoError(t, err)
+	require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
+	require.NoFileExists(t, filepath.Join(w.dir, "calls"))
+	requireUnlocked(t, found.Instance)
+}
+
+func TestWhoPlansUnderTheLock(t *testing.T) {
+	s := surveyorWithoutData(t)
+	_, r, _ := newRepairFixture(t)
+	r.s = s
+	for _, first := range []bool{true, false} {
+		found, now := r.judge(t.Context(), first)
+		require.False(t, now.Repair)
+		assert.Equal(t, first, found.lock != nil)
+		requireUnlocked(t, found.Instance)
+	}
+	for a, want := range map[consent]bool{{}: false, {yes: true}: true, {yes: true, dryRun: true}: false} {
+		assert.Equal(t, want, newRejoinProcedure(r.c, a, rejoinOptions{}, s).o.lockFirst, a)
+	}
+}
+
+func TestNoPlanIsShownBesideAnotherRejoin(t *testing.T) {
+	w := newRejoinFixture(t)
+	p := &rejoinProcedure{found: plannedRejoin{facts: w.r.found}}
+	require.Equal(t, proceed, p.yieldToOtherRejoin())
+
+	lock := lockOf(t, w.r.found.Instance)
+	defer lock.release()
+	require.Equal(t, outcomeFailed, p.yieldToOtherRejoin())
+	require.Contains(t, p.v.Reason, pgrejoin.ErrRejoining.Error())
+
+	p.dryRun = true
+	require.Equal(t, proceed, p.yieldToOtherRejoin())
+	p.dryRun, p.found.lock = false, lock
+	require.Equal(t, proceed, p.yieldToOtherRejoin(), "it is this command's own lock")
+}
+
+// A start has no process at first, and Pacemaker may have begun one before the constraint was there.
+func TestRejoinWaitsForAPendingStart(t *testing.T) {
+	w := newRejoinFixture(t)
+	w.running()
+	running, err := os.ReadFile(filepath.Join(w.dir, "mon"))
+	require.NoError(t, err)
+	onN1 := regexp.MustCompile(`role="Unpromoted"([^>]*><node name="n1")`)
+	require.Regexp(t, onN1, string(running))
+	w.write("mon", onN1.ReplaceAllString(string(running), `role="Starting"$1`))
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	w.tool("crm_mon", `[ "$(grep -c crm_mon "$d/calls")" -lt 4 ] || touch "$d/waits"; cat "$d/mon"`)
+	w.whenFileExists("waits", cancel)
+	_, err = w.r.execute(ctx)
+	require.NoError(t, err)
+	require.NotContains(t, w.out.String(), "PostgreSQL does not run here")
+	w.requireDataUnchanged()
 }
 
 // surveyorWithoutData returns a surveyor of a healthy cluster, on a node that has neither data nor a server.
@@ -74,14 +147,14 @@ func TestOnlyAPlanThatCanBeExecutedKeepsTheLock(t *testing.T) {
 	s := surveyorWithoutData(t)
 	p, err := planOnce(t.Context(), s, rejoinOptions{lockFirst: true}, time.Now())
 	require.NoError(t, err)
-	require.NotNil(t, p.lock)
+	require.NotNil(t, p.lock.held)
 	_, err = p.facts.Instance.LockRejoin()
 	require.ErrorIs(t, err, pgrejoin.ErrRejoining)
 
 	other, err := planOnce(t.Context(), s, rejoinOptions{lockFirst: true}, time.Now())
 	require.NoError(t, err, "the execution reports the other rejoin")
-	require.Nil(t, other.lock)
-	p.unlock()
+	require.Nil(t, other.lock.held)
+	p.lock.release()
 
 	p, err = planOnce(t.Context(), s, rejoinOptions{}, time.Now())
 	require.NoError(t, err)
@@ -95,23 +168,24 @@ func TestOnlyAPlanThatCanBeExecutedKeepsTheLock(t *testing.T) {
 
 func TestWhichPendingActionHoldsUpARejoin(t *testing.T) {
 	for name, c := range map[string]struct {
-		node, pending string
-		runs, refused bool
+		change  func(*survey.RejoinFacts, *crm.Instance)
+		refused bool
 	}{
-		"the stop after a refused start": {node: "n1", pending: crm.Stopping},
-		"the stop of a running server":   {node: "n1", pending: crm.Stopping, runs: true, refused: true},
-		"a start":                        {node: "n1", pending: crm.Starting, refused: true},
-		"a stop on another node":         {node: "n2", pending: crm.Stopping, refused: true},
+		"the stop after a refused start": {func(*survey.RejoinFacts, *crm.Instance) {}, false},
+		"the stop of a running server":   {func(f *survey.RejoinFacts, _ *crm.Instance) { f.Processes = pg.Processes{Postmaster: 7} }, true},
+		"the stop after a crash":         {func(f *survey.RejoinFacts, _ *crm.Instance) { f.State.Failures[0].Task = "monitor" }, true},
+		"the stop of a later restart":    {func(_ *survey.RejoinFacts, i *crm.Instance) { i.Failed = false }, true},
+		"a start":                        {func(_ *survey.RejoinFacts, i *crm.Instance) { i.Pending = crm.Starting }, true},
+		"a stop on another node":         {func(_ *survey.RejoinFacts, i *crm.Instance) { i.Node = "n2" }, true},
 	} {
 		f := divergedFacts(t)
-		f.State.Instances = append(f.State.Instances, crm.Instance{Resource: "pgsqld", Node: c.node, Pending: c.pending, Managed: true})
-		if c.runs {
-			f.Processes = pg.Processes{Postmaster: 7}
-		}
-		waits := false
-		for _, check := range planRejoin(f, rejoinOptions{}).Checks {
-			waits = waits || strings.Contains(check.Found, c.node+": "+c.pending)
-		}
+		f.State.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "n1"}}
+		i := crm.Instance{Resource: "pgsqld", Node: "n1", Pending: crm.Stopping, Managed: true, Failed: true}
+		c.change(&f, &i)
+		f.State.Instances = append(f.State.Instances, i)
+		waits := slices.ContainsFunc(planRejoin(f, rejoinOptions{}).Checks, func(check diagnosis.Finding) bool {
+			return strings.Contains(check.Found, i.Node+": "+i.Pending)
+		})
 		assert.Equal(t, c.refused, waits, name)
 	}
 }

@@ -21,7 +21,6 @@ const (
 	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
 	streamWait        = 2 * time.Minute  // for a running standby to stream, in addition to its start timeout
 	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
-	planValidity      = 3 * time.Second  // of a plan that was made under the lock; the command may have been suspended since
 )
 
 // checkpointHint is added to messages about waiting for the primary's checkpoint.
@@ -34,7 +33,7 @@ type rejoiner struct {
 	found survey.RejoinFacts
 	v     rejoinView
 
-	planLock *pgrejoin.Rejoin // the lock under which the plan was made, if any; execute takes it over
+	planLock *planLock // under which the plan was made, if any
 
 	checkpoint bool // request an immediate checkpoint of the primary
 	automatic  bool // the repair process runs it
@@ -88,13 +87,9 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 	stop := r.begin()
 	defer stop()
-	var err error
-	r.work, r.planLock = r.planLock, nil
-	current := r.work != nil && r.began.Sub(r.found.Taken) < planValidity && ctx.Err() == nil
-	if r.work == nil {
-		if r.work, err = r.found.Instance.LockRejoin(); err != nil {
-			return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
-		}
+	current, err := r.lock(ctx)
+	if err != nil {
+		return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
 	}
 	defer r.work.Close()
 	if !current {

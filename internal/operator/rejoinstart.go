@@ -15,7 +15,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// clearFailuresEarly clears the resource's failures beside a rewind in place, while the constraint still prevents a start. Pacemaker
+// clearFailuresEarly clears the resource's failures during a rewind in place, while the constraint still prevents a start. Pacemaker
 // then takes over a second to probe the node, and does that during the rewind instead of after it. Call it after the crash recovery,
 // which the probe would take for a running server. An error is left to bringUp, which clears them again.
 func (r *rejoiner) clearFailuresEarly(ctx context.Context) {

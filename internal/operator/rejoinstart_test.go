@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -25,15 +26,16 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 			w.r.automatic, w.r.found.Resource.Params[metadata.Repair] = c.automatic, c.repair
 			w.r.found.Disk.State = pg.StateInProduction
 			w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{inPlace: true})
-			w.setRewindScript(`echo "pg_rewind: error: could not connect to server" >&2; exit 1`)
+			w.setRewindScript(`touch "$d/rewinds"; echo "pg_rewind: error: could not connect to server" >&2; exit 1`)
+			w.tool("crm_resource", `until [ -e "$d/rewinds" ]; do sleep 0.01; done; touch "$d/cleaned"`) // until its timeout
 			_, err := w.r.execute(t.Context())
 			require.NoError(t, err)
-			before, after, cleared := strings.Cut(w.calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
+			before, _, cleared := strings.Cut(w.calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
 			require.Equal(t, c.early, cleared, w.out.String())
 			if cleared {
 				require.Contains(t, before, "cibadmin --create")
 				require.Contains(t, before, "postgres --single")
-				require.Contains(t, after, "pg_rewind --target-pgdata")
+				require.FileExists(t, filepath.Join(w.dir, "cleaned"), "pg_rewind does not wait for it")
 			}
 		})
 	}

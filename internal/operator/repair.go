@@ -157,7 +157,7 @@ type repairSurvey struct {
 	repair.Facts
 	plan    rejoinPlan
 	options rejoinOptions
-	lock    *pgrejoin.Rejoin // see plannedRejoin
+	lock    *planLock
 }
 
 // judge plans a rejoin, and decides whether it may run automatically. Only the first plan is made under the lock: while the process
@@ -167,11 +167,10 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.now, &idleWait{cluster: r.s.Cluster, say: r.c.say})
 	defer func() {
 		if !now.Repair {
-			p.unlock()
+			p.lock.release()
 		}
-		found.lock = p.lock
 	}()
-	found.RejoinFacts, found.plan = p.facts, p.plan
+	found.RejoinFacts, found.plan, found.lock = p.facts, p.plan, p.lock
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
@@ -192,9 +191,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	entry := past.Entry{
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
-	if found.lock != nil {
-		defer found.lock.Close()
-	}
+	defer found.lock.release()
 	if err := past.Append(r.journal, entry); err != nil { // the journal counts the attempts
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}

@@ -136,8 +136,8 @@ func (s Surveyor) Look(ctx context.Context, now time.Time) (Survey, error) {
 	return s.lookWith(ctx, now, func(Instance) {})
 }
 
-// LookLocked is Look that takes the lock of a rejoin before it inspects this node's instance. The lock is nil if it cannot be had,
-// which a later attempt reports. Otherwise the caller closes it, also after an error.
+// LookLocked is Look that takes the lock of a rejoin before it inspects this node's instance. The lock is nil if it cannot be taken,
+// and a later attempt reports why. Otherwise the caller closes it, also after an error.
 func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock *rejoin.Rejoin, err error) {
 	f, err = s.lookWith(ctx, now, func(i Instance) {
 		if held, err := i.LockRejoin(); err == nil {
@@ -147,8 +147,8 @@ func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock
 	return f, lock, err
 }
 
-// lookWith is Look, and calls first before any query of this node's instance.
-func (s Surveyor) lookWith(ctx context.Context, now time.Time, first func(Instance)) (Survey, error) {
+// lookWith is Look, and calls prepare before any query of this node's instance.
+func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Instance)) (Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, s.surveyWait())
 	defer cancel()
 	f, err := s.Begin(ctx, now)
@@ -166,7 +166,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, first func(Instan
 		asked.Wait()
 		return f, nil
 	}
-	first(f.Instance)
+	prepare(f.Instance)
 	f.askLocal(ctx)
 	if f.Local.OK() {
 		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })

@@ -192,12 +192,9 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 	const restore, config = "restore_command", "config_file"
 	ctx, cancel := context.WithTimeout(ctx, settingsWait)
 	defer cancel()
-	if settings, err := d.db.Settings(ctx, restore); err != nil || settings[restore] == "" || major < restoreTargetMajor {
-		return nil // pg_rewind runs without the archive
-	}
-	settings, err := d.db.Settings(ctx, config)
+	settings, err := d.db.Settings(ctx, restore, config)
 	switch {
-	case err != nil:
+	case err != nil, settings[restore] == "", major < restoreTargetMajor: // pg_rewind runs without the archive
 		return nil
 	case settings[config] == d.path("postgresql.conf"):
 		return []string{"--restore-target-wal"}
