@@ -147,7 +147,7 @@ func sampleReport() *report {
 		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2},
 		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{"start": 1.04, "detection": 0.04}},
 		{What: whatKillNode, Agent: "pgsqlms", Measured: true, Gap: 3, Before: "n1", Coordinator: "n1", Corosync: corosync,
-			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8}},
+			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: 2.5, VIP: 2.8, Commit: 3}},
 		{What: whatKillNode, Agent: "paf", Measured: true, Gap: 6, Before: "n1", Coordinator: "n2", Corosync: corosync,
 			Lost: 3, Complaints: []string{"3 acknowledged rows are lost"},
 			Loss: &lossFigure{OutOfMembership: 1.5, FenceAsked: 1.6, FenceConfirmed: 2.1, Promoted: -1, VIP: 2.8}},

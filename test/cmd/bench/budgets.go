@@ -171,7 +171,7 @@ func (r *report) fencedBudget(a agent) budget {
 		if f.Loss == nil || !f.Loss.complete() {
 			return 0, false
 		}
-		return f.Gap - f.Loss.FenceConfirmed, true
+		return f.Loss.Commit - f.Loss.FenceConfirmed, f.Loss.Commit > 0
 	}))
 	if after.N == 0 {
 		after.Median = math.NaN()

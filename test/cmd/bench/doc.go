@@ -274,7 +274,8 @@
 // a healthy monitor at most 1/20 of PAF's CPU, no forked process, less than 25 MB; one every second less than 1 % of a
 // core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on within
 // 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5 s; a lost node below 0.6 of PAF's, and at most
-// corosync's token and consensus, the fencing and 0.7 s, with 0.5 s from the fencing's answer on; dirty buffers 1 s more than clean ones; an election less than 50 ms
+// corosync's token and consensus, the fencing and 0.7 s, of which at most 0.5 s follow the fencing's answer;
+// dirty buffers 1 s more than clean ones; an election less than 50 ms
 // more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
 // and with equal settings below 0.45 of Patroni in a switchover (1 with less CPU, 0.8 under load) and 0.9 in the rest. With PAF's

@@ -138,7 +138,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags.StringVar(&from, "from", "", "comma-separated: files that -json wrote; measure nothing, and print and save what is in all of them")
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
 		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), two-nodes (the last seven), all")
-	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent")
+	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent; excludes -what, -agents, -settings, -cpu and -detection")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
 	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")

@@ -28,7 +28,7 @@ var publishedComparisons = []comparison{
 func (o *options) choosePublished(file string, flags *flag.FlagSet) (err error) {
 	flags.Visit(func(f *flag.Flag) {
 		if slices.Contains([]string{"what", "agents", "settings", "cpu", "detection"}, f.Name) {
-			err = fmt.Errorf("-%s: want it without -published, which sets it", f.Name)
+			err = fmt.Errorf("-%s cannot be combined with -published", f.Name)
 		}
 	})
 	if err != nil {
@@ -47,7 +47,7 @@ func (o *options) choosePublished(file string, flags *flag.FlagSet) (err error) 
 	return nil
 }
 
-// measures reports whether a thing is measured with an agent, if it is chosen at all.
+// measures reports whether what applies to an agent.
 func (o options) measures(a agent, what string) bool {
 	only, limited := o.only[a.Name]
 	return a.can(what) && (!limited || slices.Contains(only, what))

@@ -35,5 +35,5 @@ func TestWhatIsMeasuredForThePublishedFigures(t *testing.T) {
 	assert.Equal(t, leastTTL, o.detection)
 
 	_, err = parse([]string{"-published", file, "-cpu", "50"}, io.Discard)
-	assert.ErrorContains(t, err, "-cpu: want it without -published")
+	assert.ErrorContains(t, err, "-cpu cannot be combined with -published")
 }

@@ -83,6 +83,7 @@ type lossFigure struct {
 	FenceConfirmed  float64 `json:"fence_confirmed"`
 	Promoted        float64 `json:"promoted"`
 	VIP             float64 `json:"vip"`
+	Commit          float64 `json:"commit"` // the first one that a client saw
 }
 
 func (l lossFigure) fencing() float64 { return l.FenceConfirmed - l.FenceAsked }
@@ -135,7 +136,7 @@ func lossOf(r scenario.Result) *lossFigure {
 	}
 	p := r.Phases
 	return &lossFigure{OutOfMembership: after(p.Lost), FenceAsked: after(p.FenceAsked), FenceConfirmed: after(p.FenceTaken),
-		Promoted: after(p.PromoteDone), VIP: after(p.VIPDone)}
+		Promoted: after(p.PromoteDone), VIP: after(p.VIPDone), Commit: (r.Gap.To - r.History.At(r.Fault)).Seconds()}
 }
 
 // monitorFigures is one healthy monitor. Times are seconds.
