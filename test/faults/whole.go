@@ -304,6 +304,24 @@ func (a *Allowance) allowRebuilding(node string) {
 	}
 }
 
+// joinBound is how long a node whose cluster was just started may take to be online.
+const joinBound = 20 * time.Second
+
+// awaitJoined waits until a node is online. If the next one left meanwhile, Corosync could take longer for the membership than
+// dc-deadtime, and where the quorum is ignored the node would fence the primary.
+func (p *Play) awaitJoined(ctx context.Context, node string) {
+	err := lab.Await(ctx, joinBound, 500*time.Millisecond, func(ctx context.Context) error {
+		status, err := p.Lab.Status(ctx)
+		if err == nil && !slices.Contains(status.Online, node) {
+			err = errors.New("it is not online")
+		}
+		return err
+	})
+	if err != nil { // the wait for the whole cluster judges that
+		p.note("%s has not joined: %v", node, err)
+	}
+}
+
 // rebuild makes a node a standby again, with a fresh copy.
 func (p *Play) rebuild(ctx context.Context, node string) error {
 	p.Allow.allowRebuilding(node)
@@ -312,6 +330,9 @@ func (p *Play) rebuild(ctx context.Context, node string) error {
 		p.note("%v: once more", err)
 		p.Allow.allowRebuilding(node)
 		err = p.Lab.Rebuild(ctx, node)
+	}
+	if err == nil && p.Lab.Fences() {
+		p.awaitJoined(ctx, node)
 	}
 	if err != nil && !errors.Is(err, context.Canceled) {
 		return breach(I5, "%v", err)
