@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 // Only a plan that was just made under the lock is executed without another survey.
@@ -74,6 +75,28 @@ func TestALockedPlanThatIsNotExecuted(t *testing.T) {
 	require.Equal(t, outcomeInterrupted, w.r.v.Outcome)
 	require.NoFileExists(t, filepath.Join(w.dir, "calls"))
 	requireUnlocked(t, found.Instance)
+}
+
+func TestTheRepairProcessKeepsTheLockOnlyForARepair(t *testing.T) {
+	for mode, repairs := range map[string]bool{metadata.RepairCopy: true, metadata.RepairOff: false} {
+		_, r, found := newRepairFixture(t)
+		found.lock, found.Resource.Params[metadata.Repair] = lockOf(t, found.Instance), mode
+		found, now := r.judgePlan(found)
+		require.Equal(t, repairs, now.Repair, now.Reason)
+		assert.Equal(t, repairs, found.lock.isHeld())
+		found.lock.release()
+	}
+}
+
+func TestTheCommandExecutesUnderTheLockOfItsPlan(t *testing.T) {
+	w := newRejoinFixture(t)
+	p := newRejoinProcedure(w.r.c, consent{yes: true}, rejoinOptions{}, survey.NewSurveyor(w.r.c.Environ, ""))
+	p.found, p.v = plannedRejoin{facts: w.r.found, lock: lockOf(t, w.r.found.Instance)}, w.r.v
+	p.found.facts.Taken = time.Now()
+	w.write("mon", w.promoted("n2"))
+	_, err := p.execute(t.Context())
+	require.NoError(t, err)
+	require.Contains(t, w.out.String(), "n3 is no longer the primary", "it has come as far as the constraint")
 }
 
 func TestWhoPlansUnderTheLock(t *testing.T) {

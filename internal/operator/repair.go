@@ -161,19 +161,25 @@ type repairSurvey struct {
 }
 
 // judge plans a rejoin, and decides whether it may run automatically. Only the first plan is made under the lock: while the process
-// waits for an obstacle, it must not be in the way of a person's rejoin. The lock is kept only for a repair.
+// waits for an obstacle, it must not be in the way of a person's rejoin.
 func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, now repair.Verdict) {
 	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.now, &idleWait{cluster: r.s.Cluster, say: r.c.say})
-	defer func() {
-		if !now.Repair {
-			p.lock.release()
-		}
-	}()
 	found.RejoinFacts, found.plan, found.lock = p.facts, p.plan, p.lock
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
+	return r.judgePlan(found)
+}
+
+// judgePlan is the part of judge that follows the survey. It keeps the lock only for a repair.
+func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Verdict) {
+	defer func() {
+		if !now.Repair {
+			found.lock.release()
+		}
+	}()
+	var err error
 	allowed := survey.Parameters(found.Resource).Repair
 	if allowed == metadata.RepairRewind {
 		found.options.onlyRewind = true
