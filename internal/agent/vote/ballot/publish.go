@@ -65,7 +65,11 @@ func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	return b.PublishVote(ctx, v)
+	if err := b.PublishVote(ctx, v); err != nil {
+		return err
+	}
+	b.NoteRequestedVote() // it has replaced any unprompted one, which the next monitor would withdraw
+	return nil
 }
 
 // NoteUnpromptedVote records that this node is about to vote without a notification. It withdraws that vote when it streams
