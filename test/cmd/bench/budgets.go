@@ -81,11 +81,7 @@ func (r *report) monitorBudgets(a agent) []budget {
 	share := most(shares)
 	// Both were measured with a monitor every second.
 	watching := ratio(shares, r.monitorShares(a.peer(lab.AgentPAF))) * primarysInterval(lab.AgentPAF) / primarysInterval(a.Path)
-	own := r.monitorStats("primary", a.Name, cpuSeconds)
-	ownShare := math.NaN()
-	if own.N > 0 {
-		ownShare = own.Median
-	}
+	ownShare := median(r.monitorStats("primary", a.Name, cpuSeconds))
 	return append(all,
 		judged("a monitor every second under 1 % of a core: the agent's own", a, ownShare, ownShare < 0.01, "%.2f %%", 100*ownShare),
 		judged("the same with what Pacemaker and PostgreSQL do for it, an instance", a, share, share < 0.01, "%.2f %% at most", 100*share),
@@ -113,6 +109,14 @@ func most(s summary) float64 {
 		return math.NaN()
 	}
 	return s.Max
+}
+
+// median is the middle figure; NaN when there is none.
+func median(s summary) float64 {
+	if s.N == 0 {
+		return math.NaN()
+	}
+	return s.Median
 }
 
 // gaps are an agent's write gaps in the faults of one kind.
@@ -149,10 +153,7 @@ func (r *report) gapBudgets(a agent) []budget {
 		return f.Gap - f.Corosync.Token - f.Corosync.Consensus - f.Loss.fencing(), true
 	})))
 	dirty, clean := r.gaps(whatKillNodeDirty, a.Name), r.gaps(whatKillNodeClean, a.Name)
-	more := math.NaN()
-	if dirty.N > 0 && clean.N > 0 {
-		more = dirty.Median - clean.Median
-	}
+	more := median(dirty) - median(clean)
 	return append(all,
 		r.all(judged(fmt.Sprintf("postmaster killed: crash recovery + %.1f s at most", crashSlack),
 			a, crash, crash <= crashSlack, "%.2f s beside it at most", crash), whatKillPG),
@@ -167,17 +168,14 @@ func (r *report) gapBudgets(a agent) []budget {
 // fencedBudget limits the time from the fencing's answer to the first commit.
 func (r *report) fencedBudget(a agent) budget {
 	const limit = 0.5
-	after := summarize(r.over(whatKillNode, a.Name, func(f faultFigures) (float64, bool) {
+	after := median(summarize(r.over(whatKillNode, a.Name, func(f faultFigures) (float64, bool) {
 		if f.Loss == nil || !f.Loss.complete() {
 			return 0, false
 		}
 		return f.Loss.Commit - f.Loss.FenceConfirmed, f.Loss.Commit > 0
-	}))
-	if after.N == 0 {
-		after.Median = math.NaN()
-	}
+	})))
 	what := fmt.Sprintf("node lost: the first commit within %.1f s of the fencing's answer", limit)
-	return r.all(judged(what, a, after.Median, after.Median <= limit, "%.2f s", after.Median), whatKillNode)
+	return r.all(judged(what, a, after, after <= limit, "%.2f s", after), whatKillNode)
 }
 
 // programBudgets are half of what the agent of commit 43b5798 started, the address's programs included: medians of three turns.
@@ -188,10 +186,7 @@ func (r *report) programBudgets(a agent) []budget {
 		released int
 	}{{whatSwitchover, 165}, {whatKillPG, 117}, {whatKillNode, 150}} {
 		counts := r.spent(goal.what, a.Name, func(f faultFigures) float64 { return float64(f.Spent.others() + f.Spent.programs(address)) })
-		n := math.NaN()
-		if counts.N > 0 {
-			n = counts.Median
-		}
+		n := median(counts)
 		all = append(all, judged(fmt.Sprintf("%s: %d programs at most", goal.what, goal.released/2), a, n, n <= float64(goal.released/2), "%.0f", n))
 	}
 	return all
