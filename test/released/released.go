@@ -19,6 +19,7 @@ import (
 const (
 	First  = "43b5798dc996a1eb1fa5f8ace97919159675fae2"
 	Second = "54b205ea61840d5cfb6bb7b864a8bc32a5d3cb91"
+	Third  = "ec39e7f828d017a4625e16d1366a1a5348abe0d1"
 )
 
 // ErrNoHistory is that of a checkout which lacks the commits of releases.
@@ -30,7 +31,7 @@ func Versions(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("%w (%w)", ErrNoHistory, err)
 	}
 	tags, err := git(ctx, "tag", "--list", "v[0-9]*", "--no-contains", "HEAD", "--merged", "HEAD", "--sort", "version:refname")
-	versions := []string{First, Second}
+	versions := []string{First, Second, Third}
 	for _, tag := range strings.Fields(string(tags)) {
 		if !strings.Contains(tag, "-") {
 			versions = append(versions, tag)
