@@ -74,12 +74,20 @@ func checkLogDirectory(c pg.Config, values List) error {
 // slot.c).
 const slotDatabase = 80
 
+// logicalOnDemandMajor is the first version in which a logical slot turns logical decoding on under wal_level=replica.
+const logicalOnDemandMajor = 19
+
 // checkSlots checks that the server can restore its replication slots (RestoreSlotFromDisk in slot.c).
 func checkSlots(c pg.Config, values List) error {
 	dir := filepath.Join(c.DataDir, "pg_replslot")
 	names, err := safefile.ListNames(dir)
 	if err != nil {
 		return err
+	}
+	major, _ := pg.New(c).Version()
+	needed := []string{"logical"}
+	if major >= logicalOnDemandMajor {
+		needed = []string{"replica", "logical"}
 	}
 	slots := 0
 	for _, name := range names {
@@ -88,8 +96,8 @@ func checkSlots(c pg.Config, values List) error {
 			continue
 		}
 		slots++
-		if len(state) >= slotDatabase+4 && binary.NativeEndian.Uint32(state[slotDatabase:]) != 0 && values["wal_level"] != "logical" {
-			return rejected([]string{fmt.Sprintf("the logical replication slot %q needs wal_level=logical", name)})
+		if len(state) >= slotDatabase+4 && binary.NativeEndian.Uint32(state[slotDatabase:]) != 0 && !slices.Contains(needed, values["wal_level"]) {
+			return rejected([]string{fmt.Sprintf("the logical replication slot %q needs wal_level=%s", name, needed[0])})
 		}
 	}
 	if !AtLeast(values["max_replication_slots"], slots) {

@@ -194,6 +194,10 @@ func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 	require.NoError(t, s.control("stop"))
 	before, err := readAutoConf(s.Config)
 	require.NoError(t, err)
+	underReplica := "needs wal_level=logical"
+	if machine.Major >= logicalOnDemandMajor {
+		underReplica = ""
+	}
 	for words, want := range map[string]string{
 		"logging_collector=on log_directory=/usr":       "permission denied",
 		"logging_collector=on log_directory=/usr/new":   "permission denied",
@@ -202,7 +206,7 @@ func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 		"logging_collector=off log_directory=/usr":      "",
 		"max_replication_slots=1":                       "max_replication_slots=2 or more",
 		"max_replication_slots=2":                       "",
-		"wal_level=replica":                             "needs wal_level=logical",
+		"wal_level=replica":                             underReplica,
 	} {
 		wanted, err := Parse(words)
 		require.NoError(t, err)
