@@ -9,7 +9,7 @@ out=${OUT:-matrix-out}
 go=${GO:-go}
 
 slices() {
-	for major in 12 13 14 15 16 17 18; do
+	for major in 12 13 14 15 16 17 18 19; do
 		echo "postgresql-$major"
 	done
 	for release in $releases; do
