@@ -43,6 +43,11 @@ func (j *checker) compareVersions() {
 			l = LevelError
 		}
 		j.add("postgresql-versions", check, node, text == own, l, "PostgreSQL "+text, own+" as elsewhere", "upgrade the standbys first, then switch over")
+		if major := pg.Major(r.Version); major > pg.NewestMajor {
+			j.add("postgresql-too-new", check, node, false, LevelWarning,
+				"PostgreSQL "+text+", whose WAL files this version of pgsqlms cannot read with certainty: a stopped node cannot vote, and a crashed primary is not restarted in place",
+				fmt.Sprintf("PostgreSQL %d or older", pg.NewestMajor), "upgrade pgsqlms")
+		}
 	}
 	j.pass(check, j.Node, "pgsqlms "+console.OrUnknown(j.Version, false))
 	versions, err := j.Versions.Get()

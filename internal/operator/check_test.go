@@ -126,6 +126,21 @@ func TestCheckOfEachSituation(t *testing.T) {
 	require.Equal(t, viewCheck(wellSetUp(t)).Findings, back.Findings)
 }
 
+func TestCheckWarnsOfAPostgreSQLThatIsTooNew(t *testing.T) {
+	for major, warnings := range map[int]int{pg.NewestMajor: 0, pg.NewestMajor + 1: 3} {
+		f := wellSetUp(t)
+		f.Local.Report.Version = fmt.Sprintf("%dbeta1 (Debian)", major)
+		for node, other := range f.Others {
+			other.Report.Version = f.Local.Report.Version
+			f.Others[node] = other
+		}
+		found := slices.DeleteFunc(viewCheck(f).Findings, func(one diagnosis.Finding) bool {
+			return one.Check != "versions" || one.Level != diagnosis.LevelWarning
+		})
+		require.Len(t, found, warnings)
+	}
+}
+
 // Each wrong value alone is found, and nothing else.
 func TestCheckFindsEach(t *testing.T) {
 	for name, c := range map[string]struct {

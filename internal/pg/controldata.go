@@ -79,7 +79,7 @@ func (c ControlData) Replayed() wal.Position {
 	return wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
 }
 
-// The labels pg_controldata prints under LC_ALL=C, the same from 10 to 18.
+// The labels pg_controldata prints under LC_ALL=C, the same from 10 to 19.
 const (
 	labelState       = "Database cluster state"
 	labelCheckpoint  = "Latest checkpoint location"

@@ -19,8 +19,8 @@ const localEndWait = 5 * time.Second
 const shutdownEndWait = 500 * time.Millisecond
 
 // localEnd reads pg_wal record by record beyond the known position, along the newest timeline that continues from what was
-// replayed. It returns the end of the WAL and whether it got there. On a timeout it returns how far it got; if nothing can be
-// read, the known position.
+// replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package walfile
+// does not know, it returns how far it got; if nothing can be read, the known position.
 func (i *Instance) localEnd(ctx context.Context, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
@@ -67,5 +67,6 @@ func (i *Instance) newestFrom(p wal.Position) wal.History {
 
 // walDir returns the instance's pg_wal, to be read along history h.
 func (i *Instance) walDir(h wal.History, segment uint64) walfile.Dir {
-	return walfile.Dir{Path: i.path("pg_wal"), Segment: segment, History: h}
+	major, _ := i.Version() // the pages tell the version, too
+	return walfile.Dir{Path: i.path("pg_wal"), Segment: segment, History: h, Major: major}
 }

@@ -10,7 +10,7 @@ import (
 
 // WALPositionOnDisk returns the WAL position of an instance that is down or cannot be queried, from pg_control and by reading
 // pg_wal to its end. WAL that a crashed server had not replayed counts. Replayed is what the data files are known to contain.
-// If the WAL cannot be read within localEndWait, Read is false and End is as far as it got.
+// If the WAL cannot be read within localEndWait, or is of a version after NewestMajor, Read is false and End is as far as it got.
 //
 // A running standby keeps receiving WAL unless its receiver was halted.
 func (i *Instance) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
@@ -76,9 +76,10 @@ func (i *Instance) offlineStandbyState(ctx context.Context, held WALPosition) (s
 	if err != nil {
 		return standbyState{}, err
 	}
+	major, _ := i.Version()
 	return standbyState{ // it will have replayed all of it before it connects
 		conninfo: settings["primary_conninfo"], systemIdentifier: c.SystemIdentifier, segment: c.Segment,
-		replayed: held.End, end: held.End, complete: held.Read, offline: true,
+		replayed: held.End, end: held.End, complete: held.Read, offline: true, mayHaveMore: major > NewestMajor,
 	}, nil
 }
 

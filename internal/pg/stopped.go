@@ -59,7 +59,7 @@ func (i *Instance) RejoinVersion() (int, error) {
 	return major, err
 }
 
-// ControlSize is the size of pg_control in bytes, from 12 to 18 (PG_CONTROL_FILE_SIZE in pg_control.h).
+// ControlSize is the size of pg_control in bytes, from 12 to 19 (PG_CONTROL_FILE_SIZE in pg_control.h).
 const ControlSize = 8192
 
 // markControlDamage marks an error of Control as ErrDamaged if the file itself is bad and not merely unreadable.

@@ -166,6 +166,7 @@ type standbyState struct {
 	segment          uint64
 	delayed          bool // see Upstream.Delayed
 	offline          bool // it does not run
+	mayHaveMore      bool // end is from the files of a version after NewestMajor
 	hurried          bool // its WAL receiver connects right after the question, and must not find the slot in use
 }
 
@@ -288,7 +289,7 @@ func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, thei
 	if f.replayed.LSN > end {
 		d, err = c.checkLostWAL(ctx, f.replayed, end)
 	}
-	return d, err == nil, err
+	return d, err == nil && (d != nil || !f.mayHaveMore), err
 }
 
 // divergenceAtFork checks whether the local WAL continues past the point where the primary's next timeline starts. It is for

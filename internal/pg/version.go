@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/walfile"
 )
 
 // Errors of Version and CheckVersion.
@@ -25,6 +26,9 @@ var (
 // oldestMajor is the first version with standby.signal, and with the settings of a
 // standby in postgresql.conf.
 const oldestMajor = 12
+
+// NewestMajor is the newest version whose WAL files can be read. A later one runs, but no position from its files is certain.
+const NewestMajor = walfile.NewestMajor
 
 // Version returns the major version of the data, 12 or higher, from PG_VERSION. Its errors wrap ErrDataDirMissing,
 // ErrNotDirectory, ErrDataDirAccess, ErrVersionMissing, ErrVersionGarbage, ErrVersionUnsupported or ErrNotRegular.

@@ -1,14 +1,12 @@
 package walfile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 
 	"pgsqlms/internal/wal"
 )
-
-// pageFlags are all bits that xlp_info may have (XLP_ALL_FLAGS).
-const pageFlags = 0xF
 
 // CrashEnd is where the crash recovery of a primary would end.
 type CrashEnd struct {
@@ -34,7 +32,7 @@ func replayEnd(r *recordReader, redo wal.LSN) (CrashEnd, error) {
 	for err == nil {
 		err = r.next()
 	}
-	if !errors.Is(err, ErrEnd) {
+	if err = cmp.Or(r.format.check(), err); !errors.Is(err, ErrEnd) {
 		return CrashEnd{}, err
 	}
 	return CrashEnd{End: wal.Position{LSN: r.at}, Torn: r.torn()}, nil
@@ -75,7 +73,7 @@ type validPages struct {
 	segment uint64
 	history wal.History
 
-	magic    uint16       // of the first page: each major version has its own
+	format   magic        // of the first page: each major version has its own
 	last     wal.LSN      // the furthest page so far,
 	timeline wal.Timeline // and its timeline
 }
@@ -86,12 +84,12 @@ func (v *validPages) page(start wal.LSN) ([]byte, error) {
 		return nil, err
 	}
 	order := binary.NativeEndian
-	magic, info, timeline := order.Uint16(page), order.Uint16(page[2:]), wal.Timeline(order.Uint32(page[4:]))
+	format, info, timeline := magic(order.Uint16(page)), order.Uint16(page[2:]), wal.Timeline(order.Uint32(page[4:]))
 	if v.last == 0 {
-		v.magic = magic
+		v.format = format
 	}
 	switch {
-	case magic != v.magic, info&^pageFlags != 0,
+	case format != v.format, info&^format.allFlags() != 0,
 		timeline != v.history.Timeline && !v.history.IsAncestor(timeline),
 		start > v.last && timeline < v.timeline,
 		info&pageIsLong != 0 && (order.Uint64(page[24:]) != v.system || uint64(order.Uint32(page[32:])) != v.segment || order.Uint32(page[36:]) != PageSize):

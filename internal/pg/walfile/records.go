@@ -10,15 +10,14 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The layout of the WAL, from PostgreSQL's xlog_internal.h and xlogrecord.h; the same from 10 to 18. Numbers are in the
-// machine's byte order.
+// The layout of the WAL, from PostgreSQL's xlog_internal.h and xlogrecord.h; the same from 10 to 19. What differs is in
+// format.go. Numbers are in the machine's byte order.
 const (
 	shortPageHeader = 24
 	longPageHeader  = 40 // of a segment's first page
 
 	pageContinues = 0x1 // the page begins with the rest of a record
 	pageIsLong    = 0x2
-	pageOverwrote = 0x8 // that rest was never written; a crash came in between (since 14)
 
 	recordHeader = 24
 	recordCRC    = 20 // where the checksum stands, the last field
@@ -40,6 +39,7 @@ type recordReader struct {
 
 	at     wal.LSN // where the previous record ended
 	before wal.LSN // where it began; zero for not known
+	format magic   // the highest of the pages that were read
 }
 
 // pageHeader is what a page begins with.
@@ -47,6 +47,8 @@ type pageHeader struct {
 	info uint16
 	rest uint32 // bytes left of a record that began on a page before
 	size wal.LSN
+
+	overwrote bool // that rest was never written; a crash came in between
 }
 
 // header reads and checks the header of the page that begins at start. A page with another address is left over from before the
@@ -68,6 +70,8 @@ func (r *recordReader) header(start wal.LSN) ([]byte, pageHeader, error) {
 		binary.NativeEndian.Uint64(page[8:]) != uint64(start) {
 		return nil, pageHeader{}, ErrEnd
 	}
+	format := magic(binary.NativeEndian.Uint16(page))
+	r.format, h.overwrote = max(r.format, format), h.info&format.overwroteFlag() != 0
 	return page, h, nil
 }
 
@@ -147,7 +151,7 @@ func (r *recordReader) read(begin wal.LSN) (record, error) {
 			return record{}, err
 		}
 		switch {
-		case h.info&pageOverwrote != 0:
+		case h.overwrote:
 			return record{overwritten: true, end: end}, nil
 		case h.info&pageContinues == 0 || h.rest != left:
 			return record{}, ErrEnd

@@ -1,6 +1,7 @@
 package walfile
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
@@ -19,6 +20,7 @@ type walWriter struct {
 	ends    []wal.LSN // of the records
 	matters []int     // bytes of records, and of what a page's header says for them
 	segment uint64
+	magic   uint16 // zero for that of 15
 }
 
 func (w *walWriter) at() wal.LSN { return wal.LSN(len(w.bytes)) }
@@ -34,7 +36,7 @@ func (w *walWriter) openPage(left int) {
 		size = longPageHeader
 	}
 	head := make([]byte, size)
-	binary.NativeEndian.PutUint16(head, 0xD110)
+	binary.NativeEndian.PutUint16(head, cmp.Or(w.magic, 0xD110))
 	binary.NativeEndian.PutUint16(head[2:], info)
 	binary.NativeEndian.PutUint32(head[4:], 1)
 	binary.NativeEndian.PutUint64(head[8:], uint64(w.at()))
@@ -221,20 +223,30 @@ func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	require.Equal(t, log.ends, readEnds(r))
 }
 
-// The server was killed in the middle of a record, and wrote a new one where the rest would have gone.
+// The server was killed in the middle of a record, and wrote a new one where the rest would have gone. The flag for that depends on
+// the version.
 func TestRecordsOverwritten(t *testing.T) {
-	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
-	w.write(make([]byte, 100), 10, 0)
-	before := w.before
-	w.write(make([]byte, 2*PageSize), 10, 0)
-	w.bytes = w.bytes[:9*PageSize]
-	w.openPage(0)
-	binary.NativeEndian.PutUint16(w.bytes[9*PageSize+2:], pageOverwrote)
-	w.before = before
-	w.write(make([]byte, 100), 10, 0)
-	r := w.reader()
-	require.NoError(t, r.seek(w.ends[0]))
-	require.Equal(t, []wal.LSN{w.ends[0], 9 * PageSize, w.at()}, readEnds(r))
+	for _, c := range []struct {
+		magic, info uint16
+		overwrote   bool
+	}{{0xD101, 0x8, true}, {0xD118, 0x8, true}, {0xD118, 0xC, true}, {0xD118, 0x4, false}, {0xD122, 0x4, true}, {0xD122, 0x8, false}} {
+		w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize), magic: c.magic}
+		w.write(make([]byte, 100), 10, 0)
+		before := w.before
+		w.write(make([]byte, 2*PageSize), 10, 0)
+		w.bytes = w.bytes[:9*PageSize]
+		w.openPage(0)
+		binary.NativeEndian.PutUint16(w.bytes[9*PageSize+2:], c.info)
+		w.before = before
+		w.write(make([]byte, 100), 10, 0)
+		want := w.ends[:1]
+		if c.overwrote {
+			want = []wal.LSN{w.ends[0], 9 * PageSize, w.at()}
+		}
+		r := w.reader()
+		require.NoError(t, r.seek(w.ends[0]))
+		require.Equal(t, want, readEnds(r), "magic %X, flags %X", c.magic, c.info)
+	}
 }
 
 func FuzzRecords(f *testing.F) {

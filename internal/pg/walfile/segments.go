@@ -1,6 +1,7 @@
 package walfile
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -21,6 +22,7 @@ type segmentFiles struct {
 	dir     string
 	segment uint64
 	history wal.History
+	major   int
 
 	file     *os.File
 	start    wal.LSN // of the segment opened last
@@ -41,7 +43,7 @@ func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
 	for err == nil {
 		err = r.next()
 	}
-	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at}, err
+	return wal.Position{Timeline: min(f.history.At(r.at), f.timeline), LSN: r.at}, cmp.Or(CheckMajor(f.major), r.format.check(), err)
 }
 
 func (f *segmentFiles) page(start wal.LSN) ([]byte, error) {

@@ -4,20 +4,23 @@
 package walfile
 
 import (
+	"cmp"
 	"context"
 
 	"pgsqlms/internal/wal"
 )
 
-// Dir is a pg_wal directory, read along one timeline history.
+// Dir is a pg_wal directory, read along one timeline history. For WAL of a version that is not known, no method finds an end: each
+// returns ErrNewerVersion or another error.
 type Dir struct {
 	Path    string
 	Segment uint64 // size of a segment in bytes
 	History wal.History
+	Major   int // of the data; if it is zero, only the pages tell the version
 }
 
 func (d Dir) files(ctx context.Context) *segmentFiles {
-	return &segmentFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History}
+	return &segmentFiles{ctx: ctx, dir: d.Path, segment: d.Segment, history: d.History, major: d.Major}
 }
 
 // End reads on from the record that ends at from, and returns the end of the last complete record. The error says why reading
@@ -31,6 +34,9 @@ func (d Dir) End(ctx context.Context, from wal.LSN) (wal.Position, error) {
 // CrashEnd returns where a crash recovery that starts at redo would end. system is the system identifier that the page headers
 // must have. The timeline of the result is not set.
 func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEnd, error) {
+	if err := CheckMajor(d.Major); err != nil {
+		return CrashEnd{}, err
+	}
 	files := d.files(ctx)
 	defer files.close()
 	pages := &validPages{read: files.page, system: system, segment: d.Segment, history: d.History}
@@ -46,7 +52,7 @@ func (d Dir) LastFile(ctx context.Context, start wal.LSN) (end wal.Position, byt
 	end = wal.Position{Timeline: d.History.Timeline, LSN: start}
 	for {
 		if _, _, err := r.header(end.LSN); err != nil {
-			return end, bytes, ctx.Err() // otherwise the WAL ends before this segment
+			return end, bytes, cmp.Or(CheckMajor(d.Major), r.format.check(), ctx.Err()) // otherwise the WAL ends before this segment
 		}
 		bytes += r.filled(end.LSN)
 		end = wal.Position{Timeline: files.timeline, LSN: end.LSN + wal.LSN(d.Segment)}
