@@ -66,6 +66,7 @@ func (s Style) Paint(text string, c Color) string {
 // Table writes rows under a heading, each column as wide as its widest field. It leaves out empty columns and, while the
 // table is too wide, those in spare, in that order.
 func (s Style) Table(b *strings.Builder, heading []string, right []bool, rows [][]Cell, spare ...int) {
+	rows = cleaned(rows)
 	widths := make([]int, len(heading))
 	for n := range heading {
 		for _, row := range rows {
@@ -87,6 +88,17 @@ func (s Style) Table(b *strings.Builder, heading []string, right []bool, rows []
 	for _, row := range append([][]Cell{head}, rows...) {
 		b.WriteString(strings.TrimRight(s.line(row, widths, right), " ") + "\n")
 	}
+}
+
+// cleaned returns rows whose texts have passed Clean.
+func cleaned(rows [][]Cell) [][]Cell {
+	clean := make([][]Cell, len(rows))
+	for n, row := range rows {
+		for _, c := range row {
+			clean[n] = append(clean[n], Cell{Clean(c.Text), c.Color})
+		}
+	}
+	return clean
 }
 
 // lineWidth returns the width of a table's line, with two blanks between columns.

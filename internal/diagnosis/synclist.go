@@ -106,12 +106,5 @@ func changeStartOpts(r crm.Resource, words []string) string {
 	if slices.ContainsFunc(words, secret.In) { // the command would be printed, and pasted, without the password
 		return "take that option out of " + metadata.StartOpts + ", and keep the others: " + setParameter(r, metadata.StartOpts, "VALUE")
 	}
-	escape := strings.NewReplacer(`\`, `\\`, `"`, `\"`, "$", `\$`, "`", "\\`")
-	quoted := make([]string, len(words))
-	for n, word := range words {
-		if quoted[n] = word; word == "" || strings.ContainsAny(word, " \t\n\r'\"\\$`;&|<>()~#*?") {
-			quoted[n] = `"` + escape.Replace(word) + `"`
-		}
-	}
-	return setParameter(r, metadata.StartOpts, strings.Join(quoted, " "))
+	return setParameter(r, metadata.StartOpts, shell.Exact(words...))
 }

@@ -3,6 +3,7 @@ package pg
 import (
 	"context"
 
+	"pgsqlms/internal/shell"
 	"pgsqlms/internal/wal"
 )
 
@@ -37,6 +38,6 @@ func (i *Instance) NewestTimeline() (newest wal.Timeline, err error) {
 // written, so other starts are not affected.
 func (i *Instance) WithSetting(name, value string) *Instance {
 	other := i.cfg
-	other.StartOpts += " -c " + name + "='" + value + "'"
+	other.StartOpts += " -c " + name + "=" + shell.Exact(value)
 	return New(other)
 }

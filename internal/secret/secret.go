@@ -48,6 +48,29 @@ func Hide(text string) string {
 // In reports whether a text holds a secret.
 func In(text string) bool { return Hide(text) != text }
 
+// Separators returns the index of each character that Hide may take for the sign before a secret, whatever follows the text:
+// an equals sign after a keyword or at the beginning, and the colon of "://".
+func Separators(text string) (found []int) {
+	note := func(rest string) {
+		rest = trimBlanks(rest)
+		if _, is := cutSpelling(rest, "="); is {
+			found = append(found, len(text)-len(rest))
+		}
+	}
+	note(text)
+	for at := range len(text) {
+		if strings.HasPrefix(text[at:], "://") {
+			found = append(found, at)
+		}
+		for _, keyword := range keywords {
+			if rest, is := cutSpelling(text[at:], keyword); is {
+				note(rest)
+			}
+		}
+	}
+	return found
+}
+
 // valueAfterKeyword returns the range of the value if one of the keywords and an equals sign begin at index at. Otherwise
 // the range is empty.
 func valueAfterKeyword(text string, at int) (begin, end int) {

@@ -66,7 +66,7 @@ func plainLayout(user command.User, binDir, dataDir string) layout {
 func debianLayout(user command.User, binDir, dataDir, configDir string) layout {
 	l := plainLayout(user, binDir, dataDir)
 	l.ConfigFile, l.HBAFile = filepath.Join(configDir, configName), filepath.Join(configDir, hbaName)
-	l.StartOpts = "-c " + shell.Word("config_file="+l.ConfigFile)
+	l.StartOpts = "-c " + shell.Exact("config_file="+l.ConfigFile)
 	return l
 }
 

@@ -103,11 +103,11 @@ func (b barman) ssh(words ...string) []string {
 	}
 	line := "barman "
 	if file, inHome := strings.CutPrefix(b.config, "~/"); inHome { // barman-wal-restore leaves it to the shell there
-		line += "--config ~/" + shell.Word(file) + " "
+		line += "--config ~/" + shell.Exact(file) + " "
 	} else if b.config != "" {
-		line += shell.Line("--config", b.config) + " "
+		line += shell.Exact("--config", b.config) + " "
 	}
-	return append(args, b.user+"@"+b.host, line+shell.Line(words...))
+	return append(args, b.user+"@"+b.host, line+shell.Exact(words...))
 }
 
 func (b barman) hasBackup(ask runFunc) error {
@@ -139,7 +139,7 @@ func (b barman) restoreArgs(to restoreTarget) []string {
 	if to.delta.byOption {
 		words = append(words, "--delta-restore")
 	}
-	words = append(words, "--remote-ssh-command", "ssh "+shell.Word(to.user)+"@"+shell.Word(to.node), b.server, "latest", to.dir)
+	words = append(words, "--remote-ssh-command", shell.Exact("ssh", to.user+"@"+to.node), b.server, "latest", to.dir)
 	// With a terminal, the remote side notices when we are gone and stops copying.
 	return append([]string{"-tt"}, b.ssh(words...)...)
 }

@@ -67,7 +67,7 @@ func (d *DataDir) changedInPlace() string {
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	if work := d.changedInPlace(); work != "" {
 		saved := d.db.WithDataDir(filepath.Join(work, ownFiles)).Config()
-		saved.StartOpts += " -c " + shell.Word("data_directory="+saved.DataDir) // for postgresql.auto.conf
+		saved.StartOpts += " -c " + shell.Exact("data_directory="+saved.DataDir) // for postgresql.auto.conf
 		return pg.New(saved).Settings(ctx, names...)
 	}
 	settings, err := d.db.Settings(ctx, names...)

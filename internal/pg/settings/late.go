@@ -45,7 +45,7 @@ func checkLateSteps(ctx context.Context, c pg.Config, dir string, changed []stri
 
 // valuesWith returns the values that the instance would have with the postgresql.auto.conf in dir.
 func valuesWith(ctx context.Context, c pg.Config, dir string, names ...string) (List, error) {
-	c.StartOpts += " -c " + shell.Word("data_directory="+dir)
+	c.StartOpts += " -c " + shell.Exact("data_directory="+dir)
 	return pg.New(c).Settings(ctx, names...)
 }
 

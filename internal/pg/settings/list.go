@@ -65,7 +65,7 @@ func Names(lists ...List) (names []string) {
 func (l List) String() string {
 	var words []string
 	for _, name := range Names(l) {
-		words = append(words, name+"="+shell.Word(l[name]))
+		words = append(words, name+"="+shell.Exact(l[name]))
 	}
 	return strings.Join(words, " ")
 }

@@ -62,7 +62,7 @@ func (n Notes) after(wanted, reasons List) Notes {
 // the rules refuse may be a secret, and is left out.
 func request(wanted List, name string) string {
 	if value, set := wanted[name]; set && Refuse(name, value) == nil {
-		return shell.Word(value) + ": "
+		return shell.Exact(value) + ": "
 	}
 	return ": "
 }
