@@ -15,11 +15,7 @@ const settingWait = time.Second
 // ChangeSetting changes a setting with ALTER SYSTEM, also on a standby, and returns once the new value is in effect. It fails
 // if start_opts overrides the setting or PostgreSQL cannot read a configuration file.
 func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
-	// With standard_conforming_strings off, a backslash in the literal would be an escape.
-	if _, err := c.query(ctx, "SET standard_conforming_strings = on"); err != nil {
-		return err
-	}
-	if _, err := c.query(ctx, "ALTER SYSTEM SET "+name+" = "+literal(value)); err != nil {
+	if _, err := c.query(ctx, "ALTER SYSTEM SET "+name+" = "+Literal(value)); err != nil {
 		return err
 	}
 	if _, err := c.query(ctx, "SELECT pg_catalog.pg_reload_conf()"); err != nil {
@@ -28,7 +24,7 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	ctx, cancel := context.WithTimeout(ctx, settingWait)
 	defer cancel()
 	for {
-		r, err := c.single(ctx, "SELECT pg_catalog.current_setting('"+name+"')", 1)
+		r, err := c.single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+")", 1)
 		switch {
 		case err != nil:
 			return fmt.Errorf("%s was changed to %q, and the server does not go by it: %w", name, value, err)

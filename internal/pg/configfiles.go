@@ -72,7 +72,7 @@ func (c *Conn) SlotNames(ctx context.Context) ([]string, error) {
 
 // CurrentSetting returns the value of a setting that is in effect. It may hold a password, as primary_conninfo does.
 func (c *Conn) CurrentSetting(ctx context.Context, name string) (string, error) {
-	r, err := c.single(ctx, "SELECT pg_catalog.current_setting("+literal(name)+")", 1)
+	r, err := c.single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+")", 1)
 	return r.text(0), err
 }
 

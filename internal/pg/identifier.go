@@ -21,3 +21,12 @@ func RoleInSQL(name string) string {
 	}
 	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 }
+
+// Literal returns text as an SQL string constant, which is read alike with standard_conforming_strings on and off.
+func Literal(text string) string {
+	quoted := "'" + strings.NewReplacer("'", "''", `\`, `\\`).Replace(text) + "'"
+	if strings.Contains(text, `\`) {
+		return "E" + quoted
+	}
+	return quoted
+}

@@ -3,10 +3,12 @@
 package pg
 
 import (
+	"encoding/hex"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"pgregory.net/rapid"
 )
 
 func TestRealRoleInSQL(t *testing.T) {
@@ -21,4 +23,18 @@ func TestRealRoleInSQL(t *testing.T) {
 	s.sql(strings.Join(statements, "; "))
 	granted := s.sql(`SELECT string_agg(rolname, ',') FROM pg_auth_members JOIN pg_roles r ON r.oid = member WHERE roleid = 'pg_monitor'::regrole`)
 	require.ElementsMatch(t, names, strings.Split(granted, ","))
+}
+
+func TestRealTheServerReadsALiteralAsItsText(t *testing.T) {
+	conn, err := newPrimary(t).start().Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	rapid.Check(t, func(r *rapid.T) {
+		text := rapid.StringOf(rapid.SampledFrom([]rune("an0'\"\\;-$ \n\rä"))).Draw(r, "text")
+		_, err := conn.query(t.Context(), "SET standard_conforming_strings = "+rapid.SampledFrom([]string{"on", "off"}).Draw(r, "standard"))
+		require.NoError(r, err)
+		row, err := conn.single(t.Context(), "SELECT encode(convert_to("+Literal(text)+", 'UTF8'), 'hex')", 1)
+		require.NoError(r, err)
+		require.Equal(r, hex.EncodeToString([]byte(text)), row.text(0))
+	})
 }

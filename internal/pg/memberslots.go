@@ -140,20 +140,20 @@ func withEpoch(xid, near uint64) uint64 {
 
 // MakeSlot creates a physical slot that retains WAL from the instance's last checkpoint on.
 func (c *Conn) MakeSlot(ctx context.Context, name string) error {
-	_, err := c.query(ctx, "SELECT pg_catalog.pg_create_physical_replication_slot("+literal(name)+", true)")
+	_, err := c.query(ctx, "SELECT pg_catalog.pg_create_physical_replication_slot("+Literal(name)+", true)")
 	return err
 }
 
 // DropSlot drops a slot that nobody uses.
 func (c *Conn) DropSlot(ctx context.Context, name string) error {
-	_, err := c.query(ctx, "SELECT pg_catalog.pg_drop_replication_slot("+literal(name)+")")
+	_, err := c.query(ctx, "SELECT pg_catalog.pg_drop_replication_slot("+Literal(name)+")")
 	return err
 }
 
 // AdvanceSlot advances a slot, releasing the WAL before to. PostgreSQL does not advance it beyond what the instance has
 // replayed.
 func (c *Conn) AdvanceSlot(ctx context.Context, name string, to wal.LSN) error {
-	_, err := c.query(ctx, "SELECT pg_catalog.pg_replication_slot_advance("+literal(name)+", "+literal(to.String())+")")
+	_, err := c.query(ctx, "SELECT pg_catalog.pg_replication_slot_advance("+Literal(name)+", "+Literal(to.String())+")")
 	return err
 }
 
@@ -182,9 +182,6 @@ func (i *Instance) ReleaseXmin(ctx context.Context, slot string, catalogXmin uin
 	c.conn.Frontend().Send(&pgproto3.CopyData{Data: idleFeedback(catalogXmin)})
 	return c.terminate(ctx)
 }
-
-// literal quotes text as an SQL literal, for a session with standard_conforming_strings.
-func literal(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
 
 // slotName matches valid names of slots and their directories (ReplicationSlotValidateName in slot.c). A slot being created has
 // a temporary name that does not match.

@@ -52,7 +52,7 @@ func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error
 	if _, err := c.query(ctx, unloggedSQL); err != nil {
 		return err
 	}
-	_, err = c.query(ctx, ReplicationRoleSQL+"ALTER ROLE "+ReplicationRole+" PASSWORD "+literal(secret))
+	_, err = c.query(ctx, ReplicationRoleSQL+"ALTER ROLE "+ReplicationRole+" PASSWORD "+Literal(secret))
 	return err
 }
 

@@ -32,7 +32,7 @@ WHERE pg_catalog.current_setting('synchronous_standby_names') <> ''
 func (c *Conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {
 	// Before PostgreSQL 17, pg_walfile_name assigns a segment's first byte to the previous segment.
 	_, err := c.query(ctx, switchSegmentSQL+`
-WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) = pg_catalog.pg_walfile_name(`+literal((began+1).String())+`)
+WHERE pg_catalog.pg_walfile_name(pg_catalog.pg_current_wal_insert_lsn()) = pg_catalog.pg_walfile_name(`+Literal((began+1).String())+`)
   AND (pg_catalog.current_setting('restore_command') <> '' OR `+keepsSegments+")")
 	return err
 }
