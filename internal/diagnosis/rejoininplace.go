@@ -59,7 +59,7 @@ func (j *rejoinChecker) volumesInPlace() {
 	d := j.DataDirState
 	for _, point := range d.LostMounts {
 		j.fail(code, check, "", "nothing is mounted at "+point+", as it was when the rejoin began", expected,
-			"mount "+shell.Word(point)+"; or, if the volume no longer exists: rm "+shell.Word(d.Work+"/"+rejoin.VolumesFile))
+			"mount "+shell.Word(point)+"; or, if the volume no longer exists: "+shell.As(j.Instance.User.Name, "rm", d.Work+"/"+rejoin.VolumesFile))
 	}
 	switch {
 	case len(d.VacantMount) > 0:
@@ -73,7 +73,7 @@ func (j *rejoinChecker) volumesInPlace() {
 // inPlaceObstacle returns why nothing can be repaired in place, and the remedy; "" if it can.
 func inPlaceObstacle(d rejoin.Layout) (why, todo string) {
 	if parent := parentOf(d.DataDir); d.Closed {
-		return parent + " belongs to another user or group, and the work directory cannot be made there", "give " + shell.Word(parent) + " to PostgreSQL's user, or to root with mode 755"
+		return parent + " belongs to another user or group, and the work directory cannot be made there", "move the data below a directory of PostgreSQL's user, or below one that only root can write to"
 	}
 	if points := d.MountsInOwnFiles(); len(points) > 0 {
 		return points[0] + " is a mount point", "mount it elsewhere, and make " + shell.Word(points[0]) + " a link to it"

@@ -40,7 +40,7 @@ func (j *rejoinChecker) leftovers() {
 		j.fail("mounted-left-over", "directory", "", point+" is a mount point", "no file system in "+d.Work+", which is removed", "umount "+shell.Word(point))
 	}
 	if d.StuckInWork != "" {
-		j.fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name, "the right to do so: the directory is removed", "chown -R "+shell.Word(j.Instance.User.Name)+" "+shell.Word(d.StuckInWork))
+		j.fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name, "the right to do so: the directory is removed", changeOfOwner(j.Instance.User.Name, d.StuckInWork))
 	}
 }
 
@@ -62,7 +62,7 @@ func (j *rejoinChecker) roomBeside() {
 	d := j.DataDirState
 	const check = "directory"
 	j.must("directory-unwritable", check, d.Writable, parentOf(d.DataDir)+" "+map[bool]string{true: "can", false: "cannot"}[d.Writable]+" be written to by "+j.Instance.User.Name,
-		"the right to write: the new data are made in "+d.Work, inPlaceCommand+"; or give "+parentOf(d.DataDir)+" to "+j.Instance.User.Name)
+		"the right to write: the new data are made in "+d.Work, inPlaceCommand)
 	j.mounted()
 	j.ownFiles()
 	j.volume()
@@ -74,7 +74,7 @@ func (j *rejoinChecker) roomBeside() {
 	case j.InPlace:
 		j.roomForFallback()
 		if d.Relative != "" {
-			j.fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", "ln -sfn TARGET "+shell.Word(d.DataDir)+"/"+shell.Word(d.Relative))
+			j.fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
 		}
 	case j.Way == ByRewind && dataOutside(d.Elsewhere) != "":
 		j.fail("data-elsewhere", check, "", dataOutside(d.Elsewhere), "all data in the data directory", inPlaceCommand)
@@ -100,7 +100,7 @@ func (j *rejoinChecker) ownFiles() {
 		j.fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
 	}
 	if (j.options.Discard || j.Inside) && d.Unremovable != "" {
-		j.fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", "chown -R "+shell.Word(j.Instance.User.Name)+" "+shell.Word(d.Unremovable))
+		j.fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", changeOfOwner(j.Instance.User.Name, d.Unremovable))
 	}
 }
 
@@ -132,7 +132,7 @@ func (j *rejoinChecker) volume() {
 		if gone || j.Damaged() || strings.HasPrefix(point, d.DataDir+"/") {
 			missing = true
 			j.fail("volume-not-mounted", "volume", "", point+" is in /etc/fstab, and nothing is mounted there", "the volume: its data may be whole, and would hide new data after the next boot",
-				"mount "+point+"; or, if the volume no longer exists, remove its line from /etc/fstab")
+				"mount "+shell.Word(point)+"; or, if the volume no longer exists, remove its line from /etc/fstab")
 		}
 	}
 	if !gone || missing {

@@ -13,6 +13,12 @@ import (
 	"pgsqlms/internal/survey"
 )
 
+// changeOfOwner returns the remedy for a path in the instance's directories that another user owns. It has no chown to paste: the
+// system user can turn any part of such a path into a link to a directory of the system.
+func changeOfOwner(user, path string) string {
+	return "move it out of the instance's directories; or make " + user + " its owner, if it is the instance's and no link leads elsewhere: namei -l " + shell.Word(path)
+}
+
 // ScoreText formats a score as Pacemaker does.
 func ScoreText(score int) string {
 	if score <= -crm.Infinity {
@@ -49,12 +55,12 @@ const KeepFromNow = ", true"
 
 // MakeSlot returns the command that creates a slot on a node. more is empty, or KeepFromNow.
 func MakeSlot(r crm.Resource, node, slot, more string) string {
-	return psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot('%s'%s)", slot, more))
+	return psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", pg.Literal(slot), more))
 }
 
 // RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
 func RecreateSlot(r crm.Resource, node, slot, more string) string {
-	return psql(r, node, fmt.Sprintf("select pg_drop_replication_slot('%s'); select pg_create_physical_replication_slot('%[1]s'%s)", slot, more))
+	return psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", pg.Literal(slot), more))
 }
 
 // fencingOn returns the command that switches fencing on.
@@ -94,7 +100,7 @@ func keepOff(r crm.Resource, node string) string {
 }
 
 func dropSlot(r crm.Resource, node, slot string) string {
-	return psql(r, node, "select pg_drop_replication_slot('"+slot+"')")
+	return psql(r, node, "select pg_drop_replication_slot("+pg.Literal(slot)+")")
 }
 
 // Removal returns the remedy for a constraint. crm_resource can clear those that it created. A ban by a rule, as for an

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/rejoin"
-	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
 
@@ -86,7 +85,7 @@ func (j *checker) unreadableText(path string) string {
 }
 
 func (j *checker) giveToUser(path string) string {
-	return shell.Line("chown", j.Instance.User.Name, path) + ", on every node"
+	return "on every node, " + changeOfOwner(j.Instance.User.Name, path)
 }
 
 // besideObstacle returns why new data cannot be made beside the data directory; "" if they can.

@@ -13,7 +13,6 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/shell"
 )
 
 // checkedHook validates a hook's path, and returns it with links resolved. It must be an absolute path to an executable
@@ -33,20 +32,21 @@ func checkedHook(path, top string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	switch {
-	case !info.Mode().IsRegular():
+	if !info.Mode().IsRegular() {
 		return "", fmt.Errorf("%s: found no regular file, expected an executable", resolved)
-	case info.Mode().Perm()&0o111 == 0:
-		return "", fmt.Errorf("%s: cannot be executed; to do: chmod 0755 %[1]s", shell.Word(resolved))
 	}
 	for at := resolved; ; at = filepath.Dir(at) {
 		if err := checkOwnership(at); err != nil {
-			return "", err
+			return "", fmt.Errorf("%w; to do: install the hook so that only root can change it and its directories, as in /usr/local/sbin", err)
 		}
 		if at == top {
-			return resolved, nil
+			break
 		}
 	}
+	if info.Mode().Perm()&0o111 == 0 {
+		return "", fmt.Errorf("%s: cannot be executed, expected an executable; to do: give it the mode 0755", resolved)
+	}
+	return resolved, nil
 }
 
 // checkOwnership returns an error if another user could modify the path.
@@ -60,10 +60,10 @@ func checkOwnership(path string) error {
 		return fmt.Errorf("%s: its owner is not known", path)
 	}
 	if stat.Uid != 0 && stat.Uid != uint32(os.Geteuid()) {
-		return fmt.Errorf("%s: belongs to uid %d, expected root; to do: chown root %[1]s", shell.Word(path), stat.Uid)
+		return fmt.Errorf("%s: belongs to uid %d, expected root", path, stat.Uid)
 	}
 	if info.Mode().Perm()&0o022 != 0 {
-		return fmt.Errorf("%s: mode %04o, expected that only its owner may write; to do: chmod go-w %[1]s", shell.Word(path), info.Mode().Perm())
+		return fmt.Errorf("%s: mode %04o, expected that only its owner may write", path, info.Mode().Perm())
 	}
 	return nil
 }

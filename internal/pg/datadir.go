@@ -39,8 +39,8 @@ func (i *Instance) CheckDataDir() error {
 		return err
 	}
 	if info.Mode().Perm()&forbiddenBits != 0 {
-		return fmt.Errorf("%w: %s has mode %04o, expected 0700 or 0750; run: chmod 0700 %s",
-			ErrDataDirAccess, i.cfg.DataDir, info.Mode().Perm(), shell.Word(i.cfg.DataDir))
+		return fmt.Errorf("%w: %s has mode %04o, expected 0700 or 0750; run: %s",
+			ErrDataDirAccess, i.cfg.DataDir, info.Mode().Perm(), shell.As(i.cfg.User.Name, "chmod", "0700", i.cfg.DataDir))
 	}
 	if i.cfg.PGData == i.cfg.DataDir {
 		return nil

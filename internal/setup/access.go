@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
+	"pgsqlms/internal/shell"
 )
 
 // login is how a node connects to the others.
@@ -139,7 +140,8 @@ func replacePrefixed(lines []string, prefix, line string) []string {
 func (p *planner) checkPassFile() {
 	_ = p.asUser(func() error {
 		if info, err := os.Stat(p.passFile()); err == nil && info.Mode().Perm()&0o077 != 0 {
-			p.refuse("password", fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600", "chmod 0600 on that file")
+			p.refuse("password", fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
+				shell.As(p.layout.User.Name, "chmod", "0600", p.passFile()))
 		}
 		return nil
 	})

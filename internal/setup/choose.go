@@ -90,7 +90,7 @@ func (p *planner) refuseOtherInstance() {
 	if major, name := p.debianName(p.layout); inUse {
 		todo = "create the instance with pg_createcluster and a name of its own first"
 	} else if major != "" {
-		todo = "if you do not need that instance: pg_dropcluster --stop " + shell.Line(major, name)
+		todo = "if you do not need that instance: " + shell.As(p.layout.User.Name, "pg_dropcluster", "--stop", major, name)
 	}
 	p.refuse(checkInstance, p.layout.ConfigFile+" belongs to an instance whose data is not in "+p.layout.DataDir, "no such instance", todo)
 }

@@ -79,7 +79,8 @@ func (p *joinPlanner) checkTablespaces() {
 			names = slices.DeleteFunc(names, p.isTablespaceEntry)
 		}
 		if err != nil || len(names) > 0 {
-			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node, "move its files away")
+			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node,
+				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace on "+p.source.node)
 		}
 	}
 }

@@ -160,12 +160,8 @@ func nearest(dir string) string {
 func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 	user := p.layout.User.Name
 	for _, dir := range dirs {
-		err := p.asUser(func() error {
-			return syscall.Faccessat(unix.AT_FDCWD, nearest(dir), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
-		})
-		if err != nil {
-			p.refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user,
-				shell.Line("install", "-d", "-o", user, "-g", user, dir))
+		if err := p.mayWrite(dir); err != nil {
+			p.refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user, p.unwritableToDo(dir))
 		}
 	}
 	if !p.hasSystemd() {
@@ -178,6 +174,28 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 		}
 	}
 	return err
+}
+
+// mayWrite returns an error unless the system user can write to a directory, or create it.
+func (p *planner) mayWrite(dir string) error {
+	return p.asUser(func() error {
+		return syscall.Faccessat(unix.AT_FDCWD, nearest(dir), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+	})
+}
+
+// unwritableToDo returns the remedy for a directory that the system user cannot write to. It has a command only for a missing data
+// directory. Any other is named by the instance, and even a missing one can be a way to root, as /etc/systemd/system/UNIT.d is.
+func (p *planner) unwritableToDo(dir string) string {
+	user, isNew := p.layout.User.Name, false
+	_ = p.asUser(func() error {
+		_, err := os.Lstat(dir)
+		isNew = errors.Is(err, fs.ErrNotExist) && safefile.Resolve(dir) == dir
+		return nil
+	})
+	if isNew && dir == p.layout.DataDir {
+		return shell.Line("install", "-d", "-o", user, "-g", user, dir)
+	}
+	return "if that directory is meant for PostgreSQL alone, provide it with the owner " + user + "; otherwise keep its owner, and have PostgreSQL use another one"
 }
 
 // freeSpace returns the bytes that are free for a directory.

@@ -43,6 +43,13 @@ func fileEdit(text, path, content string) edit {
 	return edit{text: text, path: path, root: true, mode: 0o644, shown: shown, change: func(string) (string, error) { return content, nil }}
 }
 
+// userFileEdit is fileEdit for a file of the system user's.
+func (p *planner) userFileEdit(text, path, content string) edit {
+	e, user := fileEdit(text, path, content), p.layout.User.Name
+	e.root, e.shown = false, shell.As(user, "mkdir", "-p", filepath.Dir(path))+"\n"+shell.As(user, "tee", path)+" "+shell.Input(content)
+	return e
+}
+
 // addEdit appends the step for an edit, unless the file has it already. It reports whether it has added one.
 func (p *planner) addEdit(e edit) bool {
 	old, err := p.read(e)

@@ -159,9 +159,7 @@ func (p *planner) addStop(unit string) {
 
 // manualStartEdit returns the edit after which Debian's postgresql.service leaves the instance alone.
 func (p *planner) manualStartEdit() edit {
-	e := fileEdit("keep Debian's service from starting the instance", filepath.Join(filepath.Dir(p.layout.ConfigFile), "start.conf"), "manual\n")
-	e.root = false
-	return e
+	return p.userFileEdit("keep Debian's service from starting the instance", filepath.Join(filepath.Dir(p.layout.ConfigFile), "start.conf"), "manual\n")
 }
 
 // bootUnits returns the distribution's service for this instance, if it has one.

@@ -68,7 +68,7 @@ func (p *initPlanner) placeNew() {
 	if _, interrupted := p.interruptedFilling(); exists(l.User, l.ConfigFile) && !interrupted {
 		major, name := p.debianName(*l)
 		p.refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
-			fmt.Sprintf("mount or restore the data; for a new instance: pg_dropcluster %s %s", major, name))
+			"mount or restore the data; for a new instance: "+shell.As(l.User.Name, "pg_dropcluster", major, name))
 		return
 	}
 	l.Port, l.Host = defaultPort, "/var/run/postgresql"
@@ -198,7 +198,7 @@ func (p *initPlanner) addCreation(ctx context.Context) {
 	f := filling{DataDir: l.DataDir}
 	script := []string{p.emptyByHand(f), byHand(create)}
 	for _, dir := range configDirs {
-		script = slices.Insert(script, 0, shell.Line("rm", "-rf", dir))
+		script = slices.Insert(script, 0, shell.As(l.User.Name, "rm", "-rf", dir))
 	}
 	if _, interrupted := p.interruptedFilling(); !interrupted { // there is nothing to remove
 		script = script[len(script)-1:]

@@ -145,7 +145,7 @@ func byHand(c command.Cmd) string {
 		words = append(append([]string{"env"}, c.Env...), words...)
 	}
 	if c.User != nil {
-		words = append([]string{"runuser", "-u", c.User.Name, "--"}, words...)
+		return shell.As(c.User.Name, words...)
 	}
 	return shell.Line(words...)
 }

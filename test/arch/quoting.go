@@ -15,7 +15,7 @@ const hole = "\x00"
 
 var (
 	// printedCommand is a program's name and its arguments, up to where the sentence goes on.
-	printedCommand = regexp.MustCompile(`(?:^|[;:,] |\(|\b(?:then|or|with|run) )(?:rm|rmdir|mv|cp|ln|ls|du|df|mkdir|chown|chmod|umount|su|sudo|runuser|ssh|psql|` +
+	printedCommand = regexp.MustCompile(`(?:^|[;:,] |\(|\b(?:then|or|with|run) )(?:rm|rmdir|mv|cp|ln|ls|du|df|mkdir|chown|chmod|mount|umount|namei|install -d|pg_[a-z]+cluster|su|sudo|runuser|ssh|psql|` +
 		`crm|pcs|crm_resource|crm_attribute|cibadmin|attrd_updater|stonith_admin|systemctl|journalctl|pgsqlms (?:explain|restart|switchover)) ` +
 		`(?:[^,;:]|[,;:][^ ]|(?:inf|Mandatory): )*`)
 
@@ -120,7 +120,7 @@ func isSafe(value ast.Expr, constants map[string]bool) bool {
 			return false
 		}
 		of, is := called.X.(*ast.Ident)
-		return is && (of.Name == "shell" || of.Name == "strconv")
+		return is && (of.Name == "shell" && called.Sel.Name != "Exact" || of.Name == "strconv")
 	}
 	return false
 }

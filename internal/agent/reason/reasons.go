@@ -159,7 +159,7 @@ var (
 	DataDirPerm = register(ocf.Reason{
 		Name: "data-directory-permissions", Code: ocf.ErrPerm,
 		Text: "the data directory has the wrong owner or mode",
-		Help: "chown it to system_user and chmod it to 0700 or 0750, as PostgreSQL itself demands",
+		Help: "if no link leads to another directory, give it the owner system_user and the mode 0700 or 0750, as PostgreSQL itself demands",
 	})
 	PidFile = register(ocf.Reason{
 		Name: "postmaster-pid", Code: ocf.ErrArgs,
