@@ -45,6 +45,7 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 	}
 	var errs []error
 	for _, config := range configs {
+		config.RuntimeParams["client_min_messages"] = "warning" // see BackupTrial
 		conn, err := pgconn.ConnectConfig(ctx, config)
 		if err == nil {
 			return &Conn{conn: conn}, nil

@@ -100,6 +100,9 @@ func sqlState(err error) string {
 	return ""
 }
 
+// IsServerError reports whether the server itself has sent the error.
+func IsServerError(err error) bool { return sqlState(err) != "" }
+
 // IsStartingUp reports whether the server is there but accepts no connections yet, or no more.
 func IsStartingUp(err error) bool { return sqlState(err) == codeCannotConnectNow }
 

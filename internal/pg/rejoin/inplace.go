@@ -21,6 +21,7 @@ import (
 //	main.pgsqlms-rejoin/pg_wal      the WAL that only this node has
 //	main.pgsqlms-rejoin/volumes     the mount points of the data, see VolumesFile
 //	main.pgsqlms-rejoin/in-place    the data are being changed, see inPlaceNote
+//	main.pgsqlms-rejoin/way-back    names a copy of all data, if there is one; see KeepWayBack
 //	main.before-rejoin-TIME/pg_wal  that WAL, once the rejoin is done
 //
 // The order is Begin, then Rewind or Clone, then Finish. After an error, call Abandon.
@@ -45,6 +46,9 @@ func (p *InPlace) Begin(ctx context.Context, save WALSelection, primary Tablespa
 	}
 	mounted, err := r.data.mounts()
 	if err != nil {
+		return err
+	}
+	if err := r.dropWayBack(); err != nil {
 		return err
 	}
 	if err := r.data.makeBeside(r.dir, r.work); err != nil {
@@ -156,7 +160,7 @@ func removeUnwritable(dir string) error {
 
 // removeControlFile makes sure that PostgreSQL refuses half-changed data, also if somebody starts it by hand.
 func removeControlFile(dir string) error {
-	return safefile.RemoveDurably(filepath.Join(dir, "global", "pg_control"))
+	return safefile.RemoveDurably(filepath.Join(dir, controlFile))
 }
 
 // restoreOwn puts the node's own files and standby.signal into complete data, and ends the change. It runs as the system user.
@@ -169,7 +173,7 @@ func (p *InPlace) restoreOwn() error {
 }
 
 // Finish puts the node's own files back, and removes the work directory. It returns the directory beside the data that has the
-// saved WAL; empty if there is none.
+// saved WAL, which is the way back if there is one; empty if there is neither.
 func (p *InPlace) Finish(now time.Time) (kept string, err error) {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
@@ -185,7 +189,14 @@ func (p *InPlace) Finish(now time.Time) (kept string, err error) {
 	if err == nil && !filled {
 		err = fmt.Errorf("%s has no new data", r.dir)
 	}
-	if err == nil && hasWAL {
+	if back := p.WayBack(); err == nil && back != "" { // from here on only ReleaseWayBacks touches it
+		kept, err = back, r.data.asUser(func() error {
+			if err := os.RemoveAll(filepath.Join(r.work, walDir)); err != nil { // the copy has it, too
+				return err
+			}
+			return safefile.RemoveDurably(filepath.Join(r.work, wayBackPointer))
+		})
+	} else if err == nil && hasWAL {
 		kept, err = p.keepWAL(now)
 	}
 	if err == nil {
@@ -228,6 +239,9 @@ func (p *InPlace) Abandon() (unfinished bool, err error) {
 }
 
 func (p *InPlace) removeWork() error {
+	if err := p.r.dropWayBack(); err != nil {
+		return err
+	}
 	if err := p.r.data.asUser(p.r.emptyWork); err != nil {
 		return err
 	}

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"pgsqlms/internal/pg"
@@ -71,13 +72,27 @@ func (p *InPlace) empty(tablespacePrefix string) error {
 		return err
 	}
 	err := errors.Join(
-		removeEntries(dir, func(name string) bool { return name != walDir && !isOwn(name) }),
+		removeData(dir),
 		removeEntries(log, func(name string) bool { return name != lostAndFound }),
 	)
 	for _, space := range p.tablespaces {
 		err = errors.Join(err, ignoreNotExist(removeEntries(space, func(name string) bool {
 			return name == stagingDir || strings.HasPrefix(name, tablespacePrefix)
 		})))
+	}
+	return err
+}
+
+// removeData removes the data in a data directory, but for pg_wal. A mount point among them is left empty.
+func removeData(dir string) error {
+	names, err := safefile.ListNames(dir)
+	for _, name := range names {
+		if err != nil || name == walDir || isOwn(name) {
+			continue
+		}
+		if err = os.RemoveAll(filepath.Join(dir, name)); errors.Is(err, syscall.EBUSY) {
+			err = nil
+		}
 	}
 	return err
 }

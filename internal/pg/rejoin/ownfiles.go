@@ -106,7 +106,9 @@ func (c *copier) copy(from, to string) error {
 // always empty the copy.
 func (c *copier) directory(from, to string, info fs.FileInfo) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
-		return err
+		if there, _ := isDirectory(to); !there { // such as a mount point
+			return err
+		}
 	}
 	names, err := safefile.ListNames(from)
 	if err != nil {

@@ -125,6 +125,9 @@ func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.checkMovable(); err != nil {
 		return err
 	}
+	if err := r.dropWayBack(); err != nil {
+		return err
+	}
 	return r.data.asUser(func() error { return r.saveOwn(ctx) })
 }
 
@@ -281,6 +284,9 @@ func (r *Rejoin) Abandon() (unfinished bool, err error) {
 		if _, missing := os.Lstat(r.work); errors.Is(missing, fs.ErrNotExist) {
 			return false, nil // there is nothing to remove
 		}
+		return true, err
+	}
+	if err := r.dropWayBack(); err != nil {
 		return true, err
 	}
 	err = r.data.asUser(func() (err error) {

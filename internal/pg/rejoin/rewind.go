@@ -135,11 +135,27 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration,
 	if err != nil {
 		return err
 	}
-	changed, err := r.rewind(ctx, filepath.Join(r.work, newData), c, stall, told, "--progress")
+	changed, dir := false, filepath.Join(r.work, newData)
+	if err = r.data.asUser(func() error { return removeUnwritable(dir) }); err == nil {
+		changed, err = r.rewind(ctx, dir, c, stall, told, "--progress")
+	}
 	if err != nil && whole && !changed {
-		err = errors.Join(err, r.data.asUser(r.markComplete))
+		err = errors.Join(err, r.data.asUser(func() error {
+			if err := r.putOwnBack(dir); err != nil {
+				return err
+			}
+			return r.markComplete()
+		}))
 	}
 	return err
+}
+
+// putOwnBack undoes removeUnwritable.
+func (r *Rejoin) putOwnBack(dir string) error {
+	if err := removeEntries(dir, isOwn); err != nil {
+		return err
+	}
+	return copyEntries(context.Background(), filepath.Join(r.work, ownFiles), dir, anyName)
 }
 
 // ensureShutdownMajor is the first version whose pg_rewind runs crash recovery by itself,

@@ -101,10 +101,24 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 		return said, context.Cause(ctx)
 	case err == nil && out.Code != 0:
 		said.failed = true
-		err = fmt.Errorf("%s ended with exit code %d: %s", name, out.Code, strings.Join(said.tail, "; "))
+		err = &ToolError{name: name, code: out.Code, tail: said.tail}
 	}
 	return said, err
 }
+
+// ToolError is the failure of one of PostgreSQL's programs.
+type ToolError struct {
+	name string
+	code int
+	tail []string
+}
+
+func (e *ToolError) Error() string {
+	return fmt.Sprintf("%s ended with exit code %d: %s", e.name, e.code, strings.Join(e.tail, "; "))
+}
+
+// Cause returns the last line of the program's output, which says why it has failed; empty if there is none.
+func (e *ToolError) Cause() string { return strings.Join(e.tail[max(0, len(e.tail)-1):], "") }
 
 // outputWait limits reading after a program has exited, in case a child still holds the pipe. What is already in the pipe is
 // read at once.

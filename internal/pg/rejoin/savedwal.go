@@ -36,19 +36,27 @@ func (s WALSelection) Bytes(of []Segment) (bytes uint64) {
 	return bytes
 }
 
-// save copies the selected segments of a data directory to a new directory, with the history files. Without such segments it creates
-// nothing. It runs as the system user.
-func (s WALSelection) save(ctx context.Context, dir, to string) error {
-	from := filepath.Join(dir, walDir)
-	all, err := walfile.ListWritten(ctx, from)
-	if err := ignoreNotExist(err); err != nil {
-		return err
-	}
+// namesIn returns the names of the selected segments in a pg_wal, which may be missing.
+func (s WALSelection) namesIn(ctx context.Context, log string) (map[string]bool, error) {
+	all, err := walfile.ListWritten(ctx, log)
 	names := map[string]bool{}
 	for _, one := range all {
 		if s.has(one) {
 			names[one.Name] = true
 		}
+	}
+	return names, ignoreNotExist(err)
+}
+
+func isHistoryFile(name string) bool { return strings.HasSuffix(name, ".history") }
+
+// save copies the selected segments of a data directory to a new directory, with the history files. Without such segments it creates
+// nothing. It runs as the system user.
+func (s WALSelection) save(ctx context.Context, dir, to string) error {
+	from := filepath.Join(dir, walDir)
+	names, err := s.namesIn(ctx, from)
+	if err != nil {
+		return err
 	}
 	if err := os.RemoveAll(to); err != nil || len(names) == 0 {
 		return err
@@ -56,7 +64,7 @@ func (s WALSelection) save(ctx context.Context, dir, to string) error {
 	if err := os.Mkdir(to, 0o700); err != nil {
 		return err
 	}
-	if err := copyEntries(ctx, from, to, func(name string) bool { return names[name] || strings.HasSuffix(name, ".history") }); err != nil {
+	if err := copyEntries(ctx, from, to, func(name string) bool { return names[name] || isHistoryFile(name) }); err != nil {
 		return err
 	}
 	return safefile.SyncDirectory(filepath.Dir(to))

@@ -32,6 +32,7 @@ type DataDirState struct {
 	Unfinished bool   // a rejoin was interrupted or is running
 	Changed    bool   // that rejoin has begun to change the data in place
 	Filled     bool   // and they only lack the node's own files
+	WayBack    string // the complete copy from before that change; empty if there is none
 	OwnApart   string // the saved own files, if they count instead of those in the data directory; usually empty
 	Size       uint64 // of the files in the data directory, not following links
 	Sized      bool   // Size, Own and Left are complete; false after a timeout or an unreadable directory
@@ -59,6 +60,7 @@ type DataDirState struct {
 	Vacant      string    // the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
 	VacantMount []string  // mount points in /etc/fstab at, above or below Vacant that are not mounted
 	LostMounts  []string  // mount points that half-changed data had, and that are not mounted; see VolumesFile
+	Files       Files     // on all volumes; not looked at in half-changed data
 	Elsewhere
 }
 
@@ -156,6 +158,7 @@ func freeSpace(dir string) (uint64, error) {
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 	if note, changed := readNote(p.Work); changed {
 		p.Exists, p.Changed, p.Filled, p.OwnApart = found != contentsNone, true, note.Filled && found == contentsComplete, filepath.Join(p.Work, ownFiles)
+		p.WayBack = completeWayBack(p.DataDir)
 		return p.DataDir, nil
 	}
 	whole := isMarkedComplete(p.Work)
@@ -178,6 +181,9 @@ func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 		}
 		return p.DataDir, []string{filepath.Join(p.Work, oldData), filepath.Join(p.Work, newData)}
 	}
+	if back := wayBackOf(p.DataDir); back != "" && found == contentsComplete { // see dropWayBack
+		return p.DataDir, []string{p.Work, back}
+	}
 	return p.DataDir, []string{p.Work}
 }
 
@@ -196,6 +202,9 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 		p.Size, p.Unremovable = size, stuck
 		p.WAL, _ = walfile.ListWritten(ctx, filepath.Join(dir, walDir)) // only for an estimate
 		errs = append(errs, err)
+	}
+	if p.Exists && !p.Changed {
+		p.Files = scanFiles(ctx, dir, false)
 	}
 	for _, left := range leftovers {
 		size, stuck, err := sizeOf(ctx, left)

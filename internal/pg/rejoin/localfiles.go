@@ -1,0 +1,111 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"golang.org/x/sys/unix"
+)
+
+// Files is the result of looking at every file of this node's instance, on all its volumes.
+type Files struct {
+	Obstacles []Obstacle
+	Bytes     uint64 // what a copy takes
+	Complete  bool   // false after a timeout
+}
+
+// Files looks at the instance's files as the target of a repair, and as the source of another node's. The end of ctx is no error.
+func (d *DataDir) Files(ctx context.Context) (found Files, err error) {
+	err = d.asUser(func() error {
+		found = scanFiles(ctx, d.cfg.DataDir, true)
+		return nil
+	})
+	return found, err
+}
+
+// scanFiles walks a data directory with pg_wal and the tablespaces. With asSource it also reads through all other links, as
+// pg_rewind does on its source. It runs as the system user.
+func scanFiles(ctx context.Context, dir string, asSource bool) Files {
+	s := scan{root: dir, asSource: asSource}
+	s.directory(ctx, ".", false)
+	s.Complete = ctx.Err() == nil
+	return s.Files
+}
+
+type scan struct {
+	Files
+	root     string
+	asSource bool
+}
+
+func (s *scan) add(file string, kind ObstacleKind) {
+	s.Obstacles = append(s.Obstacles, Obstacle{file, kind})
+}
+
+// directory looks at a directory's entries. Those that are linked from elsewhere are only read, and never changed.
+func (s *scan) directory(ctx context.Context, dir string, linked bool) {
+	full := filepath.Join(s.root, dir)
+	entries, err := os.ReadDir(full)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return
+	case err != nil, len(entries) > 0 && denies(full, unix.X_OK):
+		s.add(dir, Unreadable)
+		return
+	case !linked && denies(full, unix.W_OK) && (len(entries) > 0 || isData(topOf(dir))):
+		s.add(dir, Stuck)
+	}
+	for _, below := range []bool{false, true} { // the top comes first, in case the time runs out
+		for _, entry := range entries {
+			if entry.IsDir() == below && ctx.Err() == nil {
+				s.entry(ctx, path.Join(dir, entry.Name()), entry.Type()&fs.ModeSymlink != 0, linked)
+			}
+		}
+	}
+}
+
+func (s *scan) entry(ctx context.Context, file string, isLink, linked bool) {
+	if isLink && file != walDir && path.Dir(file) != tablespaceDir {
+		if linked = true; !s.asSource {
+			return
+		}
+	}
+	var about unix.Statx_t
+	err := unix.Statx(unix.AT_FDCWD, filepath.Join(s.root, file), 0, unix.STATX_TYPE|unix.STATX_SIZE, &about)
+	switch kind := about.Mode & unix.S_IFMT; {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		s.add(file, Unreadable)
+	case kind == unix.S_IFDIR:
+		s.directory(ctx, file, linked)
+	case kind == unix.S_IFREG:
+		s.regular(file, &about, linked)
+	case isFetched(file):
+		s.add(file, Special)
+	}
+}
+
+func (s *scan) regular(file string, about *unix.Statx_t, linked bool) {
+	if !linked {
+		s.Bytes += about.Size
+	}
+	full := filepath.Join(s.root, file)
+	switch {
+	case !linked && about.Attributes&(unix.STATX_ATTR_IMMUTABLE|unix.STATX_ATTR_APPEND) != 0:
+		s.add(file, Stuck)
+	case !denies(full, unix.R_OK|unix.W_OK):
+	case denies(full, unix.R_OK):
+		s.add(file, Unreadable)
+	case !linked && isData(topOf(file)): // removeUnwritable takes the node's own out of pg_rewind's way
+		s.add(file, ReadOnly)
+	}
+}
+
+// denies reports whether this thread's user lacks a right to a file that exists.
+func denies(file string, right uint32) bool {
+	return ignoreNotExist(unix.Faccessat(unix.AT_FDCWD, file, right, unix.AT_EACCESS)) != nil
+}
