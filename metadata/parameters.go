@@ -195,10 +195,11 @@ var parameters = []Parameter{
 	{
 		Name: RepairInPlace, Type: TypeBoolean, Default: "false",
 		Short: "With repair: work in the data directory, and keep only the diverged WAL",
-		Long: `With true, a repair does what pgsqlms rejoin --in-place does. It makes no copy of the data, and it works with a data ` +
+		Long: `With true, a repair does what pgsqlms rejoin --in-place does. It works with a data ` +
 			`directory that is a mount point, with tablespaces, and with a linked pg_wal. Of the old data only the diverged WAL is kept; ` +
-			`with a base backup it gives the lost rows back. If pg_rewind is interrupted, the data is unusable: the next repair then re-clones ` +
-			`the node, even with repair=rewind.`,
+			`with a base backup it gives the lost rows back. If the primary and another standby hold the WAL up to the fork, it makes no copy. ` +
+			`An interrupted pg_rewind then leaves the data unusable, and the next repair re-clones the node, even with repair=rewind. ` +
+			`Otherwise it keeps a copy of the data until the node streams, and waits if there is no disk space for that.`,
 	},
 	{
 		Name: Slots, Type: TypeBoolean, Default: "false",

@@ -40,6 +40,7 @@ var rejoinConditions = []Condition{
 	{Code: "repair", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).repair)},
 	{Code: "left-over", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).leftovers)},
 	{Code: "new-data", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).newData)},
+	{Code: "files-to-copy", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).files)},
 }
 
 // rejoinChecker is a checker that also has a rejoin's facts, and the plan that it builds.
@@ -99,6 +100,7 @@ func (j *rejoinChecker) newData() {
 		j.tools()
 		j.commits()
 		j.room()
+		j.copies()
 		j.estimate()
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
 )
 
 // Way is the method by which new data are made.
@@ -45,6 +46,13 @@ type Rejoin struct {
 	Inside   bool                `json:"-"` // the data directory is repaired where it is, and not moved
 	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
+	SoleCopy  bool         `json:"last_other_copy,omitempty"` // the data becomes unusable, and only the primary is known to hold its commits
+	Destroys  bool         `json:"-"`                         // the data are usable now, and will not be until the repair is done
+	Fork      wal.Position `json:"-"`                         // up to where their WAL is the cluster's; zero if unknown
+	WayBack   bool         `json:"-"`                         // a copy of the data is kept until this node streams
+	NoWayBack string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
+	Cure      string       `json:"-"`                         // what a person can do so that an automatic repair goes on; empty if nothing is known
+
 	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
 	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
 
@@ -66,6 +74,8 @@ type RejoinOptions struct {
 	Clone   bool // make a new copy even if pg_rewind would do
 	InPlace bool // repair the data directory where it is
 	Backup  bool // take a new copy from a backup, not from the primary
+
+	Automatic bool // no person has ordered it, so it takes no risk
 }
 
 // repair plans the repair: what is wrong with the data, how new data are made, what is lost with the old data, and which
@@ -233,17 +243,27 @@ func (j *rejoinChecker) notRewindable() string {
 		return fmt.Sprintf("both are on timeline %d, and pg_rewind needs two different timelines", s.End.Timeline)
 	case !j.Disk.Rewindable():
 		return "this node had neither wal_log_hints nor data checksums, without which pg_rewind misses changes"
+	}
+	why, todo := j.primaryAgainstRewind()
+	j.Cure = todo
+	return why
+}
+
+// primaryAgainstRewind returns why the primary does not allow pg_rewind, and the remedy; "" if it does.
+func (j *rejoinChecker) primaryAgainstRewind() (why, todo string) {
+	switch {
 	case pg.IsAuth(j.SQLErr), pg.IsNoPrivilege(j.SQLErr):
-		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr)
+		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr), "pgsqlms check; pg_hba.conf on " + j.Source
 	case j.SQLErr != nil:
 		j.refuseIfUnanswered()
-		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr)
+		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr), "pgsqlms check, on " + j.Source
 	case !j.UpstreamSQL.Allowed:
-		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)"
+		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)",
+			`grant those rights: docs/production.md, "The replication role"`
 	case !j.UpstreamSQL.FullPageWrites:
-		return "full_page_writes is off on the primary"
+		return "full_page_writes is off on the primary", "turn it on, on " + j.Source
 	}
-	return ""
+	return j.sourceAgainstRewind()
 }
 
 // refuseIfUnanswered refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error

@@ -62,6 +62,7 @@ var setupConditions = []Condition{
 	setup("health-socket", (*checker).healthSocket),
 	setup("free-space", (*checker).freeSpace),
 	setup("kept-data", (*checker).keptData),
+	setup("files", (*checker).copyableFiles),
 	setup("repair-needs", (*checker).repairNeeds),
 }
 

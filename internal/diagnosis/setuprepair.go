@@ -45,6 +45,12 @@ const savedRoom = 64 << 20
 func (j *checker) repairRoomInPlace(setting string) {
 	if d, err := j.Repair.Layout.Get(); err == nil { // repairLayout reports the error
 		parent := parentOf(d.DataDir)
+		if files, err := j.Files.Get(); err == nil && len(j.others()) < 2 {
+			j.add("repair-room", "repair", j.Node, d.Free >= files.Bytes+slack, LevelWarning, console.Bytes(d.Free)+" are free for a repair",
+				fmt.Sprintf("about %s in %s: with no second standby, %s waits until it can keep a copy of the data", console.Bytes(files.Bytes+slack), parent, setting),
+				"free disk space in "+parent+", or add a node")
+			return
+		}
 		j.add("repair-room", "repair", j.Node, d.Free >= savedRoom, LevelWarning, console.Bytes(d.Free)+" are free for a repair",
 			fmt.Sprintf("at least %s in %s, for the diverged WAL: without room for it %s does nothing", console.Bytes(savedRoom), parent, setting),
 			"free disk space in "+parent)

@@ -123,7 +123,7 @@ func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now 
 	return p, err
 }
 
-// planOnce surveys and plans once. It queries the primary's size, which is slow, only if the plan depends on it.
+// planOnce surveys and plans once. It asks the primary what is slow only if the plan depends on it: its size, and a trial of its files.
 func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
 	if o.lockFirst {
 		p.lock = &planLock{}
@@ -137,12 +137,20 @@ func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.
 	if err != nil {
 		return p, err
 	}
-	if p.plan = planRejoin(p.facts, o); !p.plan.BySize || p.facts.SQLErr != nil {
-		return p, nil
+	if p.plan = planRejoin(p.facts, o); p.plan.fetches() {
+		p.facts.SourceFiles = s.TrySource(ctx, &p.facts)
+		p.plan = planRejoin(p.facts, o)
 	}
-	bounded, cancel := context.WithTimeout(ctx, survey.SizeWait)
-	defer cancel()
-	p.facts.UpstreamSize, _ = p.facts.Instance.AskSize(bounded, p.facts.From)
+	if o.automatic && p.plan.fetches() && p.plan.Way == diagnosis.ByClone { // a person's rejoin may free its own connection first
+		bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
+		p.facts.BackupErr = p.facts.Instance.TryBackup(bounded, p.facts.From)
+		cancel()
+	}
+	if p.plan.BySize && p.facts.SQLErr == nil {
+		bounded, cancel := context.WithTimeout(ctx, survey.SizeWait)
+		p.facts.UpstreamSize, _ = p.facts.Instance.AskSize(bounded, p.facts.From)
+		cancel()
+	}
 	if ctx.Err() != nil {
 		return p, errNothingDone
 	}

@@ -121,6 +121,9 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	w.r.every = 10 * time.Millisecond
 	w.r.askSource = func(context.Context) (pg.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
+	w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return nil, nil }
+	w.r.readBackup = func(context.Context) error { return nil }
+	w.r.look = func(context.Context) (survey.Survey, error) { return w.r.found.Survey, nil }
 	w.r.replan = func(context.Context) (survey.RejoinFacts, rejoinPlan, error) { return w.r.found, w.r.v.rejoinPlan, nil }
 	return w
 }
@@ -565,7 +568,7 @@ func TestRejoinHalfDone(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
 	again := newRejoiner(w.r.c, survey.NewSurveyor(w.r.c.Environ, ""), rejoinOptions{}, w.r.found, w.r.v)
-	again.askSource, again.tryBackup, again.replan = w.r.askSource, w.r.tryBackup, w.r.replan
+	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
 	_, err = again.execute(ctx)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))

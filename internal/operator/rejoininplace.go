@@ -17,7 +17,13 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	err := r.changeInPlace(ctx, work)
 	if err == nil && (r.v.Way != diagnosis.BySweep || r.found.DataDirState.Filled) {
 		r.say("puts this node's own files back")
-		r.v.KeptWAL, err = work.Finish(r.c.now())
+		kept := &r.v.KeptWAL
+		if work.WayBack() != "" {
+			kept = &r.v.Kept
+		}
+		*kept, err = work.Finish(r.c.now())
+	} else if err != nil {
+		err = errors.Join(err, r.putBack(ctx, work))
 	}
 	unfinished, left := work.Abandon()
 	switch {
@@ -50,9 +56,8 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 			return err
 		}
 	}
-	save := r.v.SavedWAL
+	save := r.walToSave()
 	if save.Diverged {
-		save.Also = r.v.Unarchived
 		r.say("saves this node's own files and WAL")
 	}
 	if err := work.Begin(ctx, save, r.found.UpstreamSQL.Locations); err != nil {
@@ -66,6 +71,15 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 	return r.cloneInPlace(ctx, work)
 }
 
+// walToSave returns the WAL that is kept of the old data: what has diverged, and what the archive has not taken.
+func (r *rejoiner) walToSave() pgrejoin.WALSelection {
+	save := r.v.SavedWAL
+	if save.Diverged {
+		save.Also = r.v.Unarchived
+	}
+	return save
+}
+
 // rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
 // says nothing of the data, so they are not removed for it.
 func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
@@ -75,13 +89,20 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 			return r.cloneInstead(ctx, err)
 		}
 	}
+	if err := r.keepWayBack(ctx, work); err != nil {
+		return err
+	}
 	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	if err := r.verifyFiles(ctx, againstRewind); err != nil {
 		return err
 	}
 	var clearing sync.WaitGroup
 	clearing.Go(func() { r.clearFailuresEarly(ctx) })
 	defer clearing.Wait()
-	if err := r.runRewind(func() error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }); err != nil {
+	rewind := func(ctx context.Context) error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }
+	if err := r.runRewind(func() error { return r.whileSourceLasts(ctx, rewind) }); err != nil {
 		return r.cloneInstead(ctx, err)
 	}
 	r.v.Used = diagnosis.ByRewind
@@ -89,13 +110,17 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 }
 
 func (r *rejoiner) cloneInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+	if err := r.keepWayBack(ctx, work); err != nil {
+		return err
+	}
 	if err := r.verifyBackup(ctx); err != nil {
 		return err
 	}
 	r.say("removes the old data")
-	return r.runBaseBackup(r.found.DataDirState.DataDir, func() error {
+	clone := func(ctx context.Context) error {
 		return work.Clone(ctx, r.found.From, r.found.UpstreamSQL.Locations, r.checkpoint, r.copyStall(), r.meter.Update)
-	})
+	}
+	return r.runBaseBackup(r.found.DataDirState.DataDir, func() error { return r.whileSourceLasts(ctx, clone) })
 }
 
 // inPlaceSteps are the steps that a plan shows for new data in place.

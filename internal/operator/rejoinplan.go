@@ -42,6 +42,11 @@ func planRejoin(f survey.RejoinFacts, o rejoinOptions) rejoinPlan {
 	return p
 }
 
+// fetches reports whether the plan can be executed, and reads the primary's files.
+func (p rejoinPlan) fetches() bool {
+	return !p.Refused && !p.Nothing && (p.Way == diagnosis.ByRewind || p.Way == diagnosis.ByClone && p.Backup == "")
+}
+
 // rejoinSteps builds the list of steps that a plan shows.
 type rejoinSteps struct {
 	survey.RejoinFacts
@@ -170,8 +175,17 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"
+	}
+	return p.risksMore(now)
+}
+
+// risksMore describes what a later plan loses or risks beyond the confirmed one; empty for nothing.
+func (p rejoinPlan) risksMore(now rejoinPlan) string {
+	switch {
 	case now.Risk != "" && p.Risk == "":
 		return diagnosis.RiskText(now.Risk)
+	case now.SoleCopy && !now.WayBack && !p.SoleCopy:
+		return diagnosis.SoleCopyText(now.Primary)
 	case now.LostBytes != nil && (p.LostBytes == nil || *now.LostBytes > *p.LostBytes):
 		return "more would be lost: " + now.Lost
 	case slices.ContainsFunc(now.LostSlots, func(slot string) bool { return !slices.Contains(p.LostSlots, slot) }):

@@ -29,7 +29,8 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 		Survey: situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15, End: at(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
 		DataDirState: pgrejoin.DataDirState{
 			DataDir: "/var/lib/postgresql/15/main", Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true, Writable: true,
-			Size: 3 * gigabyte, Sized: true, Free: 20 * gigabyte, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
+			Files: pgrejoin.Files{Bytes: 3 * gigabyte, Complete: true},
+			Size:  3 * gigabyte, Sized: true, Free: 20 * gigabyte, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
 		},
 		Disk: pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
 		Upstream: pg.Source{
@@ -40,7 +41,15 @@ func divergedFacts(t *testing.T) survey.RejoinFacts {
 		UpstreamSQL: pg.RewindSource{Allowed: true, FullPageWrites: true, Timeline: 3, Checkpoint: 3}, UpstreamSize: 2 * gigabyte,
 	}
 	f.Instance.User.Name, f.Instance.BinDir = "postgres", "/usr/lib/postgresql/15/bin"
+	f.Others["n2"] = holding(f.Upstream, f.Upstream.End.LSN)
 	return f
+}
+
+// holding returns the answer of a standby that streams from source, and has its WAL up to lsn.
+func holding(source pg.Source, lsn wal.LSN) survey.Answer {
+	a := standbyAt(wal.Position{Timeline: source.End.Timeline, LSN: lsn})
+	a.Report.System = source.System
+	return a
 }
 
 // halfChanged makes the facts those after an interrupted rejoin in place.

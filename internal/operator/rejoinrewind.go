@@ -34,7 +34,7 @@ func (r *rejoiner) rewindable(ctx context.Context) error {
 // cloneInstead switches the plan to a new copy after pg_rewind has failed, if a copy is allowed. It does not for a primary
 // that is unreachable or stalled: the data are no worse than before, and a copy would have no source.
 func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
-	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) {
+	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) || errors.Is(why, errPrevented) {
 		return why
 	}
 	if r.v.NoClone != "" {
@@ -96,6 +96,9 @@ func (r *rejoiner) takeToRewind(ctx context.Context) error {
 		}
 	}
 	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	if err := r.verifyFiles(ctx, againstRewind); err != nil {
 		return err
 	}
 	return r.work.Take()

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -49,6 +50,11 @@ type rejoiner struct {
 	askRewind  func(context.Context) (pg.RewindSource, error)
 	askPrimary func(context.Context, survey.RejoinFacts) survey.Answer
 	tryBackup  func(context.Context) error
+	tryFiles   func(context.Context) ([]pgrejoin.Obstacle, error)
+	readBackup func(context.Context) error
+
+	// look surveys the cluster again. Tests replace it to simulate the loss of a standby.
+	look func(context.Context) (survey.Survey, error)
 
 	// Queries of the repaired instance. Tests replace them to simulate a standby that does not stream.
 	askSelf     func(context.Context) (pg.Report, error)
@@ -68,6 +74,11 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 	}
 	r.askPrimary = func(ctx context.Context, now survey.RejoinFacts) survey.Answer { return now.Ask(ctx, now.From) }
 	r.tryBackup = func(ctx context.Context) error { return r.found.Instance.TryBackup(ctx, r.found.From) }
+	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.TrySource(ctx, &r.found).Get() }
+	r.readBackup = func(ctx context.Context) error {
+		return r.found.Instance.RunBackupTrial(ctx, pg.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
+	}
+	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Look(ctx, c.now()) }
 	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.found.Instance.Report(ctx) }
 	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.found.Instance.AskPrimary(ctx) }
 	r.replan = func(ctx context.Context) (survey.RejoinFacts, rejoinPlan, error) {
@@ -120,7 +131,7 @@ func (r *rejoiner) conclude(ctx context.Context, err error) outcome {
 		r.v.Reason = "interrupted"
 		return outcomeInterrupted
 	case err != nil:
-		r.v.Reason = err.Error()
+		r.v.Reason, r.v.prevented = err.Error(), errors.Is(err, errPrevented) && r.v.Cleared && r.v.HalfDone == ""
 		return outcomeFailed
 	case !r.v.Cleared:
 		r.v.Reason = "the constraint keeps Pacemaker from starting it"

@@ -38,6 +38,7 @@ type rejoinView struct {
 	ToDo       string        `json:"to_do,omitempty"`
 
 	unchanged bool // the rejoin ended before it changed anything
+	prevented bool // it has begun, and met an obstacle before its first change; see errPrevented
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.

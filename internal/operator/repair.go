@@ -32,14 +32,17 @@ const (
 	// repairTimeout is how long the process waits for an obstacle to go away.
 	repairTimeout = 24 * time.Hour
 
-	// The pause between two surveys doubles from firstRepairPause to longestRepairPause. After a failed attempt it is at least
+	// The pause between two surveys doubles from firstRepairPause to usualRepairPause. A survey that takes long, as with very many
+	// files, extends it to pausePerSurvey times its duration, up to longestRepairPause. After a failed attempt it is at least
 	// failedRepairPause, because the attempts are counted.
 	firstRepairPause   = time.Second
 	failedRepairPause  = 5 * time.Second
+	usualRepairPause   = 20 * time.Second
 	longestRepairPause = 5 * time.Minute
+	pausePerSurvey     = 10
 
 	// repairDelayShown is how long an obstacle must last before the node's status shows it. Most pass sooner.
-	repairDelayShown = time.Minute
+	repairDelayShown = 15 * time.Second
 )
 
 func repairCommand() subcommand {
@@ -103,12 +106,13 @@ type repairer struct {
 
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) ExitCode {
-	for pause := firstRepairPause; ; pause = min(2*pause, longestRepairPause) {
+	for pause := firstRepairPause; ; {
+		began := r.c.now()
 		found, now := r.judge(ctx, pause == firstRepairPause)
+		now = r.withoutAttempt(ctx, found, now)
+		longest := min(max(usualRepairPause, pausePerSurvey*r.c.now().Sub(began)), longestRepairPause)
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
-		} else if r.removeStaleBan(ctx, found) {
-			now.Final = false // the constraint may have been the obstacle
 		}
 		waited := r.c.now().Sub(r.began)
 		switch {
@@ -120,14 +124,32 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 			r.giveUp(ctx, found, now.Reason)
 			return ExitWrong
 		case waited > repairDelayShown:
-			r.showReason(ctx, found, "; not repaired yet: "+now.Reason)
+			r.showReason(ctx, found, "; not repaired yet: "+now.Reason, now.ToDo)
 		}
 		select {
 		case <-ctx.Done():
 			return ExitUnknown
 		case <-time.After(pause):
 		}
+		pause = min(2*pause, longest)
 	}
+}
+
+// withoutAttempt does what a survey calls for short of a repair, and returns the verdict that holds afterwards.
+func (r *repairer) withoutAttempt(ctx context.Context, found repairSurvey, now repair.Verdict) repair.Verdict {
+	switch {
+	case r.putBack(ctx, found):
+		return repair.Verdict{Reason: "the data of an interrupted repair was put back"}
+	case now.Repair:
+		if why := r.lastingFailure(ctx, found); why != "" {
+			return repair.Verdict{Reason: why}
+		}
+	case r.removeStaleBan(ctx, found):
+		now.Final = false // the constraint may have been the obstacle
+	default:
+		r.releaseLate(ctx, found)
+	}
+	return now
 }
 
 // removeStaleBan removes the constraint of an interrupted repair that cannot be resumed now, as each repair does at its end,
@@ -210,7 +232,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 		r.log.Infof("repair: %v", err)
 	}
 	entry.Took, entry.Text = r.c.now().Sub(entry.Time), w.v.Reason
-	if w.v.unchanged { // the plan changed, or another rejoin was faster: this does not count as an attempt
+	if w.v.unchanged || w.v.prevented && w.v.Way == found.plan.Way { // the plan changed, or another rejoin was faster: this does not count as an attempt
 		entry.Repair, entry.Diverged = nil, nil
 	} else {
 		entry.Repair = &past.Repair{
@@ -218,14 +240,10 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "",
 		}
 	}
-	if err := past.Append(r.journal, entry); err != nil {
-		r.log.Infof("repair: the journal cannot be written: %v", err)
+	if w.v.Outcome == outcomeDone {
+		r.releaseWayBacks(found, entry.Repair)
 	}
-	if entry.Repair != nil {
-		if err := r.noteInCIB(ctx, found, entry); err != nil {
-			r.log.Infof("repair: pgsqlms history on other nodes does not show this repair: %v", err)
-		}
-	}
+	r.record(ctx, found, entry)
 	if w.v.Outcome != outcomeDone {
 		return repair.Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
 	}
@@ -233,6 +251,19 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	r.runHooks(ctx, found, repairEvent{kind: eventRepaired, entry: entry})
 	r.removeOld(found, entry)
 	return repair.Verdict{Final: true}
+}
+
+// record writes the end of an attempt to the journal, and notes a repair in the CIB.
+func (r *repairer) record(ctx context.Context, found repairSurvey, entry past.Entry) {
+	if err := past.Append(r.journal, entry); err != nil {
+		r.log.Infof("repair: the journal cannot be written: %v", err)
+	}
+	if entry.Repair == nil {
+		return
+	}
+	if err := r.noteInCIB(ctx, found, entry); err != nil {
+		r.log.Infof("repair: pgsqlms history on other nodes does not show this repair: %v", err)
+	}
 }
 
 // noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because the
@@ -253,7 +284,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.
 
 // giveUp reports that the standby needs a manual repair.
 func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
-	r.showReason(ctx, found, "; not repaired without a person: "+why)
+	r.showReason(ctx, found, "; not repaired without a person: "+why, "")
 	if found.plan.Risk != "" {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
@@ -262,14 +293,14 @@ func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 }
 
 // showReason adds to the node's status why it is not repaired.
-func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
+func (r *repairer) showReason(ctx context.Context, found repairSurvey, why, todo string) {
 	const mark = "; not repaired "
 	base, _, _ := strings.Cut(found.CIB.Status(found.Node, found.Resource.Name), ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
 	if election.StatusCodeOf(base) == election.StatusRepair {
 		base = ""
 	}
-	todo := "pgsqlms rejoin on this node"
+	todo = cmp.Or(todo, "pgsqlms rejoin on this node")
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
@@ -298,7 +329,7 @@ func (r *repairer) removeOld(found repairSurvey, last past.Entry) {
 		return
 	}
 	there, err := pgrejoin.Of(found.Instance.Instance).OldData()
-	for _, path := range repair.Superfluous(there, append(found.Journal, last), p.RepairKeep) {
+	for _, path := range repair.Superfluous(there, append(found.Journal, last), p.RepairKeep, found.Upstream.History) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
 		if err = pgrejoin.Of(found.Instance.Instance).RemoveOldData(path); err != nil {
 			break

@@ -269,12 +269,14 @@ func TestRepairKeepsOldData(t *testing.T) {
 	for _, path := range []string{"/d.1", "/d.2", "/d.4", "/d.5"} {
 		journal = append(journal, attempt(time.Time{}, past.Repair{Ended: true, Kept: path}))
 	}
-	there := []string{"/d.1", "/d.2", "/d.3", "/d.4", "/d.5"}
-	require.Equal(t, []string{"/d.1", "/d.2"}, repair.Superfluous(there, journal, 2), "/d.3 is a person's")
-	require.Empty(t, repair.Superfluous(there[2:], journal, 2))
-	journal[0].Diverged = &past.Divergence{Bytes: 1}
-	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2), "what is in /d.1 is nowhere else")
-	require.Empty(t, repair.Superfluous(there, nil, 2), "without a journal nobody knows whose they are")
+	there, history := []string{"/d.1", "/d.2", "/d.3", "/d.4", "/d.5"}, divergedFacts(t).Upstream.History
+	require.Equal(t, []string{"/d.1", "/d.2"}, repair.Superfluous(there, journal, 2, history), "/d.3 is a person's")
+	require.Empty(t, repair.Superfluous(there[2:], journal, 2, history))
+	journal[0].Diverged = &past.Divergence{Left: at(2, 0x1742228), Bytes: 1}
+	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2, history), "what is in /d.1 is nowhere else")
+	require.Empty(t, repair.Superfluous(there, nil, 2, history), "without a journal nobody knows whose they are")
+	journal[0].Diverged.Left.LSN++
+	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 1, history), "the primary lacks WAL of /d.1 from before its fork")
 }
 
 func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {

@@ -67,6 +67,9 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	if err := p.checkWritable(ctx, slices.Compact(slices.Sorted(slices.Values(dirs)))...); err != nil {
 		return err
 	}
+	if err := p.checkSourceFiles(ctx); err != nil {
+		return err
+	}
 	return p.checkRoom(ctx)
 }
 
@@ -227,6 +230,9 @@ func (p *joinPlanner) addBaseBackup() {
 		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), reset.shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
+				return err
+			}
+			if err := p.verifySource(ctx); err != nil {
 				return err
 			}
 			return p.refill(f, func() error {

@@ -158,3 +158,18 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 	i.sql("postgres", "set role "+pg.ReplicationRole+read)
 	require.ErrorContains(t, here.Tool("psql", "-h", i.Root, "-c", "set role stranger"+read, "postgres"), "permission denied")
 }
+
+func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
+	i := newInstance(t)
+	i.ctl("start")
+	to, err := i.db.UsableConninfo(t.Context(), "host="+i.Root+" user="+here.User.Name)
+	require.NoError(t, err)
+	i.source.node, i.source.sql, i.source.at = "n1", to, to
+	require.NoError(t, errors.Join(i.checkSourceFiles(t.Context()), i.verifySource(t.Context())))
+	require.False(t, i.Refused())
+
+	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "root.bak"), []byte("a"), 0o600))
+	require.ErrorContains(t, i.verifySource(t.Context()), "of n1, root.bak cannot be read")
+	require.NoError(t, i.checkSourceFiles(t.Context()))
+	require.True(t, i.Refused())
+}

@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 )
 
 // source is what a joining node knows of the primary.
@@ -21,6 +22,7 @@ type source struct {
 	conninfo    pg.Conninfo            // its own primary_conninfo
 	files       []pg.ConfigurationFile // those outside the data directory, which a base backup lacks
 	tablespaces []string
+	trial       rejoin.Trial
 }
 
 const checkPrimary = "primary"

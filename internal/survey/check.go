@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/systemd"
@@ -37,7 +38,8 @@ type CheckFacts struct {
 	Replication map[string]ReplicationTest
 	Space       []pg.Space
 	SpaceErr    error
-	OldData     probe.Result[[]string] // the old data directories that rejoins have kept
+	OldData     probe.Result[[]string]     // the old data directories that rejoins have kept
+	Files       probe.Result[rejoin.Files] // of this node's instance
 	Repair      RepairNeeds
 	Units       probe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
 	Quorum      probe.Result[crm.Quorum]          // queried only with two nodes
@@ -92,6 +94,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	}
 	asked.Go(func() { f.Space, f.SpaceErr = s.Instance.Space(ctx) })
 	asked.Go(func() { f.OldData = probe.Of(s.Instance.OldData(ctx)) })
+	asked.Go(func() { f.Files = probe.Of(s.Instance.Files(ctx)) })
 	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
 	asked.Go(func() { f.OutsiderWAL = s.tryOutsiders(longer) })
 	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })

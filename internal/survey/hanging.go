@@ -142,6 +142,9 @@ func (i Instance) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
 func (i Instance) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
 	return ask(ctx, i, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
 }
+func (i Instance) Files(ctx context.Context) (rejoin.Files, error) {
+	return ask(ctx, i, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) })
+}
 func (i Instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	return askWith(ctx, i, (*pg.Instance).AskPrimary)
 }
@@ -207,6 +210,11 @@ func (i Instance) CheckpointAt(ctx context.Context, c pg.Conninfo) error {
 
 func (i Instance) TryBackup(ctx context.Context, c pg.Conninfo) error {
 	_, err := ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.TryBackup(ctx, c) })
+	return err
+}
+
+func (i Instance) RunBackupTrial(ctx context.Context, t pg.BackupTrial, c pg.Conninfo) error {
+	_, err := ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of, c) })
 	return err
 }
 

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/wal"
 )
 
@@ -44,6 +45,9 @@ type RejoinFacts struct {
 	UpstreamSQL  pg.RewindSource // what the primary reports over SQL
 	SQLErr       error
 	UpstreamSize uint64 // bytes in its databases; 0 if it did not answer in time, or was not asked
+
+	SourceFiles probe.Result[[]rejoin.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
+	BackupErr   error                           // why the primary would give pg_basebackup no connections; nil if not asked
 
 	Asked    pg.Upstream // the primary's answer for an instance that runs but does not stream
 	AskedErr error

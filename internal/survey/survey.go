@@ -106,6 +106,8 @@ type Surveyor struct {
 	Patient      bool
 	Certain      bool     // get the parameters from Pacemaker itself, if it can supply them
 	Hanging      *Hanging // the queries that hung storage has not returned
+
+	trial *rejoin.Trial // remembers from one survey to the next
 }
 
 func (s Surveyor) surveyWait() time.Duration {
@@ -126,7 +128,7 @@ func (s Surveyor) ToolWait() time.Duration {
 func NewSurveyor(environment []string, resource string) Surveyor {
 	return Surveyor{
 		Cluster: crm.New(command.Variable(environment, "HA_SBIN_DIR"), environment), resource: resource,
-		CIBFile: crm.CIBFile, CorosyncFile: crm.CorosyncFile, Hanging: &Hanging{},
+		CIBFile: crm.CIBFile, CorosyncFile: crm.CorosyncFile, Hanging: &Hanging{}, trial: &rejoin.Trial{},
 	}
 }
 

@@ -26,7 +26,7 @@ var mayImport = map[string][]string{
 		"internal/operator/repair", "internal/background", "internal/setup", "internal/topology",
 		"internal/pg/rejoin", "internal/pg/settings",
 	},
-	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "metadata"},
+	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "internal/wal", "metadata"},
 	"internal/health": {
 		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command",
 		"internal/recordfile", "metadata",

@@ -21,9 +21,9 @@ const lostRow = "no other node has this row"
 // The power fails during pg_rewind, and again during the pg_basebackup that takes over. The third run finishes the repair.
 func TestPowerLossDuringARepairInPlace(t *testing.T) {
 	l := up(t).Lab
-	if t.Run("by hand", func(t *testing.T) { cluster{l, t}.repairByHand() }) {
-		t.Run("automatic", func(t *testing.T) { cluster{l, t}.repairAutomatically() })
-	}
+	_ = t.Run("by hand", func(t *testing.T) { cluster{l, t}.repairByHand() }) &&
+		t.Run("automatic", func(t *testing.T) { cluster{l, t}.repairAutomatically() }) &&
+		t.Run("without a second standby", func(t *testing.T) { cluster{l, t}.repairWithAWayBack() })
 }
 
 func (c cluster) repairByHand() {
@@ -64,6 +64,28 @@ func (c cluster) repairAutomatically() {
 
 	history := c.awaitScript("the repair has ended", `pgsqlms history --output json > history; grep -q '"streams": true' history; cat history`)
 	assert.Contains(c.t, history, c.assertRepaired(saved))
+}
+
+// repairWithAWayBack has the power fail during pg_rewind while only the primary holds the node's commits. The data are put back, and
+// rewound again.
+func (c cluster) repairWithAWayBack() {
+	c.run(node, "rm -r $data.before-rejoin-*")
+	c.diverge()
+	standby := "n1"
+	if c.primary() == standby {
+		standby = other
+	}
+	c.run(other, "crm_standby -N "+standby+" -v on; crm_resource --wait")
+	c.boot()
+	c.awaitHalfway("pg_rewind")
+	c.run(node, "cd $data.before-rejoin-*; test -s global/pg_control; grep -rq '"+lostRow+"' pg_tblspc/*/")
+	c.cutPower()
+	c.boot()
+	c.awaitScript("the repair has ended", `pgsqlms history --output json | grep -c '"streams": true' | grep -x 2`)
+	assert.Contains(c.t, c.ReadLog(node, "/var/log/pacemaker/pacemaker.log"), "has put the data back")
+	c.run(node, "test ! -e $data.before-rejoin-*/base")
+	c.run(other, "crm_standby -N "+standby+" -v off")
+	c.assertRepaired(c.savedWAL("$data.before-rejoin-*"))
 }
 
 // diverge makes the node the primary, and takes its power after a commit that no standby has received. Its next pg_rewind and its

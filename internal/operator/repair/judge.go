@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -35,6 +36,7 @@ type Verdict struct {
 	Repair bool   // repair the data now
 	Final  bool   // the repair process has nothing more to do
 	Reason string // why not yet; with Final, why not at all, or empty if no repair is needed
+	ToDo   string // what ends the wait, if that is known
 }
 
 // Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
@@ -48,7 +50,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
 	case plan.Refused:
-		return Verdict{Reason: refusal(plan)}
+		return refusal(plan)
 	case plan.OnlyRelease && !interrupted:
 		return Verdict{Reason: "the constraint of a person's pgsqlms rejoin is there"}
 	case !isJustified(plan, interrupted, halfChanged):
@@ -56,10 +58,10 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	case commits.Reason != "":
 		return commits
 	case !allows(mode, plan.Way, halfChanged):
-		return Verdict{Final: true, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
+		return Verdict{Final: plan.Cure == "", Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else", ToDo: plan.Cure}
 	case tried >= most && plan.Way != diagnosis.BySweep:
 		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s",
-			metadata.RepairAttempts, most, lastFailure(f.Journal))}
+			metadata.RepairAttempts, most, lastTime(f.Journal))}
 	}
 	if other := rejoinElsewhere(&f.Survey); other != "" {
 		return Verdict{Reason: "a rejoin of " + other + " is under way, or was interrupted"}
@@ -69,7 +71,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 
 // Options returns the options of an automatic repair, by the resource's parameters.
 func Options(f survey.RejoinFacts) diagnosis.RejoinOptions {
-	return diagnosis.RejoinOptions{InPlace: survey.Parameters(f.Resource).RepairInPlace}
+	return diagnosis.RejoinOptions{InPlace: survey.Parameters(f.Resource).RepairInPlace, Automatic: true}
 }
 
 // leftHalfChanged reports whether the last repair has begun to change the data in place, and has failed or was interrupted.
@@ -114,21 +116,37 @@ func wasInterrupted(journal []past.Entry) bool {
 }
 
 // refusal returns the first reason for which a rejoin is refused.
-func refusal(p Assessment) string {
+func refusal(p Assessment) Verdict {
 	n := slices.IndexFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelError })
 	if n < 0 {
-		return "pgsqlms rejoin refuses"
+		return Verdict{Reason: "pgsqlms rejoin refuses"}
 	}
-	return p.Checks[n].Sentence() + ", expected " + p.Checks[n].Expected
+	v := Verdict{Reason: p.Checks[n].Sentence() + ", expected " + p.Checks[n].Expected}
+	if p.Checks[n].ToDo == p.Cure {
+		v.ToDo = p.Cure
+	}
+	return v
 }
 
-// lastFailure describes why the last attempt failed; empty if there was none, or it did not fail.
-func lastFailure(journal []past.Entry) string {
+// LastFailure returns why the last attempt failed; empty if there was none, or it did not fail.
+func LastFailure(journal []past.Entry) string {
 	all := past.Repairs(journal)
-	if len(all) == 0 || all[len(all)-1].Text == "" {
+	if len(all) == 0 {
 		return ""
 	}
-	return "; the last time: " + all[len(all)-1].Text
+	return all[len(all)-1].Text
+}
+
+func lastTime(journal []past.Entry) string {
+	if why := LastFailure(journal); why != "" {
+		return "; the last time: " + why
+	}
+	return ""
+}
+
+// CanPutBack reports whether the last repair has left half-changed data, and a complete copy from before.
+func CanPutBack(f Facts) bool {
+	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.WayBack != ""
 }
 
 // OwnsConstraint reports whether the constraint that bans this node was left by an automatic repair, that is, the last
@@ -151,11 +169,12 @@ func rejoinElsewhere(f *survey.Survey) string {
 
 // Superfluous returns those of the existing old data directories that exceed keep. The latest always stays. Of the others,
 // those that had not diverged go first, because the primary has all that is in them. Directories that pgsqlms rejoin kept
-// for a person, and any that the journal does not name, are never returned.
-func Superfluous(existing []string, journal []past.Entry, keep int) (paths []string) {
+// for a person, and any that the journal does not name, are never returned. Nor is one whose fork the primary's history
+// lacks, as after a forced promotion: it may hold the last copy of acknowledged commits.
+func Superfluous(existing []string, journal []past.Entry, keep int, history wal.History) (paths []string) {
 	var ours []past.Entry
 	for _, e := range past.Repairs(journal) {
-		if slices.Contains(existing, e.Repair.Kept) {
+		if slices.Contains(existing, e.Repair.Kept) && (e.Diverged == nil || history.Contains(e.Diverged.Left)) {
 			ours = append(ours, e)
 		}
 	}

@@ -1,0 +1,62 @@
+package diagnosis
+
+import (
+	"fmt"
+
+	"pgsqlms/internal/console"
+)
+
+// A repair that changes the data where they are leaves this node without a usable copy, until it is consistent again. If only the
+// primary holds the WAL up to the fork, losing it in that time loses acknowledged commits.
+
+// copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a way back, and a person is warned.
+func (j *rejoinChecker) copies() {
+	if j.Destroys = (j.InPlace || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed && !j.Damaged(); !j.Destroys {
+		return // the data stay, or are of no use already
+	}
+	switch {
+	case j.diverged != nil:
+		j.Fork = j.diverged.Left
+	case j.Local.OK():
+		j.Fork = j.Local.Report.End
+	default:
+		j.Fork = j.End
+	}
+	j.NoWayBack = j.wayBackObstacle()
+	if j.SoleCopy = len(j.RejoinFacts.StandbysWith(j.Upstream, j.Fork.LSN)) == 0; !j.SoleCopy {
+		return
+	}
+	if !j.options.Automatic {
+		j.warn("last-other-copy", "copies", j.Node, SoleCopyText(j.Source), "a second standby that streams, or a repair that keeps the old data",
+			"start another standby first, or leave --in-place and --discard-old out")
+		return
+	}
+	if j.NoWayBack != "" {
+		j.mustWait("no-room-for-way-back", "space", "no node but "+j.Source+" is known to hold this node's commits, and "+j.NoWayBack,
+			"a second standby that streams, or disk space for a copy of the data until this node streams",
+			"free disk space in "+parentOf(j.DataDirState.DataDir)+", or start another standby; or take the risk: "+inPlaceCommand)
+		return
+	}
+	j.WayBack = true
+}
+
+// SoleCopyText says what a repair without a way back risks.
+func SoleCopyText(source string) string {
+	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, acknowledged commits are lost for good"
+}
+
+// wayBackObstacle returns why a copy of the data cannot be kept; "" if it can.
+func (j *rejoinChecker) wayBackObstacle() string {
+	d := j.DataDirState
+	if !d.Files.Complete {
+		return "the size of the data is not known"
+	}
+	need := d.Files.Bytes + j.ExtraDisk + slack
+	if j.Way == ByClone && len(d.Mounted) == 0 { // the new data share the file system with the copy
+		need += j.Bytes - min(j.Bytes, d.Files.Bytes)
+	}
+	if free := d.Free + d.Left; free < need {
+		return fmt.Sprintf("%s are free in %s, where a copy needs about %s", console.Bytes(free), parentOf(d.DataDir), console.Bytes(need))
+	}
+	return ""
+}

@@ -1,0 +1,96 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"pgsqlms/internal/diagnosis"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
+)
+
+// errPrevented marks an obstacle that has come up since the plan was made. The next plan sees it, too, and waits.
+var errPrevented = errors.New("nothing was changed")
+
+// keepWayBack copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
+// anew, because the plan may be hours old, and a standby may have come or gone.
+func (r *rejoiner) keepWayBack(ctx context.Context, work *pgrejoin.InPlace) error {
+	if !r.automatic || !r.v.Destroys || work.WayBack() != "" || work.Changed() {
+		return nil
+	}
+	if now, err := r.look(ctx); err == nil && len(now.StandbysWith(r.found.Upstream, r.v.Fork.LSN)) > 0 {
+		return nil
+	}
+	if r.v.NoWayBack != "" {
+		return fmt.Errorf("no node but %s is known to hold this node's commits, and %s: %w", r.v.Primary, r.v.NoWayBack, errPrevented)
+	}
+	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.v.Primary)
+	r.meter.Start("copied")
+	total := r.found.DataDirState.Files.Bytes
+	if err := work.KeepWayBack(ctx, r.c.now(), r.v.Fork, r.walToSave(), func(done uint64) { r.meter.Update(done, total) }); err != nil {
+		return fmt.Errorf("the data cannot be copied as a way back: %w", err)
+	}
+	r.say("the way back is in %s", work.WayBack())
+	return nil
+}
+
+// putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does that.
+func (r *rejoiner) putBack(ctx context.Context, work *pgrejoin.InPlace) error {
+	back := work.WayBack()
+	if ctx.Err() != nil || back == "" {
+		return nil
+	}
+	done, err := work.PutBack(ctx)
+	if err != nil {
+		return fmt.Errorf("the data cannot be put back from %s: %w", back, err)
+	}
+	if done {
+		r.say("has put the data back from %s", back)
+	}
+	return nil
+}
+
+// verifyFiles has the primary open its files once more, just before the first change. against selects the obstacles that matter.
+func (r *rejoiner) verifyFiles(ctx context.Context, against func([]pgrejoin.Obstacle) []pgrejoin.Obstacle) error {
+	all, err := r.tryFiles(ctx)
+	if err != nil {
+		return fmt.Errorf("the files of %s could not be tried: %w", r.v.Primary, err)
+	}
+	if all = against(all); len(all) > 0 {
+		return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.v.Primary, r.found.Instance.User.Name), errPrevented)
+	}
+	return nil
+}
+
+// againstRewind returns all obstacles: pg_rewind fails on each.
+func againstRewind(all []pgrejoin.Obstacle) []pgrejoin.Obstacle { return all }
+
+// sourcePolls is how many pauses of a wait lie between two questions of whileSourceLasts.
+const sourcePolls = 4
+
+// whileSourceLasts runs a program that fetches from the primary, and ends it when that is silent and Pacemaker has given it up.
+// A node without power closes no connection, so the program would wait for an hour, with the data half-changed.
+func (r *rejoiner) whileSourceLasts(ctx context.Context, run func(context.Context) error) error {
+	running, end := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		slow := runner{every: sourcePolls * r.every}
+		for slow.pause(running); running.Err() == nil; slow.pause(running) {
+			if _, silent := survey.Bounded(running, survey.SourceWait, r.askRewind); silent == nil {
+				continue
+			}
+			if gone := r.checkSilentPrimary(running, nil, 0); gone != nil {
+				end(fmt.Errorf("%w: %w", pgrejoin.ErrConnectionLost, gone))
+			}
+		}
+	})
+	err := run(running)
+	end(nil)
+	watching.Wait()
+	if cause := context.Cause(running); err != nil && errors.Is(cause, pgrejoin.ErrConnectionLost) {
+		return cause
+	}
+	return err
+}

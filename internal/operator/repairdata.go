@@ -1,0 +1,91 @@
+package operator
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/repair"
+	"pgsqlms/internal/past"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+)
+
+// What the repair process does with the data between its attempts. None of it counts as one.
+
+// putBack restores the data that an interrupted repair has left half-changed, and reports whether it did. It needs no primary: the
+// data may be the last copy. With one, they can be rewound again, which costs less than a re-clone.
+func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
+	if !repair.CanPutBack(found.Facts) {
+		return false
+	}
+	found.lock.release()
+	lock, err := found.Instance.LockRejoin()
+	if err != nil {
+		return false // a manual rejoin has taken over
+	}
+	defer lock.Close()
+	work, back := lock.InPlace(), found.DataDirState.WayBack
+	done, err := work.PutBack(ctx)
+	if done {
+		r.log.Infof("repair: has put the data back from %s", back)
+		_, err = work.Abandon()
+	}
+	if err != nil {
+		r.log.Infof("repair: putting the data back from %s has failed: %v", back, err)
+	}
+	return done
+}
+
+// lastingFailure returns why the last rewind has failed, if a dry run still fails for that cause and no re-clone can take
+// its place; otherwise "".
+func (r *repairer) lastingFailure(ctx context.Context, found repairSurvey) string {
+	failure := repair.LastFailure(found.Journal)
+	onlyRewind := found.plan.Way == diagnosis.ByRewind && found.plan.NoClone != ""
+	if failure == "" || !onlyRewind || !found.Stopped() || !found.Disk.Clean() {
+		return ""
+	}
+	found.lock.release()
+	lock, err := found.Instance.LockRejoin()
+	if err != nil {
+		return ""
+	}
+	defer lock.Close()
+	var again *pgrejoin.ToolError
+	if err = lock.Rewindable(ctx, found.From, stallWait); !errors.As(err, &again) || again.Cause() == "" || !strings.Contains(failure, again.Cause()) {
+		return ""
+	}
+	return "pg_rewind would fail as it did before: " + again.Cause()
+}
+
+// releaseWayBacks cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
+// Call it only when this node streams: it is consistent then, and holds the WAL up to the fork itself.
+func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corrected bool) {
+	hasWAL, err := pgrejoin.Of(found.Instance.Instance).ReleaseWayBacks(found.Upstream.History)
+	if err != nil {
+		r.log.Infof("repair: a copy of the old data stays: %s", console.FirstLine(err))
+	}
+	for back := range hasWAL {
+		r.log.Infof("repair: this node streams, so the copy of the old data in %s is removed, but for any diverged WAL", back)
+	}
+	left, released := hasWAL[last.Kept]
+	if !released {
+		return false
+	}
+	if last.OnlyWAL = left; !left {
+		last.Kept = ""
+	}
+	return true
+}
+
+// releaseLate is releaseWayBacks for a standby that has begun to stream after its repair had ended.
+func (r *repairer) releaseLate(ctx context.Context, found repairSurvey) {
+	all := past.Repairs(found.Journal)
+	if len(all) == 0 || !found.plan.Nothing || found.FromErr != nil || found.DataDirState.Unfinished {
+		return
+	}
+	if last := all[len(all)-1]; r.releaseWayBacks(found, last.Repair) {
+		r.record(ctx, found, last)
+	}
+}

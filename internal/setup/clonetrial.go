@@ -1,0 +1,58 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+)
+
+// checkSourceFiles refuses a primary with files on which pg_basebackup would fail.
+func (p *joinPlanner) checkSourceFiles(ctx context.Context) error {
+	node, user := p.source.node, p.layout.User.Name
+	all, _, err := p.trySourceFiles(ctx)
+	if len(all) > 0 {
+		p.refuse("files", diagnosis.SourceObstaclesText(all, node, user), "files that PostgreSQL can read: pg_basebackup would fail halfway",
+			diagnosis.SourceObstacleToDo(all[0], node, user))
+	}
+	return err
+}
+
+// trySourceFiles returns the primary's files on which pg_basebackup would fail. tried is false if the role may not open them.
+func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle, tried bool, err error) {
+	s := &p.source
+	bounded, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	rights, err := p.db.AskRewindSource(bounded, s.sql)
+	if err == nil && rights.Allowed {
+		all, err = s.trial.Run(ctx, p.db, s.sql)
+	}
+	if err != nil && !pg.IsNoPrivilege(err) {
+		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", s.node, err)
+	}
+	return rejoin.AgainstClone(all), err == nil && rights.Allowed, nil
+}
+
+// verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are removed.
+// If those may be user data, and the role may not open the primary's files, it reads a whole backup.
+func (p *joinPlanner) verifySource(ctx context.Context) error {
+	s := &p.source
+	all, tried, err := p.trySourceFiles(ctx)
+	if len(all) > 0 {
+		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.layout.User.Name))
+	}
+	if err == nil {
+		bounded, cancel := context.WithTimeout(ctx, connectWait)
+		defer cancel()
+		err = p.db.TryBackup(bounded, s.at)
+	}
+	if err == nil && !tried && p.o.DiscardData {
+		_, err = pg.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
+	}
+	if err != nil {
+		return fmt.Errorf("%s would not give pg_basebackup what it needs, and nothing was removed: %w", s.node, err)
+	}
+	return nil
+}
