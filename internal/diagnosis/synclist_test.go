@@ -19,7 +19,7 @@ func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 		"--synchronous-standby-names='ANY 1 (n1)' -i": "crm_resource -r pgsqld --set-parameter start_opts --parameter-value -i" + restart,
 		"-c synchronous_standby_names=n1 -c 'primary_conninfo=host=a password=b'": "take that option out of start_opts, and keep the others: " +
 			"crm_resource -r pgsqld --set-parameter start_opts --parameter-value VALUE" + restart,
-		"-c 'config_file=/a b/$c' -csynchronous_standby_names= -N 9": `crm_resource -r pgsqld --set-parameter start_opts --parameter-value '-c "config_file=/a b/\$c" -N 9'` + restart,
+		"-c 'config_file=/a b/$c' -csynchronous_standby_names= -N 9": `crm_resource -r pgsqld --set-parameter start_opts --parameter-value '-c '\''config_file=/a b/$c'\'' -N 9'` + restart,
 	} {
 		f := healthy(t)
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "prefer", opts
