@@ -70,6 +70,14 @@ func Format(values Values) string {
 	return strings.Join(parts, " ")
 }
 
+// Pair returns one keyword of a connection string with its value, which is quoted only if it needs that.
+func Pair(keyword, value string) string {
+	if value == "" || strings.ContainsFunc(value, func(r rune) bool { return r <= ' ' || r > '~' || r == '\'' || r == '\\' }) {
+		return Format(Values{keyword: value})
+	}
+	return keyword + "=" + value
+}
+
 // parseKeywords parses "keyword = 'value' ...".
 func parseKeywords(s string) (Values, error) {
 	values, length := Values{}, len(s)

@@ -2,6 +2,7 @@ package libpq
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -61,6 +62,36 @@ func passwordIn(line string, wanted []string) (string, bool) {
 	}
 	password, _, _ := cutField(line)
 	return unescape(password), true
+}
+
+// PassEntry is a line of a password file.
+type PassEntry struct{ Host, Port, Database, User, Password string }
+
+// ParsePassEntry reads a line of a password file. It reports whether that has an entry.
+func ParsePassEntry(line string) (e PassEntry, found bool) {
+	if line = strings.TrimRight(line, "\r\n"); strings.HasPrefix(line, "#") {
+		return PassEntry{}, false
+	}
+	for _, to := range []*string{&e.Host, &e.Port, &e.Database, &e.User, &e.Password} {
+		var field string
+		if field, line, found = cutField(line); !found && to != &e.Password {
+			return PassEntry{}, false
+		}
+		*to = unescape(field)
+	}
+	return e, true
+}
+
+// Line returns the entry as the file spells it. It refuses a line break, for which that has no escape.
+func (e PassEntry) Line() (string, error) {
+	fields := []string{e.Host, e.Port, e.Database, e.User, e.Password}
+	for n, field := range fields {
+		if strings.ContainsAny(field, "\r\n\x00") {
+			return "", errors.New("the role's name or password has a line break, expected one that a password file can hold")
+		}
+		fields[n] = strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(field)
+	}
+	return strings.Join(fields, ":"), nil
 }
 
 // cutField splits at the first unescaped colon.

@@ -30,11 +30,7 @@ func (p *Pool) ByHand(command string) string {
 func readable(values libpq.Values) string {
 	var parts []string
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		part := name + "=" + values[name]
-		if shell.Word(values[name]) != values[name] {
-			part = libpq.Format(libpq.Values{name: values[name]})
-		}
-		parts = append(parts, part)
+		parts = append(parts, libpq.Pair(name, values[name]))
 	}
 	return strings.Join(parts, " ")
 }
