@@ -119,10 +119,15 @@ func (c *copier) directory(from, to string, info fs.FileInfo) error {
 			return err
 		}
 	}
-	if err := os.Chmod(to, info.Mode().Perm()|0o700); err != nil || !c.sync {
+	dir, err := safefile.OpenDirectory(to)
+	if err != nil {
 		return err
 	}
-	return safefile.SyncDirectory(to)
+	defer dir.Close()
+	if err := safefile.Inherit(dir, from, info.Mode().Perm()|0o700); err != nil || !c.sync {
+		return err
+	}
+	return dir.Sync()
 }
 
 func (c *copier) file(from, to string, info fs.FileInfo) error {
@@ -135,7 +140,7 @@ func (c *copier) file(from, to string, info fs.FileInfo) error {
 	if err != nil {
 		return err
 	}
-	err = target.Chmod(copiedMode(info)) // independent of the umask
+	err = safefile.Inherit(target, from, copiedMode(info)) // independent of the umask
 	if err == nil {
 		err = c.content(target, source)
 	}
