@@ -47,8 +47,9 @@ func (j *checker) awaitedMounts() {
 			j.pass(check, j.Node, systemd.Pacemaker+" waits for "+m.Point)
 			continue
 		}
+		line, _ := systemd.MountDependency(m.Point)
 		j.warn("mount-not-awaited", check, j.Node, systemd.Pacemaker+" does not wait for "+m.Point+", which holds files of the instance",
 			"a dependency: if the volume is mounted late at boot, PostgreSQL's start fails",
-			"add RequiresMountsFor="+shell.Word(m.Point)+" under [Unit] with systemctl edit "+systemd.Pacemaker)
+			"add "+line+" under [Unit] with systemctl edit "+systemd.Pacemaker)
 	}
 }
