@@ -85,3 +85,20 @@ func (f Found) Move(lines []string, place Place) string {
 	}
 	return WithLineEnd(rest) + f.block.Text(lines)
 }
+
+// Around returns the text before and after the block. A text without the block is all before it.
+func (f Found) Around() (before, after string) { return f.before, f.after }
+
+// MoveOnly returns the text with the block at its end, and settings in it. If a line after the block can override one in it, the
+// block's other lines stay where they are, without the marks.
+func (f Found) MoveOnly(settings []Setting) string {
+	if !slices.ContainsFunc(strings.Split(f.after, "\n"), func(line string) bool { name, _ := Split(line); return name != "" }) {
+		return f.Move(Merge(f.Lines, settings), Bottom)
+	}
+	var names []string
+	for _, s := range settings {
+		names = append(names, s.Name)
+	}
+	f.before += Without(WithLineEnd(strings.Join(f.Lines, "\n")), names...)
+	return f.Move(Merge(nil, settings), Bottom)
+}

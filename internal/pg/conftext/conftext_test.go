@@ -90,3 +90,35 @@ func TestRejectInsteadChangesOnlyRejections(t *testing.T) {
 	const others = "host replication all n1 trust\nhost replication all n10 reject\n"
 	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, []string{"n1"}, "n3"))
 }
+
+func TestMovingASettingLeavesTheOthersOverridden(t *testing.T) {
+	settings := []Setting{{Name: "b", Value: "new"}}
+	block := Cluster.Text([]string{"a = '*'", "b = 'old'"})
+	assert.Equal(t, "# note\n"+Cluster.Text([]string{"a = '*'", "b = 'new'"}), find(t, Cluster, block+"# note\n").MoveOnly(settings))
+	assert.Equal(t, "a = '*'\ninclude 'own.conf'\n"+Cluster.Text([]string{"b = 'new'"}), find(t, Cluster, block+"include 'own.conf'\n").MoveOnly(settings))
+}
+
+func TestAValueStaysOneLineOfItsSetting(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		value := rapid.StringOf(rapid.SampledFrom([]rune("an1'\"\\#= \t\r\nä"))).Draw(t, "value")
+		line := Setting{Name: "a", Value: value}.Line()
+		require.NotContains(t, line, "\n")
+		_, read := Split(line)
+		require.Equal(t, value, read)
+	})
+}
+
+func TestRulesAreReadAsPostgreSQLDoes(t *testing.T) {
+	for text, want := range map[string]string{
+		"hostssl a, b \"x #y\",z 10.0.0.0 255.255.0.0 cert map=m # note\n": `hostssl a,b "x #y",z 10.0.0.0/16 cert map=m`,
+		"host all all \\\n  ::1/128 reject\r\n":                            "host all all ::1/128 reject",
+	} {
+		rules := Rules(text)
+		require.Len(t, rules, 1)
+		assert.Equal(t, text, rules[0].Line()+"\n")
+		assert.Equal(t, want, strings.Join(strings.Fields(rules[0].At(rules[0].Address).Line()), " "))
+	}
+	for _, r := range Rules("\n# host all all all md5\nlocal all all peer\ninclude a\nhost all all all reject\nhost all\n") {
+		assert.False(t, r.Allows(), r.Text)
+	}
+}

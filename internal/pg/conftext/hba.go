@@ -1,0 +1,113 @@
+package conftext
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+)
+
+// Rule is a line of pg_hba.conf, with the lines that continue it. Its fields are spelled as in the file. Only a rule for TCP has them all.
+type Rule struct {
+	Text     string // as in the file, without the last line end; empty for a new rule
+	Disabled bool   // it is commented out
+
+	Type, Databases, Users, Address, Method string
+	Options                                 []string
+}
+
+// Rules splits the text of a pg_hba.conf. Empty lines and comments become rules too.
+func Rules(text string) (rules []Rule) {
+	whole := ""
+	for line := range strings.Lines(text) {
+		if whole += line; !strings.HasSuffix(strings.TrimRight(line, "\r\n"), `\`) {
+			rules, whole = append(rules, parseRule(strings.TrimSuffix(whole, "\n"))), ""
+		}
+	}
+	if whole != "" {
+		rules = append(rules, parseRule(strings.TrimSuffix(whole, "\n")))
+	}
+	return rules
+}
+
+func parseRule(text string) Rule {
+	line := strings.TrimSpace(strings.NewReplacer("\\\r\n", "", "\\\n", "").Replace(text))
+	r := Rule{Text: text, Disabled: strings.HasPrefix(line, "#")}
+	f := fields(strings.TrimLeft(line, "#"))
+	if len(f) > 0 {
+		r.Type = f[0]
+	}
+	if len(f) < 5 || !strings.HasPrefix(r.Type, "host") {
+		return r
+	}
+	if mask, err := netip.ParseAddr(f[4]); err == nil && len(f) > 5 {
+		bits, _ := net.IPMask(mask.AsSlice()).Size()
+		f = slices.Replace(f, 3, 5, fmt.Sprintf("%s/%d", f[3], bits))
+	}
+	r.Databases, r.Users, r.Address, r.Method, r.Options = f[1], f[2], f[3], f[4], f[5:]
+	return r
+}
+
+// fields splits a line as next_token in hba.c does: double quotes protect blanks and #, and a comma continues a field.
+func fields(line string) (all []string) {
+	field, quoted := "", false
+	for _, c := range []byte(line) {
+		if c == '#' && !quoted {
+			break
+		}
+		quoted = quoted != (c == '"')
+		switch {
+		case quoted || !strings.ContainsRune(" \t\r", rune(c)):
+			field += string([]byte{c})
+		case field != "" && !strings.HasSuffix(field, ","):
+			all, field = append(all, field), ""
+		}
+	}
+	if field != "" {
+		all = append(all, field)
+	}
+	return all
+}
+
+// Line returns the rule as it stands in the file, or is written to it.
+func (r Rule) Line() string {
+	if r.Text != "" || r.Address == "" {
+		return r.Text
+	}
+	return fmt.Sprintf("%s  %-11s  %-18s  %-8s  %s", r.Type, r.Databases, r.Users, r.Address, strings.Join(append([]string{r.Method}, r.Options...), " "))
+}
+
+// At returns a new rule that is the same for another address.
+func (r Rule) At(address string) Rule {
+	r.Text, r.Address = "", address
+	return r
+}
+
+// Allows reports whether the rule lets TCP connections authenticate.
+func (r Rule) Allows() bool { return !r.Disabled && r.Address != "" && r.Method != "reject" }
+
+// Rejects reports whether the rule rejects TCP connections.
+func (r Rule) Rejects() bool { return !r.Disabled && r.Method == "reject" }
+
+// Includes reports whether the line reads rules from other files, as PostgreSQL 16 can.
+func (r Rule) Includes() bool { return !r.Disabled && strings.HasPrefix(r.Type, "include") }
+
+// Network returns the rule's address if that is a range of IP addresses.
+func (r Rule) Network() (netip.Prefix, bool) {
+	network, err := netip.ParsePrefix(r.Address)
+	return network.Masked(), err == nil
+}
+
+// ForReplication reports whether the rule applies to physical replication, which the keyword all does not.
+func (r Rule) ForReplication() bool {
+	return slices.Contains(strings.Split(r.Databases, ","), "replication")
+}
+
+// MayName reports whether the rule names a role, or may do so by a group, a file or a regular expression.
+func (r Rule) MayName(role string) bool {
+	return slices.ContainsFunc(strings.Split(r.Users, ","), func(user string) bool {
+		name := strings.Trim(user, `"`)
+		return user == "all" || name == role || strings.IndexAny(name, "+@/") == 0
+	})
+}
