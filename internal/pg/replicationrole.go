@@ -41,28 +41,49 @@ const unloggedSQL = `SET log_statement = none; SET log_min_duration_statement = 
 SET log_transaction_sample_rate = 0; SET pg_stat_statements.track_utility = off; SET pgaudit.log = none; SET synchronous_commit = local;
 SELECT set_config(name, '-1', false) FROM pg_settings WHERE name = 'log_min_duration_sample'`
 
-// CreateReplicationRole runs ReplicationRoleSQL and sets the password, in one transaction. The server gets only the SCRAM secret.
+// CreateReplicationRole runs ReplicationRoleSQL and, in the same transaction, sets the password unless that is empty.
 func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error {
-	salt := make([]byte, 16)
-	_, _ = rand.Read(salt) // it never fails
-	secret, err := scramSecret(password, salt, scramIterations)
-	if err != nil {
-		return err
+	return c.changeReplicationRole(ctx, ReplicationRoleSQL, password)
+}
+
+// SetReplicationPassword sets the role's password, and leaves its rights alone.
+func (c *Conn) SetReplicationPassword(ctx context.Context, password string) error {
+	return c.changeReplicationRole(ctx, "", password)
+}
+
+// changeReplicationRole runs statements, and sets a password. The server gets only the SCRAM secret.
+func (c *Conn) changeReplicationRole(ctx context.Context, sql, password string) error {
+	if password != "" {
+		salt := make([]byte, 16)
+		_, _ = rand.Read(salt) // it never fails
+		secret, err := scramSecret(password, salt, scramIterations)
+		if err != nil {
+			return err
+		}
+		sql += "ALTER ROLE " + ReplicationRole + " PASSWORD " + Literal(secret)
 	}
 	if _, err := c.query(ctx, unloggedSQL); err != nil {
 		return err
 	}
-	_, err = c.query(ctx, ReplicationRoleSQL+"ALTER ROLE "+ReplicationRole+" PASSWORD "+Literal(secret))
+	_, err := c.query(ctx, sql)
 	return err
 }
 
-// HasReplicationRole reports whether CreateReplicationRole has run with this password.
-func (c *Conn) HasReplicationRole(ctx context.Context, password string) (bool, error) {
-	r, err := c.single(ctx, "SELECT (SELECT rolpassword FROM pg_catalog.pg_authid WHERE rolname = '"+ReplicationRole+"'), "+hasFilesFunctionSQL, 2)
-	if err != nil || !r.bool(1) {
-		return false, err
+// RoleState is what a server has of the result of CreateReplicationRole.
+type RoleState struct {
+	Exists      bool
+	HasFunction bool // the one by which a joining node reads the configuration
+	HasPassword bool // the one that was asked about
+}
+
+// ReplicationRoleState returns the state of that role.
+func (c *Conn) ReplicationRoleState(ctx context.Context, password string) (RoleState, error) {
+	const role = " FROM pg_catalog.pg_authid WHERE rolname = '" + ReplicationRole + "')"
+	r, err := c.single(ctx, "SELECT EXISTS (SELECT"+role+", "+hasFilesFunctionSQL+", (SELECT rolpassword"+role, 3)
+	if err != nil {
+		return RoleState{}, err
 	}
-	return isSecretOf(r.text(0), password), nil
+	return RoleState{Exists: r.bool(0), HasFunction: r.bool(1), HasPassword: isSecretOf(r.text(2), password)}, nil
 }
 
 // scramIterations is PostgreSQL's default.

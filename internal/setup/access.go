@@ -8,12 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"os"
 	"path/filepath"
 	"strings"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
@@ -64,17 +64,21 @@ func (p *planner) derivedLogin() (login, error) {
 	return login{user: pg.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)), from: "derived from " + authKey}, err
 }
 
-// storedLogin returns the login that an earlier run has written to .pgpass. It reports whether there is one.
+// storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
 func (p *planner) storedLogin() (login, bool) {
 	text, _ := p.read(edit{path: p.passFile()}) // the edit of that file reports its errors
-	found, _ := conftext.Cluster.Find(text)
-	for _, line := range found.Lines {
-		if password, ours := strings.CutPrefix(line, p.passPrefix(pg.ReplicationRole)); ours {
-			password = strings.NewReplacer(`\\`, `\`, `\:`, ":").Replace(password)
-			return login{user: pg.ReplicationRole, password: password, from: "in " + p.passFile()}, true
+	for line := range strings.Lines(text) {
+		if entry, is := p.entryOf(pg.ReplicationRole, line); is {
+			return login{user: entry.User, password: entry.Password, from: "in " + p.passFile()}, true
 		}
 	}
 	return login{}, false
+}
+
+// entryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and databases.
+func (p *planner) entryOf(user, line string) (libpq.PassEntry, bool) {
+	entry, is := libpq.ParsePassEntry(line)
+	return entry, is && entry.User == user && (entry.Port == p.layout.port() || entry.Port == "*")
 }
 
 // chooseLogin takes the given password of the replication role, or else the stored one if keep is set, or else derives one.
@@ -95,45 +99,43 @@ func (p *planner) chooseLogin(given string, keep bool) {
 
 // loginAt returns the settings for a connection to a node, with the encryption of an existing primary_conninfo.
 func (p *planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
-	keywords := map[string]string{"port": p.layout.port(), "user": p.login.user, "password": p.login.password}
-	for _, keyword := range keptKeywords {
-		keywords[keyword] = like.Value(keyword)
-	}
+	keywords := like.Shared()
+	keywords["port"], keywords["user"], keywords["password"] = p.layout.port(), p.login.user, p.login.password
 	maps.DeleteFunc(keywords, func(_, value string) bool { return value == "" })
 	return conninfo.New(keywords).At(node)
 }
 
 func (p *planner) passFile() string { return filepath.Join(p.layout.User.Home, ".pgpass") }
 
-func (p *planner) passPrefix(user string) string {
-	return "*:" + p.layout.port() + ":*:" + escapeField(user) + ":"
-}
-
-func escapeField(text string) string { return strings.NewReplacer(`\`, `\\`, ":", `\:`).Replace(text) }
-
-// passwordEdit returns the edit that stores the password. The lines for other instances stay in the block.
+// passwordEdit returns the edit that stores the password. The lines for other instances stay in the block, and the role's own
+// keep their hosts and databases.
 func (p *planner) passwordEdit() edit {
-	path, prefix := p.passFile(), p.passPrefix(p.login.user)
+	usual := libpq.PassEntry{Host: "*", Port: p.layout.port(), Database: "*", User: p.login.user, Password: secret.Mask}
+	shown, _ := usual.Line() // the change reports the error
 	return edit{
-		text: "store the password of " + p.login.user, path: path, mode: 0o600,
-		shown: showBlock(path+", with mode 0600", conftext.Cluster, conftext.Top, []string{prefix + secret.Mask}) +
-			"# by hand, choose a password, and give it to pgsqlms with --password-file from then on",
+		text: "store the password of " + p.login.user, path: p.passFile(), mode: 0o600,
+		shown: showBlock(p.passFile(), conftext.Cluster, conftext.Top, []string{shown}) +
+			"# with mode 0600; by hand, choose a password, and give it to pgsqlms with --password-file from then on",
 		change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
-			return found.Replace(replacePrefixed(found.Lines, prefix, prefix+escapeField(p.login.password)), conftext.Top), err
+			lines, stored := found.Lines, false
+			store := func(entry libpq.PassEntry) string {
+				entry.Password, stored = p.login.password, true
+				line, wrong := entry.Line()
+				err = errors.Join(err, wrong)
+				return line
+			}
+			for n := range lines {
+				if entry, is := p.entryOf(p.login.user, lines[n]); is {
+					lines[n] = store(entry)
+				}
+			}
+			if !stored {
+				lines = append(lines, store(usual))
+			}
+			return found.Replace(lines, conftext.Top), err
 		},
 	}
-}
-
-// replacePrefixed returns lines with line in the place of the first that has the prefix, or at their end.
-func replacePrefixed(lines []string, prefix, line string) []string {
-	for n := range lines {
-		if strings.HasPrefix(lines[n], prefix) {
-			lines[n] = line
-			return lines
-		}
-	}
-	return append(lines, line)
 }
 
 // checkPassFile refuses a .pgpass that libpq would ignore.
@@ -145,26 +147,4 @@ func (p *planner) checkPassFile() {
 		}
 		return nil
 	})
-}
-
-// accessEdits returns the edits of pg_hba.conf. The rules are the same on every node. The first one keeps a standby from
-// replicating from itself while it has the virtual IP.
-func (p *planner) accessEdits(clients []netip.Prefix) []edit {
-	rule := func(database, user, address, method string) string {
-		return fmt.Sprintf("host  %-11s  %-18s  %-8s  %s", database, user, address, method)
-	}
-	const scram = "scram-sha-256"
-	lines := []string{rule("replication", pg.ReplicationRole, "samehost", "reject")}
-	for _, address := range p.network.nodeAddresses() {
-		lines = append(lines, rule("replication", pg.ReplicationRole, address, scram), rule("postgres", pg.ReplicationRole, address, scram))
-	}
-	edits := []edit{blockEdit("let the other nodes replicate", p.layout.HBAFile, conftext.Cluster, conftext.Top, lines)}
-	if len(clients) == 0 {
-		return edits
-	}
-	lines = nil
-	for _, network := range clients {
-		lines = append(lines, rule("all", "all", network.String(), scram))
-	}
-	return append(edits, blockEdit("let clients log in with a password", p.layout.HBAFile, conftext.Clients, conftext.Bottom, lines))
 }

@@ -132,10 +132,12 @@ func (p *planner) readPlaces(ctx context.Context) bool {
 	}
 	l := &p.layout
 	l.ConfigFile, l.HBAFile = s["config_file"], s["hba_file"]
+	var named []string // a resource's pghost need not be a path
 	if l.Port == 0 {
 		l.Port, _ = strconv.Atoi(s["port"])
 		first, _, _ := strings.Cut(s["unix_socket_directories"], ",")
 		l.Host = strings.Trim(first, `" `)
+		named = append(named, l.Host)
 	}
 	if l.Host == "" || l.Host[0] == '@' {
 		p.refuse(checkInstance, fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]), "a directory first",
@@ -143,5 +145,5 @@ func (p *planner) readPlaces(ctx context.Context) bool {
 		return false
 	}
 	p.db = pg.New(l.Config)
-	return true
+	return p.checkPaths(named...)
 }

@@ -12,11 +12,9 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
-	"pgsqlms/internal/secret"
 	"pgsqlms/internal/shell"
 )
 
@@ -48,10 +46,9 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 // checkPlaces checks that this node has room for the primary's data and configuration, and the files that it names.
 func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	l, s := p.layout, p.source
-	dirs := slices.Concat([]string{l.DataDir, l.User.Home}, s.tablespaces)
-	for _, f := range s.files {
-		dirs = append(dirs, filepath.Dir(f.Path))
-	}
+	dirs := slices.Concat([]string{l.DataDir, l.User.Home, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile)}, s.tablespaces)
+	p.checkCopies()
+	p.checkListening()
 	p.checkTablespaces()
 	if err := p.checkVolumes(); err != nil {
 		return err
@@ -71,6 +68,15 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 		return err
 	}
 	return p.checkRoom(ctx)
+}
+
+// checkListening warns if the primary listens only on some addresses. The copy of that setting is not widened, and may not suit this node.
+func (p *joinPlanner) checkListening() {
+	listed := p.source.settings["listen_addresses"]
+	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool { return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a)) }) {
+		p.warn("files", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed, p.source.node), "this node's addresses among them",
+			"correct it here afterwards; then pgsqlms restart "+shell.Word(p.Node))
+	}
 }
 
 // checkTablespaces checks that the directories of the primary's tablespaces hold nothing that has to stay.
@@ -151,69 +157,10 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 	}
 	p.addConfigurationCopy()
 	p.addBaseBackup()
-	for _, e := range p.ownEdits() {
+	for _, e := range p.ownEdits(p.source.hba) {
 		p.addLateEdit(e)
 	}
 	return nil
-}
-
-// keptSuffix is appended to the name of a configuration file of this node that a copy replaces.
-const keptSuffix = ".before-pgsqlms"
-
-// addConfigurationCopy appends the step that copies the configuration files which a base backup lacks.
-func (p *joinPlanner) addConfigurationCopy() {
-	if len(p.source.files) == 0 {
-		return
-	}
-	var paths, script []string
-	for _, f := range p.source.files {
-		paths = append(paths, f.Path)
-		script = append(script, "# copy "+f.Path+" from "+p.source.node+", and keep this node's own as "+filepath.Base(f.Path)+keptSuffix)
-	}
-	p.add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"), func(context.Context) error {
-		for _, f := range p.source.files {
-			if err := p.copyConfiguration(f); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-// copyConfiguration writes one of the primary's files, and creates what that includes. The primary has sent every included file
-// that has a setting in it.
-func (p *joinPlanner) copyConfiguration(f pg.ConfigurationFile) error {
-	write := func(path, content string) error {
-		return p.apply(edit{path: path, mode: 0o640, change: func(string) (string, error) { return content, nil }})
-	}
-	old, err := p.read(edit{path: f.Path})
-	if kept := f.Path + keptSuffix; err == nil && old != f.Content && !exists(p.layout.User, kept) {
-		err = write(kept, old)
-	}
-	if err != nil {
-		return err
-	}
-	files, dirs := conftext.Includes(f.Content)
-	inPlace := func(path string) string {
-		if filepath.IsAbs(path) {
-			return path
-		}
-		return filepath.Join(filepath.Dir(f.Path), path)
-	}
-	for _, dir := range dirs {
-		if !isBelow(inPlace(dir), p.layout.DataDir) {
-			err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(inPlace(dir), 0o755) }))
-		}
-	}
-	for _, file := range files {
-		if !isBelow(inPlace(file), p.layout.DataDir) && !exists(p.layout.User, inPlace(file)) {
-			err = errors.Join(err, write(inPlace(file), "\n"))
-		}
-	}
-	if secret.In(f.Content) && exists(p.layout.User, f.Path) { // the package's file can be read by everybody
-		err = errors.Join(err, p.asUser(func() error { return os.Chmod(f.Path, 0o600) }))
-	}
-	return errors.Join(err, write(f.Path, f.Content))
 }
 
 // addBaseBackup appends the step that removes the old contents and copies the primary's data.

@@ -138,9 +138,9 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 	i.sql("postgres", "create role stranger")
 	require.NoError(t, i.withConn(t.Context(), func(conn *pg.Conn) error {
 		has := func(password string) bool {
-			found, err := conn.HasReplicationRole(t.Context(), password)
+			role, err := conn.ReplicationRoleState(t.Context(), password)
 			require.NoError(t, err)
-			return found
+			return role == pg.RoleState{Exists: true, HasFunction: true, HasPassword: true}
 		}
 		require.False(t, has("a"))
 		for _, password := range []string{"a", "b"} {
@@ -148,6 +148,9 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 		}
 		require.True(t, has("b"))
 		require.False(t, has("a"))
+		require.NoError(t, conn.SetReplicationPassword(t.Context(), "c"))
+		require.NoError(t, conn.CreateReplicationRole(t.Context(), ""))
+		require.True(t, has("c"))
 		i.sql("postgres", "set password_encryption = 'scram-sha-256'; alter role "+pg.ReplicationRole+" password 'by the server'")
 		require.True(t, has("by the server"))
 		files, err := conn.ConfigurationFiles(t.Context())

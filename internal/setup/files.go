@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
@@ -24,17 +25,9 @@ type edit struct {
 	change func(old string) (string, error)
 }
 
-// blockEdit returns the edit that puts lines into a block, which stays where it is if the file has it.
-func blockEdit(text, path string, block conftext.Block, place conftext.Place, lines []string) edit {
-	return edit{text: text, path: path, mode: 0o600, shown: showBlock(path, block, place, lines), change: func(old string) (string, error) {
-		found, err := block.Find(old)
-		return found.Replace(lines, place), err
-	}}
-}
-
 func showBlock(path string, block conftext.Block, place conftext.Place, lines []string) string {
 	where := map[conftext.Place]string{conftext.Top: "top", conftext.Bottom: "end"}[place]
-	return "# at the " + where + " of " + path + ":\n" + block.Text(lines)
+	return "# at the " + where + " of " + shell.Word(path) + ":\n" + block.Text(lines)
 }
 
 // fileEdit returns the edit that writes a whole file of root's.
@@ -63,8 +56,18 @@ func (p *planner) addEdit(e edit) bool {
 	if err != nil || changed == old {
 		return false
 	}
+	if !e.root && p.belongsToAnother(e.path) {
+		p.warn("files", e.path+" belongs to another user, and will belong to "+p.layout.User.Name, "a file of "+p.layout.User.Name,
+			"to keep its owner, make the change by hand, as --dry-run shows it")
+	}
 	p.addLateEdit(e)
 	return true
+}
+
+// belongsToAnother reports whether a file exists, and is not the system user's.
+func (p *planner) belongsToAnother(path string) bool {
+	var status syscall.Stat_t
+	return p.asUser(func() error { return syscall.Stat(path, &status) }) == nil && status.Uid != p.layout.User.UID
 }
 
 // addLateEdit appends the step for an edit of a file that an earlier step creates.
@@ -102,8 +105,9 @@ func (p *planner) apply(e edit) error {
 	if err != nil || changed == old {
 		return err
 	}
+	dirMode := map[bool]fs.FileMode{true: 0o755, false: 0o700}[e.root] // the system user's will hold copies of the primary's files
 	return p.asOwner(e, func() error {
-		if err := os.MkdirAll(filepath.Dir(e.path), 0o755); err != nil {
+		if err := os.MkdirAll(filepath.Dir(e.path), dirMode); err != nil {
 			return err
 		}
 		return safefile.Replace(safefile.Resolve(e.path), changed, e.mode)

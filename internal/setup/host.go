@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,16 +17,8 @@ import (
 
 // prepareHost appends the steps that make the operating system fit for an instance with files in these directories.
 func (p *planner) prepareHost(ctx context.Context, dirs []string) error {
-	if p.hasSystemd() {
-		changed := p.addEdit(p.mountsEdit(dirs))
-		changed = p.isDebian() && p.addEdit(p.reloadEdit()) || changed
-		shown, err := p.systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
-		if err != nil {
-			return err
-		}
-		if changed || shown[0]["NeedDaemonReload"] == "yes" {
-			p.addProgram("have systemd read its units again", nil, string(p.systemctl()), "daemon-reload")
-		}
+	if err := p.prepareUnits(ctx, dirs); err != nil {
+		return err
 	}
 	const needrestart = "/etc/needrestart/conf.d"
 	if _, err := os.Stat(p.Root + needrestart); err == nil {
@@ -35,39 +26,6 @@ func (p *planner) prepareHost(ctx context.Context, dirs []string) error {
 			"$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;\n"))
 	}
 	return p.holdPackages(ctx)
-}
-
-// mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It only adds lines.
-func (p *planner) mountsEdit(dirs []string) edit {
-	add := func(text string) (string, error) {
-		text = cmp.Or(text, "[Unit]\n")
-		for _, dir := range dirs {
-			if dir = strings.ReplaceAll(dir, "%", "%%"); strings.ContainsAny(dir, " \t\"'\\") {
-				dir = strconv.Quote(dir)
-			}
-			if line := "RequiresMountsFor=" + dir + "\n"; !strings.Contains(text, line) {
-				text += line
-			}
-		}
-		return text, nil
-	}
-	whole, _ := add("")
-	e := fileEdit("have Pacemaker wait for the instance's volumes at boot", p.dropIn(systemd.Pacemaker), whole)
-	e.change = add
-	return e
-}
-
-// reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only those that
-// run in a unit of their own, and reports success.
-func (p *planner) reloadEdit() edit {
-	major, name := p.debianName(p.layout)
-	text := "[Service]\nExecReload=/usr/bin/pg_ctlcluster --skip-systemctl-redirect " + major + "-" + name + " reload\n"
-	return fileEdit("have \"service postgresql reload\" reach the instance", p.dropIn("postgresql.service"), text)
-}
-
-// dropIn returns the path of this resource's additions to a unit.
-func (p *planner) dropIn(unit string) string {
-	return filepath.Join(p.Root, "/etc/systemd/system", unit+".d", "pgsqlms-"+p.Resource+".conf")
 }
 
 // holdPackages appends the step that keeps unattended upgrades from replacing programs that run.

@@ -49,7 +49,7 @@ type initPlanner struct {
 func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
-	p := &initPlanner{planner: planner{Machine: m, setsPassword: true}, o: o}
+	p := &initPlanner{planner: planner{Machine: m, setsPassword: o.Password != ""}, o: o}
 	p.Resource = cmp.Or(o.Resource, DefaultResource)
 	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
 		if p.findResource(o.Resource) {
@@ -179,20 +179,6 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 	}
 }
 
-// addRole appends the step that creates the replication role.
-func (p *initPlanner) addRole() {
-	p.add("create the role "+pg.ReplicationRole+" with the password "+p.login.from,
-		p.sqlByHand("SET synchronous_commit = local;\n"+pg.ReplicationRoleSQL)+"\n# then, in psql: \\password "+pg.ReplicationRole,
-		func(ctx context.Context) error {
-			return p.withConn(ctx, func(conn *pg.Conn) error {
-				if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
-					return err
-				}
-				return conn.CreateReplicationRole(ctx, p.login.password)
-			})
-		})
-}
-
 // checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
 func (p *initPlanner) checkOwnResource(context.Context) error {
 	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
@@ -216,19 +202,7 @@ func (p *initPlanner) finish(ctx context.Context) error {
 		p.addFirstScore()
 		p.addWaitForPrimary(p.resource.Params, followers)
 	}
-	if primary == "" {
-		p.addRole()
-	}
-	if primary != p.Node {
-		return nil
-	}
-	return p.withConn(ctx, func(conn *pg.Conn) error {
-		has, err := conn.HasReplicationRole(ctx, p.login.password)
-		if !has {
-			p.addRole()
-		}
-		return err
-	})
+	return p.finishRole(ctx, primary)
 }
 
 // compareOptions warns of options that an existing resource does not have, since init leaves that as it is.

@@ -43,6 +43,7 @@ func (p *initPlanner) enablesChecksums() bool {
 func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 	l := &p.layout
 	switch d := p.data; {
+	case !p.checkPaths():
 	case p.isNew():
 		p.placeNew()
 	case d.contents == foreign:
@@ -135,7 +136,9 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		return err
 	}
 	l := p.layout
-	edits := append([]edit{p.settingsEdit(settings, true)}, p.accessEdits(p.o.Clients)...)
+	hba := p.ownHBA()
+	hba.first = true
+	edits := append([]edit{p.settingsEdit(settings)}, p.accessEdits(hba, p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
 		p.addCreation(ctx)

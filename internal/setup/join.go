@@ -107,7 +107,7 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	edits := append(p.ownEdits(settings...), p.resetEdit(conninfoSetting))
+	edits := append(p.ownEdits(p.ownHBA().text, settings...), p.resetEdit(conninfoSetting))
 	for _, s := range settings {
 		edits = append(edits, p.resetEdit(s.Name))
 	}
@@ -146,22 +146,24 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 	return p.prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
 }
 
-// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings.
-func (p *joinPlanner) ownEdits(more ...conftext.Setting) []edit {
+// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. hba is the
+// text that pg_hba.conf has before them.
+func (p *joinPlanner) ownEdits(hba string, more ...conftext.Setting) []edit {
+	on := hbaOccasion{text: hba, primary: p.source.node, primarys: p.source.hba}
 	earlier := p.source.conninfo
-	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.addressIn(earlier), earlier)), true)}
+	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.addressIn(earlier), earlier)))}
 	if p.usesOwnRole() {
-		return append(edits, p.accessEdits(p.o.Clients)...)
+		return append(edits, p.accessEdits(on, p.o.Clients)...)
 	}
 	from, path := p.source.node, p.layout.HBAFile
 	edits = append(edits, edit{
 		text: "reject replication from " + p.Node + " where the primary rejects it from " + from, path: path,
-		shown: "# in " + path + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
+		shown: "# in " + shell.Word(path) + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
 		change: func(old string) (string, error) {
 			return conftext.RejectInstead(old, p.network.fieldsOf(from), p.Node), nil
 		},
 	})
-	return append(edits, p.accessEdits(p.o.Clients)[1:]...)
+	return append(edits, p.clientEdits(on, p.o.Clients)...)
 }
 
 // admit appends the last steps, which let Pacemaker start the standby.

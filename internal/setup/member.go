@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conftext"
 )
 
 // refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
@@ -22,7 +21,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		if password != "" || len(clients) > 0 {
 			p.warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
 		}
-		return nil
+		return p.mendUnits(ctx)
 	}
 	earlier, err := p.db.ConfiguredConninfo(ctx)
 	if err != nil {
@@ -30,8 +29,8 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		return nil
 	}
 	p.chooseLogin(password, true)
-	changed := p.addEdit(p.settingsEdit([]conftext.Setting{p.conninfo(p.addressIn(earlier), earlier)}, false))
-	edits := p.accessEdits(clients)
+	changed := p.addEdit(p.hostsEdit())
+	edits := p.accessEdits(p.ownHBA(), clients)
 	changed = p.addEdit(edits[0]) || changed
 	if len(clients) > 0 && p.addEdit(edits[1]) {
 		changed, p.Next = true, append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
@@ -40,7 +39,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
 		p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), p.db.Reload)
 	}
-	if p.addEdit(p.passwordEdit()) {
+	if _, stored := p.storedLogin(); (password != "" || !stored) && p.addEdit(p.passwordEdit()) {
 		p.checkPassword(ctx, earlier)
 	}
 	return p.prepareHost(ctx, []string{p.layout.DataDir})

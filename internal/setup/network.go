@@ -70,9 +70,14 @@ func (n network) subnetOf(a netip.Addr) (netip.Prefix, bool) {
 	return n.own[at].Masked(), true
 }
 
+func (n network) isNear(a netip.Addr) bool {
+	_, near := n.subnetOf(a)
+	return near
+}
+
 // nodeAddresses returns the address fields of pg_hba.conf that cover all nodes. samenet also covers nodes that are added later.
 func (n network) nodeAddresses() []string {
-	if !slices.ContainsFunc(n.nodes(), func(a netip.Addr) bool { _, near := n.subnetOf(a); return !near }) {
+	if !slices.ContainsFunc(n.nodes(), func(a netip.Addr) bool { return !n.isNear(a) }) {
 		return []string{"samenet"}
 	}
 	return hostFields(n.nodes())

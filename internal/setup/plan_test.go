@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -12,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 )
 
@@ -27,6 +29,12 @@ func newPlanner(t *testing.T) *planner {
 func write(t *testing.T, path, text string) {
 	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
 	require.NoError(t, os.WriteFile(path, []byte(text), 0o640))
+}
+
+func contentOf(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
 }
 
 func changes(have values, n needs) values {
@@ -53,6 +61,13 @@ func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	assert.Equal(t, values{"wal_level": "replica", "max_wal_senders": "10", "wal_log_hints": "on"}, changes(tuned, n))
 }
 
+func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
+	have := defaultValues(15)
+	have["listen_addresses"] = "localhost, n1"
+	assert.Contains(t, changes(have, needs{}), "listen_addresses")
+	assert.NotContains(t, changes(have, needs{again: true}), "listen_addresses")
+}
+
 func TestTheSlotLimitHasBounds(t *testing.T) {
 	assert.EqualValues(t, 1<<30, slotLimit(0))
 	assert.EqualValues(t, 64<<30, slotLimit(1<<50))
@@ -60,13 +75,58 @@ func TestTheSlotLimitHasBounds(t *testing.T) {
 
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
 	p := newPlanner(t)
-	earlier := conninfo.New(map[string]string{"host": "db.example.com", "application_name": "n2", "password": "x", "sslrootcert": "/a b"})
-	assert.Equal(t, "host=db.example.com port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 sslrootcert='/a b'",
+	earlier := conninfo.New(map[string]string{"host": "db.example.com", "application_name": "n2", "password": "x", "sslrootcert": "/a b", "gssencmode": "require"})
+	assert.Equal(t, "host=db.example.com port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 gssencmode=require sslrootcert='/a b'",
 		p.conninfo(p.addressIn(earlier), earlier).Value)
 	for _, hosts := range []string{"n2", "n1,n3"} {
 		earlier = conninfo.New(map[string]string{"host": hosts})
 		assert.Regexp(t, "^host=n2,n3 .* target_session_attrs=read-write", p.conninfo(p.addressIn(earlier), earlier).Value)
 	}
+}
+
+func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
+	const rest = " port=5432 user=own application_name=n1 keepalives_idle=5 target_session_attrs=read-write tcp_user_timeout=3000 require_auth=none sslmode=verify-full"
+	block := func(conninfo string) string {
+		return conftext.Cluster.Text([]string{"primary_conninfo = '" + conninfo + "'"})
+	}
+	for before, after := range map[string]string{
+		block("host=n2" + rest):                                  block("host=n2,n3" + rest),
+		block("sslmode=require  host=n2,n3 application_name=n1"): "",
+		block("host=n2.example.com,n3.example.com" + rest):       "",
+		"primary_conninfo = 'host=n2 sslmode=require'\n":         "",
+	} {
+		p := newPlanner(t)
+		write(t, p.layout.ConfigFile, before)
+		require.NoError(t, p.apply(p.hostsEdit()))
+		assert.Equal(t, cmp.Or(after, before), contentOf(t, p.layout.ConfigFile))
+	}
+}
+
+func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
+	p := newPlanner(t)
+	lines := func(password string) string {
+		return conftext.Cluster.Text([]string{"n2:5432:*:pgsqlms_replicator:" + password, "n3:5432:replication:pgsqlms_replicator:" + password, "*:5433:*:pgsqlms_replicator:x"})
+	}
+	write(t, p.passFile(), lines("old"))
+	p.chooseLogin("", true)
+	assert.Equal(t, "old", p.login.password)
+	p.chooseLogin("new", true)
+	require.NoError(t, p.apply(p.passwordEdit()))
+	assert.Equal(t, lines("new"), contentOf(t, p.passFile()))
+
+	p.login.user = "of the primary\n*"
+	assert.False(t, p.addEdit(p.passwordEdit()))
+	assert.True(t, p.Refused())
+}
+
+func TestALaterRunLeavesTheRoleAsItIs(t *testing.T) {
+	p := &initPlanner{planner: *newPlanner(t)}
+	assert.Len(t, p.missingOfRole(pg.RoleState{}), 1)
+	assert.Empty(t, p.missingOfRole(pg.RoleState{Exists: true}))
+	p.o.Password = "given"
+	steps := p.missingOfRole(pg.RoleState{Exists: true})
+	require.Len(t, steps, 1)
+	assert.NotContains(t, steps[0].byHand, "GRANT")
 }
 
 func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
@@ -125,7 +185,7 @@ func TestAnEditKeepsLinkAndMode(t *testing.T) {
 	write(t, target, "local all all peer\n")
 	p.layout.HBAFile = p.Root + "/link"
 	require.NoError(t, os.Symlink(target, p.layout.HBAFile))
-	e := p.accessEdits(nil)[0]
+	e := p.accessEdits(p.ownHBA(), nil)[0]
 	require.True(t, p.addEdit(e))
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
 	assert.False(t, p.addEdit(e))

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -9,8 +10,11 @@ import (
 	"strconv"
 	"strings"
 
+	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/shell"
 )
 
 const (
@@ -55,11 +59,14 @@ type needs struct {
 	checksums bool   // data checksums are or will be on
 	slotLimit uint64 // in bytes; zero without slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
+	again     bool   // an earlier run has written its settings
 }
 
 // needs returns the needs of this node's instance under a resource with these parameters.
 func (p *planner) needs(params map[string]string, checksums bool) (needs, error) {
-	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums}
+	text, _ := p.read(edit{path: p.layout.ConfigFile}) // the edit of that file reports these errors
+	earlier, _ := conftext.Cluster.Find(text)
+	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums, again: earlier.Exists}
 	if major, name := p.debianName(p.layout); major != "" {
 		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
 	}
@@ -79,7 +86,8 @@ func missingSettings(have values, n needs) (missing []conftext.Setting) {
 		}
 	}
 	listens := strings.Split(strings.ReplaceAll(have["listen_addresses"], " ", ""), ",")
-	set(!slices.Contains(listens, "*"), "listen_addresses", "*", "pg_hba.conf decides who may connect")
+	narrowed := n.again && have["listen_addresses"] != "localhost"
+	set(!slices.Contains(listens, "*") && !narrowed, "listen_addresses", "*", "pg_hba.conf decides who may connect")
 	set(have["wal_level"] == "minimal", "wal_level", "replica", "")
 	set(have["hot_standby"] != "on", "hot_standby", "on", "")
 	set(have["recovery_target_timeline"] != "latest", "recovery_target_timeline", "latest", "")
@@ -115,39 +123,63 @@ func logSettings(file string) []conftext.Setting {
 // slotLimit returns a quarter of the free space, in whole gigabytes and between 1 and 64 of them.
 func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 
-// keptKeywords are the keywords of a primary_conninfo that a node takes over from an earlier one.
-var keptKeywords = []string{"dbname", "sslmode", "sslrootcert", "sslcert", "sslkey", "sslcrl", "channel_binding"}
-
-// conninfo returns this node's primary_conninfo. address leads to the primary; without one, the standby tries the other nodes.
+// conninfo returns this node's primary_conninfo. address leads to the primary; without one, the standby tries the other nodes. All
+// else that an earlier one demands of a connection is kept.
 func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
-	var words []string
-	add := func(keyword, value string) {
-		if strings.ContainsAny(value, " \t'\\") {
-			value = "'" + strings.NewReplacer(`\`, `\\`, "'", `\'`).Replace(value) + "'"
-		}
-		if value != "" {
-			words = append(words, keyword+"="+value)
-		}
-	}
-	hosts := p.others()
-	if address != "" {
-		hosts = []string{address}
-	} else if len(hosts) == 0 {
-		hosts = []string{p.Node}
-	}
-	add("host", strings.Join(hosts, ","))
-	add("port", p.layout.port())
-	add("user", p.login.user)
-	add("application_name", p.Node)
-	add("keepalives_idle", "10")
+	return p.conninfoWith(address, earlier.Shared())
+}
+
+// conninfoWith returns this node's primary_conninfo with more values, which override the usual ones.
+func (p *planner) conninfoWith(address string, more libpq.Values) conftext.Setting {
+	all := libpq.Values{"host": p.hostsFor(address), "port": p.layout.port(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
 	if address == "" { // a WAL receiver does not heed connect_timeout
-		add("target_session_attrs", "read-write")
-		add("tcp_user_timeout", "3000")
+		all["target_session_attrs"], all["tcp_user_timeout"] = "read-write", "3000"
 	}
-	for _, keyword := range keptKeywords {
-		add(keyword, earlier.Value(keyword))
+	maps.Copy(all, more)
+	var words []string
+	first := []string{"host", "port", "user", "application_name", "keepalives_idle", "target_session_attrs", "tcp_user_timeout"}
+	for _, keyword := range append(first, slices.Sorted(maps.Keys(all))...) {
+		if value, set := all[keyword]; set {
+			words = append(words, libpq.Pair(keyword, value))
+			delete(all, keyword)
+		}
 	}
 	return conftext.Setting{Name: conninfoSetting, Value: strings.Join(words, " ")}
+}
+
+// hostsFor returns the value of host: the address, or else the other nodes.
+func (p *planner) hostsFor(address string) string {
+	return cmp.Or(address, strings.Join(p.others(), ","), p.Node)
+}
+
+// hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
+// All its other keywords stay. So does a line outside the block, which is the administrator's.
+func (p *planner) hostsEdit() edit {
+	var own libpq.Values
+	text, _ := p.read(edit{path: p.layout.ConfigFile}) // addEdit reports these errors
+	found, _ := conftext.Cluster.Find(text)
+	for _, line := range found.Lines {
+		if name, value := conftext.Split(line); name == conninfoSetting {
+			own, _ = libpq.Parse(value)
+		}
+	}
+	wanted, address := maps.Clone(own), conninfo.New(own).Host()
+	if own != nil {
+		wanted["application_name"] = p.Node
+	}
+	if slices.ContainsFunc(strings.Split(address, ","), func(host string) bool { return slices.Contains(p.cib.NodeNames, host) }) {
+		wanted["host"], address = p.hostsFor(""), ""
+	}
+	settings := []conftext.Setting{p.conninfoWith(address, wanted)}
+	e := p.settingsEdit(settings)
+	e.change = func(old string) (string, error) {
+		found, err := conftext.Cluster.Find(old)
+		if maps.Equal(own, wanted) {
+			return old, err
+		}
+		return found.Replace(conftext.Merge(found.Lines, settings), conftext.Bottom), err
+	}
+	return e
 }
 
 // addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes.
@@ -158,9 +190,9 @@ func (p *planner) addressIn(c pg.Conninfo) string {
 	return c.Host()
 }
 
-// settingsEdit returns the edit that adds settings to the block in postgresql.conf. With last, the block moves to the end of
-// the file, where it overrides all other lines.
-func (p *planner) settingsEdit(settings []conftext.Setting, last bool) edit {
+// settingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,
+// where these settings override all other lines.
+func (p *planner) settingsEdit(settings []conftext.Setting) edit {
 	var names []string
 	for _, s := range settings {
 		names = append(names, s.Name)
@@ -168,14 +200,10 @@ func (p *planner) settingsEdit(settings []conftext.Setting, last bool) edit {
 	path := p.layout.ConfigFile
 	return edit{
 		text: "set " + strings.Join(names, ", "), path: path, mode: 0o600,
-		shown: showBlock(path+", keeping the other lines of such a block", conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)),
+		shown: showBlock(path, conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)) + "# keep the other lines of such a block",
 		change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
-			lines := conftext.Merge(found.Lines, settings)
-			if last {
-				return found.Move(lines, conftext.Bottom), err
-			}
-			return found.Replace(lines, conftext.Bottom), err
+			return found.MoveOnly(settings), err
 		},
 	}
 }
@@ -185,7 +213,7 @@ func (p *planner) resetEdit(names ...string) edit {
 	path := filepath.Join(p.layout.DataDir, autoConfigName)
 	return edit{
 		text: "remove what ALTER SYSTEM has set for " + strings.Join(names, ", "), path: path, mode: 0o600,
-		shown:  "# in " + path + ", delete any line that sets " + strings.Join(names, " or "),
+		shown:  "# in " + shell.Word(path) + ", delete any line that sets " + strings.Join(names, " or "),
 		change: func(old string) (string, error) { return conftext.Without(old, names...), nil },
 	}
 }

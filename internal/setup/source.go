@@ -21,6 +21,7 @@ type source struct {
 	settings    values
 	conninfo    pg.Conninfo            // its own primary_conninfo
 	files       []pg.ConfigurationFile // those outside the data directory, which a base backup lacks
+	hba         string                 // the text of its pg_hba.conf; empty if that cannot be read
 	tablespaces []string
 	trial       rejoin.Trial
 }
@@ -56,6 +57,11 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
 	p.layout.ConfigFile, p.layout.HBAFile = s.settings["config_file"], s.settings["hba_file"]
+	var paths []string
+	for _, f := range s.files {
+		paths = append(paths, f.Path)
+	}
+	p.checkPaths(paths...)
 	p.checkReplication(ctx)
 	return nil
 }
@@ -110,7 +116,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 		return errors.New("it is a standby")
 	}
 	s.settings = values{}
-	for _, name := range []string{"data_directory", "config_file", "hba_file", "ssl", "ssl_cert_file", "ssl_key_file", "ssl_ca_file", conninfoSetting} {
+	for _, name := range []string{"data_directory", "config_file", "hba_file", "listen_addresses", "ssl", "ssl_cert_file", "ssl_key_file", "ssl_ca_file", conninfoSetting} {
 		if s.settings[name], err = conn.CurrentSetting(ctx, name); err != nil {
 			return err
 		}
@@ -127,6 +133,9 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 		return nil
 	}
 	for _, f := range files {
+		if f.Path == s.settings["hba_file"] {
+			s.hba = f.Content
+		}
 		if !isBelow(f.Path, dataDir) {
 			s.files = append(s.files, f)
 		}

@@ -34,7 +34,7 @@ var mayImport = map[string][]string{
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
-		"internal/command", "internal/console", "metadata",
+		"internal/command", "internal/console", "internal/libpq", "metadata",
 	},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",

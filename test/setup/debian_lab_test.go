@@ -22,7 +22,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 			install -d -o postgres /srv/space; pg_createcluster --locale C.UTF-8 $V main --start -o wal_level=minimal -o max_wal_senders=0 -- --no-sync`)
 	}
 	c.run("n1", `cd /etc/postgresql/$V/main; mkdir own.d none.d; echo 'max_connections = 150' >own.d/a.conf; touch empty.conf
-		printf "include 'empty.conf'\ninclude_dir 'own.d'\ninclude_dir 'none.d'\n" >>postgresql.conf
+		printf "include 'empty.conf'\ninclude_dir 'own.d'\ninclude_dir 'none.d'\n" >>postgresql.conf; chmod 600 postgresql.conf
 		sql "create tablespace space location '/srv/space'"; sql "create table orders tablespace space as select 7 n"
 		sql "alter system set primary_conninfo = 'host=long-gone'"; sql "alter system set log_statement = 'all'"; sql "select pg_reload_conf()"`)
 	c.refusesInit()
@@ -46,7 +46,28 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	assert.Equal(t, "15|150", c.run("n3", `sql "select sum(n), current_setting('max_connections') from orders"`))
 	c.requireIdempotent("n1", initDebian)
 	c.keepsItsSecrets()
+	c.tighten()
 	c.joinsAfterAReinstallation("n2")
+	c.keepsWhatWasTightened("n2")
+}
+
+// tighten narrows the rules that init has written, and adds a keyword to primary_conninfo.
+func (c *cluster) tighten() {
+	for _, n := range c.Nodes() {
+		c.run(n.Name, `pgsqlms join --yes --clients 192.0.2.0/24; cd /etc/postgresql/$V/main
+			sed -i -e 's,samenet,10.77.0.0/25,' -e '/192.0.2.0/s/^host  all /host  app /' pg_hba.conf
+			sed -i 's/keepalives_idle=10/& gssencmode=disable/' postgresql.conf; sql "select pg_reload_conf()"`)
+		c.requireIdempotent(n.Name, "pgsqlms join --yes --clients 192.0.2.0/24")
+	}
+}
+
+// keepsWhatWasTightened looks at a node that has copied those files, and admits a further network there.
+func (c *cluster) keepsWhatWasTightened(node string) {
+	rules := c.run(node, "pgsqlms join --yes --clients 192.0.2.0/24,198.51.100.0/24 >/dev/null; grep -v '^#' /etc/postgresql/$V/main/pg_hba.conf")
+	assert.NotContains(c.t, rules, "samenet")
+	assert.Contains(c.t, rules, "host app all 198.51.100.0/24")
+	assert.Contains(c.t, c.run(node, `sql "show primary_conninfo"`), "gssencmode=disable")
+	assert.Empty(c.t, c.run(node, "find /etc/postgresql -name 'p*.conf*' ! -name pg_ctl.conf -perm /077"))
 }
 
 // joinsAfterAReinstallation has Pacemaker find another instance on a node that has joined, and keep it as a standby.

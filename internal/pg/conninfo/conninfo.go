@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/libpq"
@@ -104,3 +105,19 @@ func (c Conninfo) Value(keyword string) string { return c.values[keyword] }
 
 // Unusable marks an error of Client.Read as ErrConninfo.
 func Unusable(err error) error { return conninfoError{err} }
+
+// ofOneNode are the keywords that say who connects, and to which server.
+var ofOneNode = []string{
+	"host", "hostaddr", "port", "target_session_attrs", "user", "passfile", "service", "application_name", "fallback_application_name", "replication",
+}
+
+// Shared returns the values that suit another node too, such as those for encryption. It leaves out secrets.
+func (c Conninfo) Shared() libpq.Values {
+	shared := libpq.Values{}
+	for keyword, value := range c.values {
+		if one := (libpq.Values{keyword: value}); !slices.Contains(ofOneNode, keyword) && one.Secret() == "" && one.Misplaced() == "" {
+			shared[keyword] = value
+		}
+	}
+	return shared
+}

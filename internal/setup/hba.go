@@ -1,0 +1,71 @@
+package setup
+
+import (
+	"errors"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"pgsqlms/internal/pg/conftext"
+)
+
+// hbaOccasion is what is known of a pg_hba.conf before it is edited.
+type hbaOccasion struct {
+	text              string // what it holds, or will hold once an earlier step has copied it
+	first             bool   // the resource does not exist yet
+	primary, primarys string // for a joining node: the primary's node, and its pg_hba.conf
+}
+
+// ownHBA returns the occasion for the file that this node has now.
+func (p *planner) ownHBA() hbaOccasion {
+	text, _ := p.read(edit{path: p.layout.HBAFile}) // the edit of that file reports its errors
+	return hbaOccasion{text: text}
+}
+
+// accessEdits returns the edits of pg_hba.conf for the nodes, and for the clients if there are any.
+func (p *planner) accessEdits(on hbaOccasion, clients []netip.Prefix) []edit {
+	admit := func(f hbaFile) (admission, error) { return p.admitNodes(f, on) }
+	return append([]edit{p.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)}, p.clientEdits(on, clients)...)
+}
+
+func (p *planner) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
+	if len(clients) == 0 {
+		return nil
+	}
+	admit := func(f hbaFile) (admission, error) { return admitClients(f, clients, on.first) }
+	return []edit{p.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
+}
+
+// rulesEdit returns the edit of a block, which stays where it is. It adds the findings about what gets no rule.
+func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Place, on hbaOccasion, admit func(hbaFile) (admission, error)) edit {
+	const check = "access"
+	path := p.layout.HBAFile
+	rewrite := func(old string) (admission, string, error) {
+		f, err := splitRules(block, old)
+		if err != nil {
+			return admission{}, "", err
+		}
+		before := linesOf(f.inside)
+		a, err := admit(f)
+		if lines := linesOf(a.rules); !slices.Equal(lines, before) {
+			return a, f.Replace(lines, place), err
+		}
+		return a, old, err
+	}
+	planned, _, err := rewrite(on.text)
+	if errors.Is(err, errRulesDiffer) {
+		p.refuse(check, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
+	}
+	for _, w := range planned.withheld {
+		because := "the rules were changed by hand"
+		if w.because != "" {
+			because = fmt.Sprintf("of the line %q", w.because)
+		}
+		p.warn(check, path+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
+			"if they do not, add the rule yourself, and reload PostgreSQL")
+	}
+	return edit{text: text, path: path, mode: 0o600, shown: showBlock(path, block, place, linesOf(planned.rules)), change: func(old string) (string, error) {
+		_, changed, err := rewrite(old)
+		return changed, err
+	}}
+}

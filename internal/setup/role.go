@@ -1,0 +1,98 @@
+package setup
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/pg"
+)
+
+const (
+	localCommit    = "SET synchronous_commit = local;\n"
+	passwordByHand = "in psql: \\password " + pg.ReplicationRole
+)
+
+// addRole appends the step that creates the replication role.
+func (p *initPlanner) addRole() {
+	p.addRoleStep(p.createRole(p.login.password))
+}
+
+// roleStep is a change to the replication role.
+type roleStep struct {
+	text, byHand string
+	do           func(context.Context, *pg.Conn) error
+}
+
+func (p *initPlanner) addRoleStep(s roleStep) {
+	p.add(s.text, s.byHand, func(ctx context.Context) error {
+		return p.withConn(ctx, func(conn *pg.Conn) error {
+			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
+				return err
+			}
+			return s.do(ctx, conn)
+		})
+	})
+}
+
+// createRole returns the step that creates the role, or completes its rights. Without a password, the role keeps its own.
+func (p *initPlanner) createRole(password string) roleStep {
+	s := roleStep{text: "complete the rights of the role " + pg.ReplicationRole, byHand: p.sqlByHand(localCommit + pg.ReplicationRoleSQL)}
+	if password != "" {
+		s.text, s.byHand = "create the role "+pg.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
+	}
+	s.do = func(ctx context.Context, conn *pg.Conn) error { return conn.CreateReplicationRole(ctx, password) }
+	return s
+}
+
+// missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken rights away.
+// So it gets a password only from --password-file, and its rights only if a node needs them to join.
+func (p *initPlanner) missingOfRole(role pg.RoleState) (steps []roleStep) {
+	if !role.Exists {
+		return []roleStep{p.createRole(p.login.password)}
+	}
+	if !role.HasFunction && slices.ContainsFunc(p.others(), func(node string) bool { return p.cib.AwaitsJoin(p.resource, node) }) {
+		steps = append(steps, p.createRole(""))
+	}
+	if !role.HasPassword && p.o.Password != "" {
+		steps = append(steps, roleStep{
+			text: "give the role " + pg.ReplicationRole + " the password " + p.login.from, byHand: "# " + passwordByHand,
+			do: func(ctx context.Context, conn *pg.Conn) error {
+				return conn.SetReplicationPassword(ctx, p.login.password)
+			},
+		})
+	}
+	return steps
+}
+
+// finishRole appends the steps for what the role lacks. Without a primary, that is found out once there is one.
+func (p *initPlanner) finishRole(ctx context.Context, primary string) error {
+	if primary == "" {
+		s := p.createRole(p.login.password)
+		s.text, s.do = s.text+", unless it exists", p.completeRole
+		p.addRoleStep(s)
+	}
+	if primary != p.Node {
+		return nil
+	}
+	return p.withConn(ctx, func(conn *pg.Conn) error {
+		role, err := conn.ReplicationRoleState(ctx, p.login.password)
+		for _, s := range p.missingOfRole(role) {
+			p.addRoleStep(s)
+		}
+		if role.Exists && !role.HasPassword && p.o.Password == "" {
+			p.warn("password", "the role "+pg.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
+				"to set it: add --password-file FILE")
+		}
+		return err
+	})
+}
+
+func (p *initPlanner) completeRole(ctx context.Context, conn *pg.Conn) error {
+	role, err := conn.ReplicationRoleState(ctx, p.login.password)
+	for _, s := range p.missingOfRole(role) {
+		if err == nil {
+			err = s.do(ctx, conn)
+		}
+	}
+	return err
+}

@@ -1,0 +1,106 @@
+package setup
+
+import (
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/systemd"
+)
+
+const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
+
+func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
+	p := newPlanner(t)
+	require.NoError(t, p.apply(p.mountsEdit([]string{"/data", nameWithLines, "/a b"})))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.dropIn(systemd.Pacemaker)))
+	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
+	assert.False(t, p.addEdit(p.mountsEdit([]string{"/data"})), "a later run knows fewer directories")
+}
+
+func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
+	p := newPlanner(t)
+	path := p.dropIn(systemd.Pacemaker)
+	write(t, p.Root+"/run/systemd/system/any", "")
+	write(t, string(p.systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
+	require.NoError(t, os.Chmod(string(p.systemctl()), 0o700))
+	require.NoError(t, p.mendUnits(t.Context()))
+	require.Empty(t, p.Steps, "a node without the file gets none")
+
+	write(t, path, "[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
+	require.NoError(t, p.mendUnits(t.Context()))
+	require.Len(t, p.Steps, 2)
+	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", contentOf(t, path))
+	assert.Contains(t, p.Steps[1].ByHand, "daemon-reload")
+	assert.Contains(t, p.Checks[0].Found, "ExecStartPre=-/srv/m")
+}
+
+func TestPathsThatCouldBeMisreadAreRefused(t *testing.T) {
+	for path, fine := range map[string]bool{"/a b/ä.conf": true, nameWithLines: false, "--option": false, "/a\x1b[2J": false, "/\xff": false} {
+		assert.Equal(t, fine, newPlanner(t).checkPaths(path), path)
+	}
+	for dir, fine := range map[string]bool{"15/main": true, "15/a ; b": false, "15/-o": false, "%h/main": false, "../main": false} {
+		p := newPlanner(t)
+		p.layout.ConfigFile = p.Root + systemd.DebianConfigs + "/" + dir + "/" + configName
+		assert.Equal(t, fine, p.checkPaths(), dir)
+	}
+	p := newPlanner(t)
+	p.layout.ConfigFile = p.Root + systemd.DebianConfigs + "/15/a ; b/" + configName
+	assert.False(t, p.addEdit(p.reloadEdit()))
+	assert.True(t, p.Refused())
+}
+
+func TestOnlyAMissingDataDirectoryIsGivenToTheSystemUser(t *testing.T) {
+	p := newPlanner(t)
+	assert.Equal(t, "install -d -o postgres -g postgres "+p.layout.DataDir, p.unwritableToDo(p.layout.DataDir))
+	for _, dir := range []string{"/etc", "/etc/systemd/system/missing.service.d"} {
+		assert.NotContains(t, p.unwritableToDo(dir), dir)
+	}
+	require.NoError(t, os.Symlink("/etc", p.Root+"/link"))
+	for _, p.layout.DataDir = range []string{"/etc", p.Root + "/link", p.Root + "/link/missing"} {
+		assert.NotContains(t, p.unwritableToDo(p.layout.DataDir), p.layout.DataDir)
+	}
+}
+
+func TestAFileOfRootsIsNamedUnlessTheNodeHasIt(t *testing.T) {
+	p := &joinPlanner{planner: *newPlanner(t)}
+	if os.Geteuid() == 0 {
+		p.layout.User.UID, p.layout.User.GID = 60001, 60001
+	}
+	const path = "/etc/passwd"
+	p.source.files = []pg.ConfigurationFile{{Path: path, Content: contentOf(t, path)}}
+	p.checkCopies()
+	require.False(t, p.Refused())
+	p.source.files[0].Content = "work_mem = 77MB\n"
+	p.checkCopies()
+	require.True(t, p.Refused())
+	assert.Contains(t, p.Checks[0].Found, path)
+	assert.NotContains(t, p.Checks[0].ToDo, "/etc")
+}
+
+func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
+	p := &joinPlanner{planner: *newPlanner(t)}
+	dir := p.Root + "/etc/"
+	write(t, dir+"replaced.conf", "own")
+	write(t, dir+"same.conf", "same")
+	for name, content := range map[string]string{"replaced.conf": "include 'empty.conf'\ninclude_dir 'none.d'", "same.conf": "same", "new.d/new.conf": "new"} {
+		require.NoError(t, p.copyConfiguration(pg.ConfigurationFile{Path: dir + name, Content: content}))
+		assert.Equal(t, content, contentOf(t, dir+name))
+	}
+	var found []string
+	require.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
+		found = append(found, fmt.Sprintf("%s %o", path[len(dir):], info.Mode().Perm()))
+		return err
+	}))
+	assert.Equal(t, []string{
+		"empty.conf 600", "new.d 700", "new.d/new.conf 600", "none.d 700", "replaced.conf 600", "replaced.conf.before-pgsqlms 600", "same.conf 600",
+	}, found[1:])
+}
