@@ -64,7 +64,7 @@ var mayImport = map[string][]string{
 		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell", "internal/wal",
 	},
 	"internal/pg/route":    {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
-	"internal/pg/restored": {"internal/pg", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},
+	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
 	},
@@ -76,6 +76,7 @@ var mayImport = map[string][]string{
 	"internal/pg/walfile":    {"internal/pg/safefile", "internal/wal"},
 	"internal/pg/volumes":    {"internal/pg/safefile", "internal/command", "internal/systemd"},
 	"internal/pg/limits":     {"internal/command", "internal/systemd"},
+	"internal/pg/hook":       {"internal/pg/safefile", "internal/command"},
 	"internal/pg/safefile":   {"internal/command"},
 	"internal/pg/serverlog":  {"internal/command"},
 	"internal/pg/conftext":   nil,
