@@ -19,7 +19,7 @@ func main() {
 }
 
 func run(args, environ []string, stdout, stderr io.Writer) int {
-	if code, asked := agent.FilterRestore(args, stderr); asked {
+	if code, asked := agent.RunHook(args, stderr); asked {
 		return code
 	}
 	if operator.IsAlert(args, environ) {

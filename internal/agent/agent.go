@@ -59,9 +59,12 @@ func Run(ctx context.Context, p Process) ocf.ExitCode {
 	return RunOn(ctx, system.Local(p.Environ), p)
 }
 
-// FilterRestore runs this program as PostgreSQL's restore_command, if the arguments ask for that.
-func FilterRestore(args []string, stderr io.Writer) (code int, asked bool) {
-	return system.FilterRestore(context.Background(), args, stderr)
+// RunHook runs this program as PostgreSQL's restore_command or recovery_end_command, if the arguments ask for that.
+func RunHook(args []string, stderr io.Writer) (code int, asked bool) {
+	if code, asked := system.FilterRestore(context.Background(), args, stderr); asked {
+		return code, true
+	}
+	return system.RestoreUnlogged(context.Background(), args, stderr)
 }
 
 // RunOn is Run on the given system, which may be a simulated one. meta-data and methods are answered before any parameter is read.

@@ -80,6 +80,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 		a.Delay.Publish(ctx, status.ApplyDelay)
 		if !a.Storage.IsStalled() {
 			a.Settings.Monitor(ctx)
+			a.discardOutdatedUnlogged(ctx, status)
 		}
 	}
 	return code, err

@@ -39,6 +39,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.refuseDelayed(ctx, status))
 	}
 	a.Consumers.BeforePromotion(ctx)
+	a.discardSupersededUnlogged(ctx)
 
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
 	if err := a.Voter.Prepare(ctx, status); err != nil {

@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"net"
@@ -56,7 +57,7 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*Conn
 		config.RuntimeParams[name] = value
 	}
 	conn, err := pgconn.ConnectConfig(ctx, config)
-	if sqlState(err) == codeNoDatabase { // dropped, or renamed
+	if sqlState(err) == codeNoDatabase && i.cfg.Database == "" { // dropped, or renamed
 		config.Database = templateDatabase
 		conn, err = pgconn.ConnectConfig(ctx, config)
 	}
@@ -87,7 +88,7 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	config.Host, config.Port = i.cfg.Host, uint16(i.cfg.Port)
-	config.Database, config.User = conninfo.Database, i.runner().Name
+	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.runner().Name
 	config.RuntimeParams = i.runtimeParams()
 	config.Fallbacks = nil
 	config.MaxProtocolMessageBodyLen = conninfo.MaxMessage

@@ -15,6 +15,8 @@ type Config struct {
 	Host    string // directory of the Unix socket, or a host for TCP
 	Port    int
 
+	Database string // that SQL connections go to; postgres when empty
+
 	StartOpts string // options of postgres, quoted as for a shell; see SplitOptions
 
 	User    command.User // the system user, who owns the data and the processes

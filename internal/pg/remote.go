@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -57,6 +58,7 @@ func (i *Instance) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error)
 		if err := i.Client().ForSQL(ctx, config, c); err != nil {
 			return nil, err
 		}
+		config.Database = cmp.Or(i.cfg.Database, config.Database)
 		conn, err := pgconn.ConnectConfig(ctx, config)
 		if err == nil {
 			return &Conn{conn: conn}, nil

@@ -34,15 +34,15 @@ var mayImport = map[string][]string{
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
-		"internal/command", "internal/console", "internal/libpq", "metadata",
+		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "metadata",
 	},
 	"internal/diagnosis": {
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/systemd", "internal/topology",
+		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
-		"internal/console", "internal/libpq", "internal/pg/conninfo",
+		"internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
 		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
 
@@ -67,6 +67,10 @@ var mayImport = map[string][]string{
 	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},
 	"internal/pg/settings": {
 		"internal/pg", "internal/pg/conftext", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords", "internal/command", "internal/console",
+		"internal/pg/unlogged",
+	},
+	"internal/pg/unlogged": {
+		"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/volumes", "internal/pg/walfile", "internal/command", "internal/wal",
 	},
 	"internal/pg/walcopy": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/textparse", "internal/pg/walfile", "internal/command", "internal/wal",

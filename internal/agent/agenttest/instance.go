@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
 )
 
@@ -24,6 +25,10 @@ func (f *FakeInstance) EndsWithShutdown(ctx context.Context, end wal.Position) (
 }
 
 func (f *FakeInstance) StandbySignal() (bool, error) { return !f.IsPrimary, nil }
+
+func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
+	return unlogged.Kept{}, nil
+}
 
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
 

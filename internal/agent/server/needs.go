@@ -23,6 +23,7 @@ type Postgres interface {
 	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSender(w pg.Worker) error
 	History(t wal.Timeline) (wal.History, error)
+	KeepUnlogged(ctx context.Context) (needsHook bool, err error)
 	KillOrphans(ctx context.Context) error
 	Launch(ctx context.Context) (system.Launched, error)
 	PostmasterStatus() pg.PostmasterStatus

@@ -39,7 +39,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	}
 	failpoint.Hit("start-signal")
 	s.settings.BeforeStart(ctx)
-	starter := s.withOutput()
+	starter := s.withOutput().keepingUnlogged(ctx)
 	replaying, killed, err := starter.launchStandby(ctx, wait)
 	if errors.Is(err, errArchiveHangs) {
 		s.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,6 +20,7 @@ type Postgres interface {
 	Recovery
 	Upstream
 	WALArchive
+	UnloggedTables
 
 	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the storage hangs.
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
@@ -144,6 +146,14 @@ type WALArchive interface {
 	MarkWALFile(name string, mark pg.ArchiveMark) error
 	MarkWALFiles(names []string, mark pg.ArchiveMark) error
 	WakeArchiver() error
+}
+
+// UnloggedTables keeps their files through a start as a standby. These are unlogged.Keep, unlogged.Look and unlogged.Discard. The
+// last two return soon after ctx has ended, even if the storage hangs.
+type UnloggedTables interface {
+	KeepUnlogged(ctx context.Context) (needsHook bool, err error)
+	KeptUnlogged(ctx context.Context) (unlogged.Kept, error)
+	DiscardUnlogged(ctx context.Context) error
 }
 
 // Conn is a connection to the instance. pg.Conn documents each method.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/secret"
 )
@@ -123,12 +124,13 @@ func readSettings(rows [][]string, inFiles List, filesKnown bool) map[string]Set
 	}
 	for _, r := range rows {
 		name, value, boot, source := r[0], r[1], r[2], r[6]
+		isHook := name == unlogged.Hook.Setting && unlogged.Hook.Is(value) // which runs the command in the files
 		s := Setting{
 			kind: r[3], unit: r[4], Defined: true, NeedsRestart: r[5] == "postmaster", Pending: r[7] == "t",
-			Default: source == "default", OnCommandLine: source == "command line",
+			Default: source == "default", OnCommandLine: source == "command line" && !isHook,
 		}
 		s.Running = normalize(value, s.kind, s.unit)
-		if s.Pending || slices.Contains(sessionSources, source) {
+		if s.Pending || isHook || slices.Contains(sessionSources, source) {
 			inFile, set := inFiles[name]
 			if value, s.Unknown, s.Default = inFile, !filesKnown, !set; !set {
 				value = boot

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -58,6 +59,12 @@ func (i *instance) WithSetting(name, value string) system.Postgres {
 	other.options[name] = value
 	return &other
 }
+
+// The model has no unlogged tables.
+
+func (i *instance) KeepUnlogged(context.Context) (bool, error)          { return false, nil }
+func (i *instance) KeptUnlogged(context.Context) (unlogged.Kept, error) { return unlogged.Kept{}, nil }
+func (i *instance) DiscardUnlogged(context.Context) error               { return nil }
 
 // The installation is always in order.
 

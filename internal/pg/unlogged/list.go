@@ -1,0 +1,139 @@
+package unlogged
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"sync"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+)
+
+// MaxListed is how many relations a List names.
+const MaxListed = 100
+
+// connections is how many databases are asked at a time.
+const connections = 4
+
+// Relation is an unlogged table, or an unlogged sequence that belongs to no such table. The names may hold any character.
+type Relation struct {
+	Database string `json:"database"`
+	Schema   string `json:"schema"`
+	Name     string `json:"name"`
+	Kind     string `json:"kind"` // `table`, `sequence`
+}
+
+// List holds the unlogged relations of all databases.
+type List struct {
+	Count      int
+	Relations  []Relation   // the first MaxListed, sorted
+	Unanswered []Unanswered // the databases that may have more
+}
+
+// Unanswered is a database that could not be asked.
+type Unanswered struct {
+	Database string
+	Cause    string
+}
+
+const (
+	// A datconnlimit of -2 marks a database whose DROP was interrupted.
+	databasesSQL = `SELECT oid, datname, datallowconn FROM pg_catalog.pg_database WHERE datconnlimit <> -2 ORDER BY datname`
+
+	relationsSQL = `
+SELECT n.nspname, c.relname, CASE c.relkind WHEN 'S' THEN 'sequence' ELSE 'table' END, pg_catalog.count(*) OVER ()
+FROM pg_catalog.pg_class c JOIN pg_catalog.pg_namespace n ON n.oid = c.relnamespace
+WHERE c.relpersistence = 'u' AND (c.relkind = 'r' OR c.relkind = 'S' AND NOT EXISTS (
+	SELECT FROM pg_catalog.pg_depend d JOIN pg_catalog.pg_class t ON t.oid = d.refobjid
+	WHERE d.classid = c.tableoid AND d.objid = c.oid AND d.refclassid = t.tableoid AND t.relpersistence = 'u' AND t.relkind = 'r'))
+ORDER BY 1, 2 LIMIT `
+)
+
+// ListLocal lists the relations of this node's instance, which may be a standby. It connects only to the databases that have an init
+// fork, so without unlogged relations it opens no connection.
+func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
+	found, err := scanInstance(ctx, i)
+	if err != nil || len(found) == 0 {
+		return List{}, err
+	}
+	connect := func(name string) (*pg.Conn, error) {
+		c := i.Config()
+		c.Database = name
+		return pg.New(c).Connect(ctx)
+	}
+	return list(ctx, connect, func(oid, _ string, _ bool) bool {
+		return slices.ContainsFunc(found, func(d database) bool { return d.oid() == oid })
+	})
+}
+
+// ListAt lists the relations of another server, in each database but the closed template0.
+func ListAt(ctx context.Context, i *pg.Instance, at pg.Conninfo) (List, error) {
+	connect := func(name string) (*pg.Conn, error) {
+		c := i.Config()
+		c.Database = name
+		return pg.New(c).ConnectRemote(ctx, at)
+	}
+	return list(ctx, connect, func(_, name string, open bool) bool { return open || name != "template0" })
+}
+
+// connector opens a connection to a database; to the usual one if the name is empty.
+type connector func(database string) (*pg.Conn, error)
+
+func (connect connector) rows(ctx context.Context, database, sql string, columns int) ([][]string, error) {
+	conn, err := connect(database)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.Rows(ctx, sql, columns)
+}
+
+func list(ctx context.Context, connect connector, wanted func(oid, name string, open bool) bool) (all List, err error) {
+	databases, err := connect.rows(ctx, "", databasesSQL, 3)
+	if err != nil {
+		return List{}, err
+	}
+	databases = slices.DeleteFunc(databases, func(d []string) bool { return !wanted(d[0], d[1], d[2] == "t") })
+	lists, turns := make([]List, len(databases)), make(chan struct{}, connections)
+	var asked sync.WaitGroup
+	for n, d := range databases {
+		turns <- struct{}{}
+		asked.Go(func() {
+			defer func() { <-turns }()
+			lists[n] = listDatabase(ctx, connect, d[1])
+		})
+	}
+	asked.Wait()
+	for _, one := range lists {
+		all.Count += one.Count
+		all.Relations = append(all.Relations, one.Relations[:min(len(one.Relations), MaxListed-len(all.Relations))]...)
+		all.Unanswered = append(all.Unanswered, one.Unanswered...)
+	}
+	return all, nil
+}
+
+func listDatabase(ctx context.Context, connect connector, name string) (l List) {
+	rows, err := connect.rows(ctx, name, relationsSQL+strconv.Itoa(MaxListed), 4)
+	for _, r := range rows {
+		var countErr error
+		l.Relations = append(l.Relations, Relation{Database: name, Schema: r[0], Name: r[1], Kind: r[2]})
+		l.Count, countErr = strconv.Atoi(r[3])
+		err = cmp.Or(err, countErr)
+	}
+	if err != nil {
+		return List{Unanswered: []Unanswered{{name, command.FirstLine(err.Error())}}}
+	}
+	return l
+}
+
+// String returns the relation's full name in quotes, with every control character escaped.
+func (r Relation) String() string {
+	name := fmt.Sprintf("%q", r.Database+"."+r.Schema+"."+r.Name)
+	if r.Kind != "table" {
+		return r.Kind + " " + name
+	}
+	return name
+}
