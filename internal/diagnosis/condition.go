@@ -28,7 +28,7 @@ type Condition struct {
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
 	return [][]Condition{endpointConditions, clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
-		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
+		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, unloggedConditions, listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
 }
 
 // Codes returns the codes of all conditions that the given commands list, in order.

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -333,6 +334,7 @@ var examples = map[Code]func(*cluster){
 	DrawsPrimary: func(f *cluster) {
 		f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsql-vip", Node: "n3", Score: crm.Infinity}}
 	},
+	"unlogged-will-be-emptied":  func(f *cluster) { f.Unlogged = probe.Answered(unlogged.List{Count: 1}) },
 	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", pg.Slot{Name: "cdc", Logical: true}) },
 	slotLeftBehind:              func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },

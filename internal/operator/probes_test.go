@@ -154,7 +154,7 @@ func TestEveryProbe(t *testing.T) {
 		if notNeeded[path] != "" {
 			continue
 		}
-		if path == "Next" { // which a check does not ask
+		if path == "Next" || path == "Unlogged" { // which a check does not ask
 			assert.NotEmpty(t, notOK(planSwitchover(f.Survey, "n3").Checks), path)
 			continue
 		}
@@ -166,7 +166,7 @@ func TestEveryProbe(t *testing.T) {
 // No output format of status says that all is well if one of its probes has failed.
 func TestEveryProbeOfStatus(t *testing.T) {
 	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.Survey { return everythingAnswered(t).Survey }) {
-		if notNeeded[path] != "" || path == "Next" || strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") { // these are not asked by status
+		if notNeeded[path] != "" || path == "Next" || path == "Unlogged" || strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") { // these are not asked by status
 			continue
 		}
 		d := diagnosis.Of(f)

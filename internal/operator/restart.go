@@ -101,6 +101,7 @@ func (r *restarter) surveyAndPlan(ctx context.Context) (survey.RestartFacts, res
 			return survey.RestartFacts{Survey: found}, restartPlan{}, err
 		}
 		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
+		found.Unlogged = found.AskUnlogged(ctx)
 		f := r.s.ForRestart(ctx, found, r.c.Version)
 		if len(f.NodesWithUnknownSizes()) > 0 && r.c.now().Sub(began) < newValuesWait && ctx.Err() == nil {
 			r.pause(ctx)

@@ -29,6 +29,7 @@ type restartPlan struct {
 	Steps     []string           `json:"steps"`
 
 	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // by the switchover, for each standby that may be its target
+	Unlogged  *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`   // the unlogged tables and sequences, which the switchover empties
 
 	along []string // the resources that are colocated with the primary
 }
@@ -84,7 +85,7 @@ func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 		var move diagnosis.Switchover
 		in.Diagnosis, move = diagnosis.OfSwitchover(f.Survey, "")
 		in.From, in.Target, p.plan.Target = move.From, move.Target, move.Target
-		p.plan.along = move.Along
+		p.plan.along, p.plan.Unlogged = move.Along, diagnosis.UnloggedOf(f.Unlogged)
 	}
 	in.conditions()
 	p.checkOtherTargets()
@@ -302,5 +303,5 @@ func (p restartPlan) changedFrom(agreed restartPlan) string {
 	case !slices.Equal(slices.Sorted(slices.Values(nodes(p))), slices.Sorted(slices.Values(nodes(agreed)))):
 		return fmt.Sprintf("when you were asked, a restart of %s was needed, and now of %s", console.OrNone(nodes(agreed)), console.OrNone(nodes(p)))
 	}
-	return slotsLostSincePrompt(p.LostSlots, agreed.LostSlots)
+	return cmp.Or(slotsLostSincePrompt(p.LostSlots, agreed.LostSlots), p.Unlogged.Since(agreed.Unlogged))
 }

@@ -133,7 +133,7 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 			return found, false
 		}
 		found.Waits, found.Next = found.AskWaits(ctx), s.AskNext(ctx, found)
-		found.Configurations = found.AskConfigurations(ctx)
+		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
 		plan = planSwitchover(found, target)
 		if first == nil {
 			first = &switchoverPlan{From: plan.From}

@@ -26,6 +26,7 @@ type switchoverPlan struct {
 	Done      bool                `json:"nothing_to_do"`                // the target is the primary already
 	Followers []string            `json:"followers"`                    // what moves along, such as a virtual IP
 	LostSlots diagnosis.LostSlots `json:"lost_logical_slots,omitempty"` // whose consumers cannot go on at the target
+	Unlogged  *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"`   // the unlogged tables and sequences, which are empty at the target
 	Steps     []string            `json:"steps"`
 	Command   string              `json:"command"`
 	Bound     time.Duration       `json:"-"`
@@ -51,7 +52,7 @@ func planSwitchover(f survey.Survey, target string) switchoverPlan {
 	if p.Live() && !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "constraints" }) {
 		p.Checks.Add("constraints", "", true, "", "none in the way", "", "")
 	}
-	p.LostSlots = d.SlotsLostBy(p.From, p.Target)
+	p.LostSlots, p.Unlogged = d.SlotsLostBy(p.From, p.Target), diagnosis.UnloggedOf(f.Unlogged)
 	p.Checks = p.Checks.InOrder(switchoverChecks)
 	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
 		return p.switchoverPlan
@@ -204,5 +205,5 @@ func (p switchoverPlan) changedFrom(agreed switchoverPlan) string {
 	if p.From != agreed.From {
 		return fmt.Sprintf("the primary was %s when you were asked, and is %s now", agreed.From, console.OrUnknown(p.From, true))
 	}
-	return cmp.Or(errorsSincePrompt(p.Checks), slotsLostSincePrompt(p.LostSlots, agreed.LostSlots))
+	return cmp.Or(errorsSincePrompt(p.Checks), slotsLostSincePrompt(p.LostSlots, agreed.LostSlots), p.Unlogged.Since(agreed.Unlogged))
 }

@@ -101,6 +101,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	if d.postmaster != 0 {
 		p.askRunning(ctx)
 	}
+	p.warnOfUnlogged(ctx)
 }
 
 // askRunning checks that the agent could connect to a running instance, and that it would start again.

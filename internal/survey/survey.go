@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 )
 
@@ -70,6 +71,8 @@ type Survey struct {
 	Configurations map[string]probe.Result[settings.Snapshot] // by node; see AskConfigurations
 
 	Next probe.Result[map[string]pg.NextStart] // by node: what its agent publishes about the next start
+
+	Unlogged probe.Result[unlogged.List] // see AskUnlogged
 
 	Start probe.Result[pg.StartTrial] // a trial start of this node's instance, if that has answered
 

@@ -3,7 +3,6 @@ package unlogged
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strconv"
 	"sync"
@@ -20,10 +19,8 @@ const connections = 4
 
 // Relation is an unlogged table, or an unlogged sequence that belongs to no such table. The names may hold any character.
 type Relation struct {
-	Database string `json:"database"`
-	Schema   string `json:"schema"`
-	Name     string `json:"name"`
-	Kind     string `json:"kind"` // `table`, `sequence`
+	Database, Schema, Name string
+	Kind                   string // table or sequence
 }
 
 // List holds the unlogged relations of all databases.
@@ -127,13 +124,4 @@ func listDatabase(ctx context.Context, connect connector, name string) (l List) 
 		return List{Unanswered: []Unanswered{{name, command.FirstLine(err.Error())}}}
 	}
 	return l
-}
-
-// String returns the relation's full name in quotes, with every control character escaped.
-func (r Relation) String() string {
-	name := fmt.Sprintf("%q", r.Database+"."+r.Schema+"."+r.Name)
-	if r.Kind != "table" {
-		return r.Kind + " " + name
-	}
-	return name
 }
