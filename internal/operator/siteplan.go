@@ -28,6 +28,8 @@ type sitePlan struct {
 	Done    bool               `json:"nothing_to_do"`
 	Lost    []string           `json:"may_be_lost"`
 	Steps   []string           `json:"steps"`
+
+	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"` // the unlogged tables and sequences, which are empty at the site that becomes active
 }
 
 // siteFacts are what the plan is made of. The survey's Site is the answer of the site in question.
@@ -66,7 +68,19 @@ func planSite(f siteFacts, o siteOptions) sitePlan {
 	if p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0; p.plan.Refused {
 		p.plan.Done, p.plan.Steps = false, []string{}
 	}
+	p.findUnlogged()
 	return p.plan
+}
+
+// findUnlogged adds the unlogged relations to what may be lost, if the plan demotes or promotes a node.
+func (p *sitePlanner) findUnlogged() {
+	if len(p.plan.Steps) == 0 || p.plan.From == "" && p.plan.Target == "" {
+		return
+	}
+	p.plan.Unlogged = diagnosis.UnloggedOf(p.facts.Unlogged)
+	for _, f := range p.plan.Unlogged.Findings("the change of sites empties") {
+		p.mayLose("%s", f.Found)
+	}
 }
 
 // siteInQuestion returns the address of the site that is to be followed, or is followed now; empty if there is none.

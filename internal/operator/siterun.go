@@ -34,7 +34,9 @@ type siteChanger struct {
 
 func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *idleWait) (found survey.Survey, plan sitePlan, err error) {
 	idle.retry(ctx, func() (survey.Survey, bool) {
-		found, err = r.s.Look(ctx, r.c.now())
+		if found, err = r.s.Look(ctx, r.c.now()); err == nil {
+			found.Unlogged = found.AskUnlogged(ctx)
+		}
 		return found, err == nil
 	})
 	if err := surveyError(ctx, err); err != nil {
@@ -79,7 +81,7 @@ func (r *siteChanger) recheck(ctx context.Context) (outcome, error) {
 	if err != nil {
 		return proceed, err
 	}
-	r.v.Reason = errorsSincePrompt(now.Checks)
+	r.v.Reason = cmp.Or(errorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged))
 	if r.v.Reason == "" && (now.Address != r.v.Address || now.From != r.v.From || now.Done || len(now.Lost) > len(r.v.Lost)) {
 		r.v.Reason = "since you were asked, the state of the sites has changed; run it again"
 	}

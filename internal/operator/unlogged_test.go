@@ -69,3 +69,15 @@ func TestPlanWithManyAndUnknownUnloggedTables(t *testing.T) {
 	f.Unlogged = probe.Answered(unloggedTables("new"))
 	assert.Empty(t, planSwitchover(f.Survey, "n3").changedFrom(move), "the plan has said that there are more")
 }
+
+func TestSitePlansNameUnloggedTables(t *testing.T) {
+	const loss = `the change of sites empties 1 unlogged relation: "app.public.import"`
+	standby, active := lostSite(t, ""), siteFacts{Survey: healthyCluster(t)}
+	standby.Unlogged = probe.Answered(unloggedTables("import"))
+	active.Unlogged, active.Site = standby.Unlogged, standby.Site
+	for _, plan := range []sitePlan{planSite(standby, siteOptions{}), planSite(active, siteOptions{address: "far", force: true})} {
+		assert.Contains(t, siteSays(plan), loss)
+		assert.NotNil(t, plan.Unlogged)
+	}
+	assert.Nil(t, planSite(standby, siteOptions{address: "other", force: true}).Unlogged, "it stays a standby site")
+}
