@@ -21,6 +21,11 @@ func (p *planner) admitNodes(f hbaFile, on hbaOccasion) (admission, error) {
 	case !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Includes() || isForNodes(r) && !isLoopback(r) }):
 		return p.usualNodeRules(usualIn(f, nodeRules)), nil
 	}
+	return p.admitFurtherNodes(f, on)
+}
+
+// admitFurtherNodes returns the block's rules, and more for each node that needs some and may get them.
+func (p *planner) admitFurtherNodes(f hbaFile, on hbaOccasion) (admission, error) {
 	a := admission{rules: f.inside}
 	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool { return !r.MayName(pg.ReplicationRole) }), nodeRules)
 	for _, node := range p.others() {
