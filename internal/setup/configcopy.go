@@ -53,14 +53,30 @@ func (p *joinPlanner) addConfigurationCopy() {
 		script = append(script, fmt.Sprintf("# copy %s from %s with mode %04o, and keep the file of this node as %s",
 			shell.Word(f.Path), p.source.node, copyMode, shell.Word(filepath.Base(f.Path)+keptSuffix)))
 	}
+	if p.isDebian() {
+		script = append(script, shell.As(p.layout.User.Name, "ln", "-sT", p.layout.DataDir, p.dataLink()))
+	}
 	p.add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"), func(context.Context) error {
 		for _, f := range p.source.files {
 			if err := p.copyConfiguration(f); err != nil {
 				return err
 			}
 		}
-		return nil
+		return p.linkData()
 	})
+}
+
+func (p *joinPlanner) dataLink() string {
+	return filepath.Join(filepath.Dir(p.layout.ConfigFile), "pgdata")
+}
+
+// linkData creates the link by which Debian's psql finds the instance for a user who cannot read postgresql.conf. Without the link,
+// it fails for that user (cluster_data_directory in PgCommon.pm).
+func (p *joinPlanner) linkData() error {
+	if !p.isDebian() || exists(p.layout.User, p.dataLink()) {
+		return nil
+	}
+	return p.asUser(func() error { return os.Symlink(p.layout.DataDir, p.dataLink()) })
 }
 
 // copyConfiguration writes one of the primary's files, and creates what that includes. The primary has sent every included file

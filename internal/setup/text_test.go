@@ -104,3 +104,16 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 		"empty.conf 600", "new.d 700", "new.d/new.conf 600", "none.d 700", "replaced.conf 600", "replaced.conf.before-pgsqlms 600", "same.conf 600",
 	}, found[1:])
 }
+
+func TestDebiansToolsFindTheDataWithoutTheConfiguration(t *testing.T) {
+	p := &joinPlanner{planner: *newPlanner(t)}
+	dir := p.Root + systemd.DebianConfigs + "/15/main/"
+	p.layout.ConfigFile, p.source.files = dir+configName, []pg.ConfigurationFile{{Path: dir + configName, Content: "a"}}
+	p.addConfigurationCopy()
+	for range 2 {
+		require.NoError(t, p.Steps[0].Do(t.Context(), nil))
+	}
+	target, err := os.Readlink(dir + "pgdata")
+	require.NoError(t, err)
+	assert.Equal(t, p.layout.DataDir, target)
+}

@@ -67,7 +67,8 @@ func (c *cluster) keepsWhatWasTightened(node string) {
 	assert.NotContains(c.t, rules, "samenet")
 	assert.Contains(c.t, rules, "host app all 198.51.100.0/24")
 	assert.Contains(c.t, c.run(node, `sql "show primary_conninfo"`), "gssencmode=disable")
-	assert.Empty(c.t, c.run(node, "find /etc/postgresql -name 'p*.conf*' ! -name pg_ctl.conf -perm /077"))
+	assert.Empty(c.t, c.run(node, "find /etc/postgresql -type f -name 'p*.conf*' ! -name pg_ctl.conf -perm /077"))
+	c.run(node, "runuser -u nobody -- /usr/bin/pg_isready") // Debian's wrapper cannot read postgresql.conf
 }
 
 // joinsAfterAReinstallation has Pacemaker find another instance on a node that has joined, and keep it as a standby.
