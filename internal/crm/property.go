@@ -79,8 +79,8 @@ func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) er
 	return err
 }
 
-// maxStatus is the longest status that crm_mon shows without breaking its table.
-const maxStatus = 240
+// MaxStatus is the longest status that crm_mon shows without breaking its table.
+const MaxStatus = 240
 
 // sanitizeStatus reduces text to printable ASCII without double quotes, because Pacemaker's releases differ in how they treat the
 // rest. It also hides passwords.
@@ -94,5 +94,5 @@ func sanitizeStatus(text string) string {
 		}
 		return r
 	}, secret.Hide(text))
-	return text[:min(len(text), maxStatus)]
+	return text[:min(len(text), MaxStatus)]
 }

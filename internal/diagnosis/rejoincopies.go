@@ -32,7 +32,7 @@ func (j *rejoinChecker) copies() {
 		return
 	}
 	if j.NoWayBack != "" {
-		j.mustWait("no-room-for-way-back", "space", "no node but "+j.Source+" is known to hold this node's commits, and "+j.NoWayBack,
+		j.fail("no-room-for-way-back", "space", "", NoWayBackText(j.NoWayBack, j.Source),
 			"a second standby that streams, or disk space for a copy of the data until this node streams",
 			"free disk space in "+parentOf(j.DataDirState.DataDir)+", or start another standby; or take the risk: "+inPlaceCommand)
 		return
@@ -43,6 +43,11 @@ func (j *rejoinChecker) copies() {
 // SoleCopyText says what a repair without a way back risks.
 func SoleCopyText(source string) string {
 	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, acknowledged commits are lost for good"
+}
+
+// NoWayBackText says why an automatic repair waits, given the reason against a copy.
+func NoWayBackText(why, source string) string {
+	return why + ", and no node but " + source + " is known to hold this node's commits"
 }
 
 // wayBackObstacle returns why a copy of the data cannot be kept; "" if it can.
@@ -56,7 +61,7 @@ func (j *rejoinChecker) wayBackObstacle() string {
 		need += j.Bytes - min(j.Bytes, d.Files.Bytes)
 	}
 	if free := d.Free + d.Left; free < need {
-		return fmt.Sprintf("%s are free in %s, where a copy needs about %s", console.Bytes(free), parentOf(d.DataDir), console.Bytes(need))
+		return fmt.Sprintf("no disk space for a copy of the data (%s free in %s, %s needed)", console.Bytes(free), parentOf(d.DataDir), console.Bytes(need))
 	}
 	return ""
 }

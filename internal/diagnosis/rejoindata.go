@@ -51,7 +51,7 @@ type Rejoin struct {
 	Fork      wal.Position `json:"-"`                         // up to where their WAL is the cluster's; zero if unknown
 	WayBack   bool         `json:"-"`                         // a copy of the data is kept until this node streams
 	NoWayBack string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
-	Cure      string       `json:"-"`                         // what a person can do so that an automatic repair goes on; empty if nothing is known
+	Curable   bool         `json:"-"`                         // WhyClone lies with the primary, and may end
 
 	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
 	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
@@ -244,26 +244,28 @@ func (j *rejoinChecker) notRewindable() string {
 	case !j.Disk.Rewindable():
 		return "this node had neither wal_log_hints nor data checksums, without which pg_rewind misses changes"
 	}
-	why, todo := j.primaryAgainstRewind()
-	j.Cure = todo
+	why := j.primaryAgainstRewind()
+	j.Curable = why != ""
 	return why
 }
 
-// primaryAgainstRewind returns why the primary does not allow pg_rewind, and the remedy; "" if it does.
-func (j *rejoinChecker) primaryAgainstRewind() (why, todo string) {
+// primaryAgainstRewind returns why the primary does not allow pg_rewind, or "" if it does.
+func (j *rejoinChecker) primaryAgainstRewind() string {
+	obstacles, _ := j.SourceFiles.Get() // sourceFiles reports the error
 	switch {
 	case pg.IsAuth(j.SQLErr), pg.IsNoPrivilege(j.SQLErr):
-		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr), "pgsqlms check; pg_hba.conf on " + j.Source
+		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr)
 	case j.SQLErr != nil:
 		j.refuseIfUnanswered()
-		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr), "pgsqlms check, on " + j.Source
+		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr)
 	case !j.UpstreamSQL.Allowed:
-		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)",
-			`grant those rights: docs/production.md, "The replication role"`
+		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)"
 	case !j.UpstreamSQL.FullPageWrites:
-		return "full_page_writes is off on the primary", "turn it on, on " + j.Source
+		return "full_page_writes is off on the primary"
+	case len(obstacles) > 0:
+		return SourceObstaclesText(obstacles, j.Source, j.Instance.User.Name)
 	}
-	return j.sourceAgainstRewind()
+	return ""
 }
 
 // refuseIfUnanswered refuses a full copy if the only reason for it is that the primary has not answered SQL just now. An error

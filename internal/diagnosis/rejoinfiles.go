@@ -14,12 +14,6 @@ import (
 // filesCheck is the name of the check for files on which pg_rewind or pg_basebackup would fail.
 const filesCheck = "files"
 
-// mustWait refuses for a cause that a person can remove, after which an automatic repair goes on.
-func (j *rejoinChecker) mustWait(c Code, check, found, expected, todo string) {
-	j.fail(c, check, "", found, expected, todo)
-	j.Cure = todo
-}
-
 // ObstaclesText names the first of the obstacles in a data directory, and counts the others. dir is empty for another node's.
 func ObstaclesText(all []rejoin.Obstacle, dir, user string) string {
 	text := all[0].Text(dir, user)
@@ -54,15 +48,6 @@ func obstacleToDo(o rejoin.Obstacle, user string) string {
 	return "give " + name + " to " + user + " with the right to read and write, or move it away"
 }
 
-// sourceAgainstRewind returns why the primary's files keep pg_rewind from working, and the remedy; "" if they do not.
-func (j *rejoinChecker) sourceAgainstRewind() (why, todo string) {
-	all, err := j.SourceFiles.Get()
-	if err != nil || len(all) == 0 {
-		return "", ""
-	}
-	return SourceObstaclesText(all, j.Source, j.Instance.User.Name), SourceObstacleToDo(all[0], j.Source, j.Instance.User.Name)
-}
-
 // files refuses a repair that would fail halfway, on a file of the primary or of this node.
 func (j *rejoinChecker) files() {
 	if j.Way == BySweep {
@@ -74,7 +59,7 @@ func (j *rejoinChecker) files() {
 	}
 	d := j.DataDirState
 	if all := slices.DeleteFunc(slices.Clone(d.Files.Obstacles), j.isHarmless); len(all) > 0 {
-		j.mustWait("files-in-the-way", filesCheck, ObstaclesText(all, d.DataDir, user), "files that the repair can read, change and remove", obstacleToDo(all[0], user))
+		j.fail("files-in-the-way", filesCheck, "", ObstaclesText(all, d.DataDir, user), "files that the repair can read, change and remove", obstacleToDo(all[0], user))
 	}
 }
 
@@ -84,11 +69,11 @@ func (j *rejoinChecker) sourceFiles(user string) {
 		j.fail("source-files-untried", filesCheck, "", "the files of "+j.Source+" could not be tried: "+console.FirstLine(err), "an answer before the first change", "try again")
 	}
 	if all = rejoin.AgainstClone(all); len(all) > 0 {
-		j.mustWait("source-files-unreadable", filesCheck, SourceObstaclesText(all, j.Source, user),
+		j.fail("source-files-unreadable", filesCheck, "", SourceObstaclesText(all, j.Source, user),
 			"files that PostgreSQL can read: pg_rewind and pg_basebackup would fail halfway", SourceObstacleToDo(all[0], j.Source, user))
 	}
 	if j.BackupErr != nil {
-		j.mustWait("source-gives-no-backup", "connection", j.Source+" refuses "+console.FirstLine(j.BackupErr), "two connections and a temporary slot, for pg_basebackup",
+		j.fail("source-gives-no-backup", "connection", "", j.Source+" refuses "+console.FirstLine(j.BackupErr), "two connections and a temporary slot, for pg_basebackup",
 			"raise max_wal_senders and max_replication_slots on "+j.Source+", or free one of each")
 	}
 }

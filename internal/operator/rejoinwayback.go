@@ -24,7 +24,7 @@ func (r *rejoiner) keepWayBack(ctx context.Context, work *pgrejoin.InPlace) erro
 		return nil
 	}
 	if r.v.NoWayBack != "" {
-		return fmt.Errorf("no node but %s is known to hold this node's commits, and %s: %w", r.v.Primary, r.v.NoWayBack, errPrevented)
+		return fmt.Errorf("%s: %w", diagnosis.NoWayBackText(r.v.NoWayBack, r.v.Primary), errPrevented)
 	}
 	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.v.Primary)
 	r.meter.Start("copied")

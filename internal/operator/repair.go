@@ -124,7 +124,7 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 			r.giveUp(ctx, found, now.Reason)
 			return ExitWrong
 		case waited > repairDelayShown:
-			r.showReason(ctx, found, "; not repaired yet: "+now.Reason, now.ToDo)
+			r.showWait(ctx, found, now.Reason)
 		}
 		select {
 		case <-ctx.Done():
@@ -284,7 +284,7 @@ func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.
 
 // giveUp reports that the standby needs a manual repair.
 func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
-	r.showReason(ctx, found, "; not repaired without a person: "+why, "")
+	r.showReason(ctx, found, "; not repaired without a person: "+why)
 	if found.plan.Risk != "" {
 		why += ocf.HelpMark + diagnosis.SaveFirst(found.Node)
 	}
@@ -292,19 +292,39 @@ func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 	r.runHooks(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
 }
 
+// showWait shows what the repair waits for, and logs it when the status changes: the log has space for all of it.
+func (r *repairer) showWait(ctx context.Context, found repairSurvey, why string) {
+	before := r.shown
+	if r.showReason(ctx, found, "; not repaired yet: "+why); r.shown != before {
+		r.log.Infof("repair: waits: %s", why)
+	}
+}
+
 // showReason adds to the node's status why it is not repaired.
-func (r *repairer) showReason(ctx context.Context, found repairSurvey, why, todo string) {
+func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
 	const mark = "; not repaired "
 	base, _, _ := strings.Cut(found.CIB.Status(found.Node, found.Resource.Name), ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
 	if election.StatusCodeOf(base) == election.StatusRepair {
 		base = ""
 	}
-	todo = cmp.Or(todo, "pgsqlms rejoin on this node")
+	todo := "pgsqlms rejoin on this node"
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
-	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Problem, base)+why, "; ")+ocf.HelpMark+todo)
+	r.setStatus(ctx, found, fittingStatus(cmp.Or(found.plan.Problem, base), why, todo))
+}
+
+// fittingStatus joins the parts of a status. The reason may name a file, so what does not fit is taken from the others first.
+func fittingStatus(problem, why, todo string) string {
+	if len(problem+why+ocf.HelpMark+todo) > crm.MaxStatus {
+		problem, _, _ = strings.Cut(problem, ";")
+	}
+	text := strings.TrimPrefix(problem+why, "; ")
+	if len(text+ocf.HelpMark+todo) > crm.MaxStatus {
+		return text
+	}
+	return text + ocf.HelpMark + todo
 }
 
 // setStatus sets the node's status, unless the text is unchanged.

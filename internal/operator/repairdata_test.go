@@ -92,7 +92,7 @@ func TestWhatARepairWaitsFor(t *testing.T) {
 		says   string
 		clones bool // repair=copy does not wait
 	}{
-		"no room for a way back": {func(f *survey.RejoinFacts) { withoutOtherStandby(f); f.DataDirState.Free = 3 * gigabyte }, "where a copy needs about", false},
+		"no room for a way back": {func(f *survey.RejoinFacts) { withoutOtherStandby(f); f.DataDirState.Free = 3 * gigabyte }, "3.3 GB needed), and no node but n3 is known to hold this node's commits", false},
 		"an unknown size":        {func(f *survey.RejoinFacts) { withoutOtherStandby(f); f.DataDirState.Files.Complete = false }, "size of the data is not known", false},
 		"root's file":            {onSource("a.bak", pgrejoin.Unreadable), "of n3, a.bak cannot be read by postgres", false},
 		"a socket":               {onSource(".s.PGSQL.5432", pgrejoin.Special), ".s.PGSQL.5432 is a socket", true},
@@ -114,7 +114,8 @@ func TestWhatARepairWaitsFor(t *testing.T) {
 			}
 			require.False(t, is.Repair || is.Final, "%s, %s", name, mode)
 			require.Contains(t, is.Reason, c.says, name)
-			require.NotEmpty(t, is.ToDo, name)
+			shown := fittingStatus(found.plan.Problem, "; not repaired yet: "+is.Reason, "pgsqlms rejoin on this node")
+			require.Contains(t, shown[:min(len(shown), crm.MaxStatus)], c.says, name)
 		}
 	}
 }

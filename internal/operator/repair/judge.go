@@ -36,7 +36,6 @@ type Verdict struct {
 	Repair bool   // repair the data now
 	Final  bool   // the repair process has nothing more to do
 	Reason string // why not yet; with Final, why not at all, or empty if no repair is needed
-	ToDo   string // what ends the wait, if that is known
 }
 
 // Judge decides whether a node's data may be repaired automatically now. mode is the value of the parameter repair.
@@ -50,7 +49,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
 	case plan.Refused:
-		return refusal(plan)
+		return Verdict{Reason: refusal(plan)}
 	case plan.OnlyRelease && !interrupted:
 		return Verdict{Reason: "the constraint of a person's pgsqlms rejoin is there"}
 	case !isJustified(plan, interrupted, halfChanged):
@@ -58,7 +57,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	case commits.Reason != "":
 		return commits
 	case !allows(mode, plan.Way, halfChanged):
-		return Verdict{Final: plan.Cure == "", Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else", ToDo: plan.Cure}
+		return Verdict{Final: !plan.Curable, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
 	case tried >= most && plan.Way != diagnosis.BySweep:
 		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s",
 			metadata.RepairAttempts, most, lastTime(f.Journal))}
@@ -116,16 +115,12 @@ func wasInterrupted(journal []past.Entry) bool {
 }
 
 // refusal returns the first reason for which a rejoin is refused.
-func refusal(p Assessment) Verdict {
+func refusal(p Assessment) string {
 	n := slices.IndexFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelError })
 	if n < 0 {
-		return Verdict{Reason: "pgsqlms rejoin refuses"}
+		return "pgsqlms rejoin refuses"
 	}
-	v := Verdict{Reason: p.Checks[n].Sentence() + ", expected " + p.Checks[n].Expected}
-	if p.Checks[n].ToDo == p.Cure {
-		v.ToDo = p.Cure
-	}
-	return v
+	return p.Checks[n].Sentence() + ", expected " + p.Checks[n].Expected
 }
 
 // LastFailure returns why the last attempt failed; empty if there was none, or it did not fail.
