@@ -23,7 +23,7 @@ func (j *rejoinChecker) copies() {
 		j.Fork = j.End
 	}
 	j.NoWayBack = j.wayBackObstacle()
-	if j.SoleCopy = len(j.RejoinFacts.StandbysWith(j.Upstream, j.Fork.LSN)) == 0; !j.SoleCopy {
+	if j.SoleCopy = len(j.StandbysWith(j.Upstream, j.Fork.LSN)) == 0; !j.SoleCopy {
 		return
 	}
 	if !j.options.Automatic {

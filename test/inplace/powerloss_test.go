@@ -69,7 +69,7 @@ func (c cluster) repairAutomatically() {
 // repairWithAWayBack has the power fail during pg_rewind while only the primary holds the node's commits. The data are put back, and
 // rewound again.
 func (c cluster) repairWithAWayBack() {
-	c.run(node, "rm -r $data.before-rejoin-*")
+	c.run(node, "rm -r $data.before-rejoin-*; crm_resource -r "+lab.Resource+" -p repair_attempts -v 5") // three are used up
 	c.diverge()
 	standby := "n1"
 	if c.primary() == standby {
