@@ -23,6 +23,8 @@ var warnings = []Warning{
 	{[]string{"the CIB has an older promotion record (...) than this node has seen"},
 		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The promotion record is correct again. " +
 			"Check whether constraints, parameters and properties were put back, too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
+	{[]string{"the WAL in ... ends at ..., but this node has held WAL up to"},
+		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an election](election.md#when-a-promotion-waits) until it has caught up with a primary"},
 	{[]string{"only the CIB keeps the promotion record here", "a node may be promoted when the primary at ... no longer answers"},
 		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on it](election.md#guarantees)"},
 	{[]string{"synchronous_standby_names is left as it is: the promotion record has not been stored by"},

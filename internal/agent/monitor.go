@@ -73,12 +73,13 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 		return a.monitorAtActualAddress(ctx, status)
 	}
 	a.Status.ResetDegraded()
-	a.Status.SetWarning(a.Records.StoreWarning())
+	a.Status.SetWarning(a.Records.VoteWarning())
 	code, err := a.monitorRole(ctx, status)
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
 		a.Delay.Publish(ctx, status.ApplyDelay)
 		if !a.Storage.IsStalled() {
+			a.Records.NoteHeld(ctx, status)
 			a.Settings.Monitor(ctx)
 			a.discardOutdatedUnlogged(ctx, status)
 		}

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -50,7 +49,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
 	wasPrimary := a.Server.WasPrimary(control.State)
-	a.Records.StoreOrLog(ctx, func(s election.Stored) election.Stored { return s.ForSystem(control.SystemIdentifier) })
+	a.Records.CheckData(ctx, control)
 	a.Receiver.Drop()
 	a.Upstream.Leave(ctx, "this standby is started")
 	a.Site.BeforeStart(ctx)
@@ -62,6 +61,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	a.Ballots.ClearOfflineLSN(ctx)
+	a.Records.BoundHeld(ctx)
 	handover := a.Crashes.ShouldHandOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, handover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {

@@ -26,6 +26,12 @@ type Vote struct {
 	// the record's is left over from before the last promotion.
 	Serial uint64
 
+	// System is the system identifier of the node's data. It is empty in a vote from an older agent.
+	System string
+
+	// LacksWAL marks a node whose data was replaced, or has less WAL than before. See Under.
+	LacksWAL bool
+
 	// Witness marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
 	Witness bool
 
@@ -53,6 +59,10 @@ func (v Vote) Ballot() string {
 	writeHistory(&b, v.History.Latest(MaxAncestors))
 	if v.Known != 0 {
 		fmt.Fprintf(&b, " known=%s", v.Known)
+	}
+	writeSystem(&b, v.System)
+	if v.LacksWAL {
+		b.WriteString(" lacks=yes")
 	}
 	if v.Witness || v.Replays { // an agent that does not know replays=yes does not promote the node either
 		b.WriteString(" witness=yes")
@@ -83,7 +93,8 @@ func ParseBallot(node, s string) (Vote, error) {
 		v.Replays, v.Witness = true, false
 	}
 	primary, _ := l.text("primary", false)
-	v.IsPrimary = primary == "yes"
+	lacks, _ := l.text("lacks", false)
+	v.IsPrimary, v.LacksWAL, v.System = primary == "yes", lacks == "yes", l.system()
 	if _, found := l.text("stored", false); found {
 		k := l.knowledge()
 		v.Knowledge = &k

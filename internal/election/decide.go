@@ -44,10 +44,11 @@ type Outcome struct {
 	Settled        bool     // every acknowledged commit is on the winner: the guard's rules hold
 	Awaits         []Wait   // all must be met before there is a winner
 	Forked         []Fork   // nodes that have diverged from the lineage, and cannot win
-	Stale          []string // nodes whose vote predates the last promotion, and does not count
 	Doubted        []string // nodes whose vote does not count for the guard: see decide
 	WithoutHistory []string // nodes whose vote has no history: the timeline that it names is trusted
 	Ahead          []string // nodes with more WAL of the lineage than any promotable node
+
+	LeftOut
 
 	NeverPrimary []string // nodes that have the cluster's data, and may not be the primary
 
@@ -79,6 +80,13 @@ type Outcome struct {
 	line     lineage
 	guarded  bool
 	votes    []string // the nodes whose votes were counted
+}
+
+// LeftOut names the nodes whose votes do not count at all. They are taken for absent.
+type LeftOut struct {
+	Stale       []string // the vote predates the last promotion
+	OtherSystem []string // the data has another system identifier than the record
+	LackWAL     []string // the data was replaced, or has less WAL than before
 }
 
 // Wait names the votes that an election lacks: either that of Primary alone, if it is set, or those of Short nodes out of
@@ -119,7 +127,7 @@ func decide(q Question) Outcome {
 	c := tally{q: q, guarded: q.Guard && q.Record.synchronous()}
 	c.gather()
 	c.findLineage()
-	o := Outcome{Stale: c.stale, Conflict: c.conflict, line: c.line, guarded: c.guarded}
+	o := Outcome{LeftOut: c.leftOut, Conflict: c.conflict, line: c.line, guarded: c.guarded}
 	leader := c.leader()
 	c.classifyVoters(&o, leader)
 	o.furthest = c.furthest(leader)

@@ -31,7 +31,7 @@ func (o Outcome) String() string {
 	default:
 		said = append(said, "no node can be promoted without an administrator", o.whyNoWinner())
 	}
-	said = append(said, o.remarks()...)
+	said = slices.Concat(said[:1], o.replacedData(), said[1:], o.remarks())
 	return strings.Join(nonEmpty(said), "; ")
 }
 
@@ -112,6 +112,17 @@ func (o Outcome) counted(of []string) (nodes []string) {
 		}
 	}
 	return nodes
+}
+
+// replacedData says whose votes are about other data than the one that has acknowledged commits.
+func (l LeftOut) replacedData() (said []string) {
+	if len(l.OtherSystem) > 0 {
+		said = append(said, fmt.Sprintf("the vote of %s does not count: its data has another system identifier", list(l.OtherSystem)))
+	}
+	if len(l.LackWAL) > 0 {
+		said = append(said, fmt.Sprintf("the vote of %s does not count: its data was replaced or has lost WAL", list(l.LackWAL)))
+	}
+	return said
 }
 
 func (o Outcome) remarks() (said []string) {

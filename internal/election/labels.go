@@ -89,6 +89,20 @@ func (l *labels) lsn(label string, needed bool) wal.LSN {
 	return at
 }
 
+// system parses a system identifier, which may be missing.
+func (l *labels) system() string {
+	if n := l.number("system", false); n != 0 {
+		return strconv.FormatUint(n, 10)
+	}
+	return ""
+}
+
+func writeSystem(b *strings.Builder, system string) {
+	if system != "" {
+		b.WriteString(" system=" + system)
+	}
+}
+
 // history parses timeline=5 from=4@0/5000060,3@0/4000028.
 func (l *labels) history() wal.History {
 	t := l.timeline("timeline", true)

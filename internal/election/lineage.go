@@ -27,14 +27,14 @@ type tally struct {
 	q        Question
 	guarded  bool // acknowledged commits are at stake, and the guard is on
 	voters   []voter
-	stale    []string
+	leftOut  LeftOut
 	line     lineage
 	awaited  []string // nodes whose vote would show which timeline is the cluster's
 	conflict string   // describes conflicting histories, for people
 }
 
-// gather collects one vote per node, the candidate's first. It leaves out votes from before the last promotion: with
-// those, a node that has confirmed commits since would count as one that has not.
+// gather collects one vote per node, the candidate's first. It leaves out votes from before the last promotion, and those about
+// other data: with those, a node that has confirmed commits would count as one that has not.
 func (c *tally) gather() {
 	seen := map[string]bool{}
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
@@ -42,11 +42,16 @@ func (c *tally) gather() {
 			continue
 		}
 		seen[lower(v.Node)] = true
-		if c.q.Record != nil && v.History.Timeline != 0 && v.Serial != c.q.Record.Serial {
-			c.stale = append(c.stale, v.Node)
-			continue
+		switch r, out := c.q.Record, &c.leftOut; {
+		case r.IsOfOtherSystem(v.System):
+			out.OtherSystem = append(out.OtherSystem, v.Node)
+		case r == nil || v.History.Timeline == 0 || v.Serial == r.Serial:
+			c.voters = append(c.voters, voter{Vote: v})
+		case v.LacksWAL:
+			out.LackWAL = append(out.LackWAL, v.Node)
+		default:
+			out.Stale = append(out.Stale, v.Node)
 		}
-		c.voters = append(c.voters, voter{Vote: v})
 	}
 	for i := range c.voters {
 		c.voters[i].history, c.voters[i].unknown = c.historyOf(c.voters[i].Vote)

@@ -1,6 +1,7 @@
 package election
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -23,6 +24,9 @@ type Record struct {
 	Serial  uint64      // counts the writes that begin or end a promotion; each vote quotes it
 	Node    string      // the node that was promoted, and began the timeline
 	History wal.History // the history of that timeline, with at most MaxAncestors
+
+	// System is the system identifier of the cluster's data. An older agent drops it, and the next newer primary adds it again.
+	System string
 
 	// Revision counts the changes of the rules under one serial. With a list that the agent manages it is set from the
 	// start.
@@ -63,7 +67,7 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 		return Record{}, false
 	}
 	n := r.clone()
-	n.Serial, n.Revision = n.Serial+1, 0
+	n.Serial, n.Revision, n.System = n.Serial+1, 0, cmp.Or(n.System, winner.System)
 	h, found := winner.History.Until(winner.Position.Timeline)
 	if !found {
 		h = wal.History{Timeline: winner.Position.Timeline}
@@ -81,6 +85,9 @@ func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
 		n.keepUncovered(r.rules())
 		if r.Reserved > h.Timeline {
 			n.Reserved = r.Reserved
+		}
+		if r.KnowsAsPrimary(node, h) { // any other primary may have other data, as after pg_upgrade
+			n.System = r.System
 		}
 	}
 	n.Past = r.pastAfter(node, n.History)
@@ -180,6 +187,7 @@ func (r Record) String() string {
 	for _, a := range r.Next {
 		b.WriteString(" next=" + a.Rule.text() + ":" + formatSwitchPoints(a.History.After(0, a.At.LSN)))
 	}
+	writeSystem(&b, r.System)
 	if r.Reserved != 0 {
 		fmt.Fprintf(&b, " reserved=%d", r.Reserved)
 	}
@@ -208,7 +216,7 @@ func ParseRecord(s string) (Record, error) {
 	for _, s := range l.values["next"] {
 		r.Next = append(r.Next, l.attempt("next", s))
 	}
-	r.Reserved, r.AloneSince = l.timeline("reserved", false), l.number("alone", false)
+	r.System, r.Reserved, r.AloneSince = l.system(), l.timeline("reserved", false), l.number("alone", false)
 	if past, found := l.text("past", false); found {
 		r.Past = readPast(past)
 	}

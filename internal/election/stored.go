@@ -36,6 +36,9 @@ type Stored struct {
 
 	System string // the system identifier of the node's data; empty until its instance is started
 
+	// Held is an LSN that the node's WAL has reached, or HeldUnknown. A vote below it proves nothing: see Vote.Under.
+	Held wal.LSN
+
 	// LastSerial is the highest serial that the node has seen, even of a deleted record. The next record continues from
 	// there, so that a node which missed the deletion cannot bring the old one back.
 	LastSerial uint64
@@ -87,7 +90,7 @@ func (s Stored) Deleted() Stored { return Stored{System: s.System, LastSerial: s
 // ForSystem returns what the node stores for data with this system identifier. A record for other data is dropped: it belongs to
 // another cluster, or predates a major upgrade.
 func (s Stored) ForSystem(system string) Stored {
-	if s.System != "" && s.System != system {
+	if !s.IsAbout(system) {
 		s = s.Deleted()
 	}
 	s.System = system

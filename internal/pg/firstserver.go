@@ -13,6 +13,7 @@ import (
 // Server describes the server that primary_conninfo leads to.
 type Server struct {
 	Address  string
+	System   string // its system identifier
 	Timeline wal.Timeline
 	End      wal.LSN // of its WAL
 	Primary  bool
@@ -56,10 +57,10 @@ func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
 		return Server{Address: up.Address}, fmt.Errorf("%s: %s", up.Address, up.Refusal)
 	}
 	defer conn.Close()
-	end, err := conn.identify(ctx)
+	system, end, err := conn.identify(ctx)
 	if err != nil {
 		return Server{Address: up.Address}, err
 	}
 	standby, err := conn.isStandby(ctx)
-	return Server{Address: up.Address, Timeline: end.Timeline, End: end.LSN, Primary: err == nil && !standby}, err
+	return Server{Address: up.Address, System: system, Timeline: end.Timeline, End: end.LSN, Primary: err == nil && !standby}, err
 }

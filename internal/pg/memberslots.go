@@ -172,7 +172,7 @@ func (i *Instance) ReleaseXmin(ctx context.Context, slot string, catalogXmin uin
 		return err
 	}
 	defer c.Close()
-	at, err := c.identify(ctx)
+	_, at, err := c.identify(ctx)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPositio
 	if wal.SegmentSuffix(0, c.Segment) == "" {
 		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
 	}
-	s := WALPosition{End: c.Replayed(), Replayed: c.Replayed()}
+	s := WALPosition{System: c.SystemIdentifier, End: c.Replayed(), Replayed: c.Replayed()}
 	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
 	_, s.Unreplayed = copiedBeyond(i, s.Replayed.LSN) // only SQL could show that it is replayed
 	if s.End.LSN == c.Checkpoint {                    // nothing could be read, but the checkpoint record itself exists

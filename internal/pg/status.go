@@ -15,6 +15,7 @@ type Status struct {
 
 	// Primary only.
 	Current                 wal.Position // how far it has written; zero on a standby
+	Flush                   wal.LSN      // how far it has flushed
 	SynchronousStandbyNames string       // set on a standby too, without effect there
 	NoWALSenders            bool         // max_wal_senders is 0, so commits wait for no standby
 	Waiters                 []Waiter     // its processes that wait for storage
@@ -57,6 +58,9 @@ func (s Status) Streams() bool {
 	return s.Receive == nil || s.Replay == nil || *s.Receive >= *s.Replay || s.Receiver.End != nil && *s.Receiver.End >= *s.Replay
 }
 
+// Flushed returns how far the WAL is known to be on the instance's disk. A restarted standby may have more.
+func (s Status) Flushed() wal.LSN { return max(s.Flush, orZero(s.Receive), orZero(s.Replay)) }
+
 // Standby is one row of pg_stat_replication. An LSN is nil for NULL, which all of them are if the role may not read them.
 type Standby struct {
 	ApplicationName string // chosen by the client: may be anything, so compare it exactly
@@ -91,7 +95,8 @@ SELECT role.standby,
        receiver.latest_end_lsn,
        CASE WHEN NOT role.standby THEN ` + waitersSQL + ` END,
        pg_catalog.current_setting('max_wal_senders') = '0',
-       ` + applyDelaySQL + `
+       ` + applyDelaySQL + `,
+       CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
 FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
@@ -128,8 +133,7 @@ func readStatusTables(self, standbys []row) (s Status, err error) {
 	if s.InRecovery {
 		err = s.readStandbySide(r)
 	} else {
-		s.Current, err = currentPosition(r)
-		s.Waiters = readWaiters(r.text(11))
+		err = s.readPrimarySide(r)
 	}
 	if err != nil {
 		return Status{}, fmt.Errorf("the server's status: %w", err)
@@ -151,6 +155,16 @@ func currentPosition(r row) (wal.Position, error) {
 	}
 	timeline, err := wal.TimelineOfSegment(r.text(2))
 	return wal.Position{Timeline: timeline, LSN: lsn}, err
+}
+
+func (s *Status) readPrimarySide(r row) (err error) {
+	if s.Current, err = currentPosition(r); err != nil {
+		return err
+	}
+	s.Waiters = readWaiters(r.text(11))
+	flush, err := r.lsn(14)
+	s.Flush = orZero(flush)
+	return err
 }
 
 func (s *Status) readStandbySide(r row) (err error) {

@@ -10,6 +10,7 @@ import (
 
 // walEnds holds the WAL positions that SQL reports.
 type walEnds struct {
+	system          string
 	inRecovery      bool
 	current         wal.Position // of a primary
 	receive, replay wal.LSN      // of a standby, zero if unknown
@@ -38,17 +39,18 @@ SELECT role.standby,
        receiver.received_tli,
        GREATEST(checkpoint.timeline_id, recovery.min_recovery_end_timeline),
        (pg_catalog.pg_control_init()).bytes_per_wal_segment,
-       GREATEST(checkpoint.checkpoint_lsn, recovery.min_recovery_end_lsn)
+       GREATEST(checkpoint.checkpoint_lsn, recovery.min_recovery_end_lsn),
+       (pg_catalog.pg_control_system()).system_identifier
 FROM role CROSS JOIN received
 CROSS JOIN pg_catalog.pg_control_checkpoint() AS checkpoint CROSS JOIN pg_catalog.pg_control_recovery() AS recovery
 LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby`
 
 func (c *Conn) walEnds(ctx context.Context) (w walEnds, err error) {
-	r, err := c.single(ctx, walEndsSQL, 11)
+	r, err := c.single(ctx, walEndsSQL, 12)
 	if err != nil {
 		return walEnds{}, err
 	}
-	w.inRecovery = r.bool(0)
+	w.inRecovery, w.system = r.bool(0), r.text(11)
 	if !w.inRecovery {
 		w.current, err = currentPosition(r)
 		return w, err
@@ -84,13 +86,14 @@ func orZero(l *wal.LSN) wal.LSN {
 	return *l
 }
 
-// identify returns the timeline and LSN from IDENTIFY_SYSTEM.
-func (c *Conn) identify(ctx context.Context) (wal.Position, error) {
+// identify returns the system identifier, the timeline and the LSN from IDENTIFY_SYSTEM.
+func (c *Conn) identify(ctx context.Context) (system string, end wal.Position, err error) {
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 3)
 	if err != nil {
-		return wal.Position{}, err
+		return "", wal.Position{}, err
 	}
-	return positionOf(r)
+	end, err = positionOf(r)
+	return r.text(0), end, err
 }
 
 // positionOf reads timeline and LSN of an answer to IDENTIFY_SYSTEM.

@@ -10,6 +10,9 @@ import (
 
 // WALPosition is how much WAL an instance holds, which it must report before a promotion.
 type WALPosition struct {
+	// System is the system identifier of the data.
+	System string
+
 	// End is the end of the WAL on disk: a primary's flush position, or the larger of a standby's receive and replay positions.
 	// Unless Complete or Read is set it may be too low, but never too high.
 	End wal.Position
@@ -57,9 +60,9 @@ func (i *Instance) WALPosition(ctx context.Context) (WALPosition, error) {
 
 func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Position) (s WALPosition, err error) {
 	if !w.inRecovery {
-		return WALPosition{End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
+		return WALPosition{System: w.system, End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
 	}
-	s = WALPosition{Complete: w.complete, Known: w.known}
+	s = WALPosition{System: w.system, Complete: w.complete, Known: w.known}
 	if s.Replayed, err = i.replayedPosition(w, replaying); err != nil {
 		return WALPosition{}, err
 	}
@@ -101,7 +104,7 @@ func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Positi
 	defer c.Close()
 	w, err = c.walEnds(ctx)
 	if err == nil && w.inRecovery && !alone {
-		replaying, err = c.identify(ctx)
+		_, replaying, err = c.identify(ctx)
 	}
 	return w, replaying, err
 }

@@ -1,5 +1,5 @@
-// Package recordfile stores on a node's own disk what its elections rely on: the newest record that it has seen, and the votes
-// that it has cast since. election.Stored has the rules.
+// Package recordfile stores on a node's own disk what its elections rely on: the newest record that it has seen, the votes
+// that it has cast since, and how much WAL it has held. election.Stored has the rules.
 package recordfile
 
 import (
@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/wal"
 )
 
 // DefaultDir belongs to root, and purging the package removes it. DirVariable in Pacemaker's environment overrides it.
@@ -48,6 +49,7 @@ func Of(environ []string, resource string) File {
 type content struct {
 	Record         string                  `json:"record,omitempty"`
 	System         string                  `json:"system,omitempty"`
+	Held           wal.LSN                 `json:"held,omitempty"`
 	LastSerial     uint64                  `json:"last_serial,omitempty"`
 	VotedFor       election.CandidateTerms `json:"voted_for,omitempty"`
 	FollowsOutside bool                    `json:"follows_outside,omitempty"`
@@ -55,7 +57,7 @@ type content struct {
 
 // Encode returns the text of the file, which is the same for the same content.
 func Encode(s election.Stored) string {
-	c := content{System: s.System, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
+	c := content{System: s.System, Held: s.Held, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
 	if s.Record != nil {
 		c.Record = s.Record.String()
 	}
@@ -69,7 +71,7 @@ func Decode(text []byte) (election.Stored, error) {
 	if err := json.Unmarshal(text, &c); err != nil {
 		return election.Stored{}, err
 	}
-	s := election.Stored{System: c.System, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
+	s := election.Stored{System: c.System, Held: c.Held, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
 	if c.Record != "" {
 		r, err := election.ParseRecord(c.Record)
 		if err != nil {

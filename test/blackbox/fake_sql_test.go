@@ -40,7 +40,7 @@ func (s *server) answer(backend *pgproto3.Backend, sql string, replication bool)
 	case strings.Contains(sql, "pg_control_checkpoint"):
 		answer := s.walEnds()
 		if strings.Contains(sql, "min_recovery_end_lsn") { // older releases do not ask for the position in pg_control
-			answer[0] = append(answer[0], s.read("lsn"))
+			answer[0] = append(answer[0], s.read("lsn"), strconv.Itoa(systemIdentifier))
 		}
 		s.send(backend, answer)
 	case strings.HasPrefix(sql, "SELECT pid FROM pg_catalog."):
@@ -85,7 +85,7 @@ func (s *server) status() table {
 		}
 		return table{append([]string{"t", "", "", s.read("synchronous"), received, s.read("lsn"), "f"}, append(receiver, "", "f")...)}
 	}
-	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters"), "f"}}
+	return table{{"f", s.read("lsn"), s.segment(), s.read("synchronous"), "", "", "", "", "", "", "", s.read("waiters"), "f", "", s.read("lsn")}}
 }
 
 // standbys are pg_stat_replication: lines of name, state, sync_state and how far it has written.

@@ -117,6 +117,7 @@ func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 func (m ActionState) keptByStart() ActionState {
 	return ActionState{
 		NodestatusState: m.NodestatusState.KeptByStart(),
+		RecordState:     m.RecordState.KeptByStart(),
 		StandbyState:    m.StandbyState.KeptByStart(),
 		VoteState:       m.VoteState.KeptByStart(),
 		RestartState:    m.RestartState.KeptByStart(),

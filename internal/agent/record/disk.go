@@ -78,10 +78,14 @@ func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) 
 	return s, err
 }
 
-// StoreWarning returns the node's status while it cannot store the record and therefore does not vote. Otherwise it is empty.
-func (rk *Keeper) StoreWarning() string {
-	if why := rk.state.Get().Unstored; why != "" && rk.KeepsList() {
-		return "gives no vote" + ocf.HelpMark + "repair this: " + why
+// VoteWarning returns the node's status while it gives no vote that counts: it cannot store the record, or its data was replaced.
+// Otherwise it is empty.
+func (rk *Keeper) VoteWarning() string {
+	switch st := rk.state.Get(); {
+	case st.Unstored != "" && rk.KeepsList():
+		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
+	case st.Held == election.HeldUnknown && rk.conf.SyncGuard && rk.Stored().Record.Synchronous():
+		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"
 	}
 	return ""
 }

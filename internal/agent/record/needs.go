@@ -25,7 +25,9 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	Control(ctx context.Context) (pg.ControlData, error)
 	FirstServer(ctx context.Context) (pg.Server, error)
+	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 }
 
 // Host is what this package needs of the host, out of system.Host.

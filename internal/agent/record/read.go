@@ -104,7 +104,7 @@ func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
 // seen, and replaces an older one. A deleted record stays deleted.
 func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
-		rk.state.Update(func(st *State) { st.Record, st.Recorded = "", rk.host.Now() })
+		rk.state.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.host.Now(), 0 })
 		rk.StoreOrLog(ctx, election.Stored.Deleted)
 		return nil, nil
 	}

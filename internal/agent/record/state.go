@@ -27,11 +27,22 @@ type State struct {
 	Unstored string `json:"unstored,omitempty"` // why the last write of the record file failed
 
 	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a primary outside the cluster
+
+	SystemUnreadAt time.Time `json:"systemUnread,omitzero"` // when a primary could not read its system identifier for the record
+
+	// How much WAL this node has held by the last monitor, and when that was last written to the record file.
+	Held         wal.LSN   `json:"walHeld,omitempty"`
+	HeldStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
+
+// KeptByStart returns the part of the state that survives a start, a stop or a change of role.
+func (s State) KeptByStart() State { return State{Held: s.Held, HeldStoredAt: s.HeldStoredAt} }
 
 // KeptByPromotion returns the part of the state that is still valid after a promotion.
 func (s State) KeptByPromotion() State {
-	return State{Record: s.Record, Recorded: s.Recorded}
+	kept := s.KeptByStart()
+	kept.Record, kept.Recorded = s.Record, s.Recorded
+	return kept
 }
 
 // WithLaterRecord returns s with the record in the state file, if that is later than the one this process has. If this process

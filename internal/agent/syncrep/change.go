@@ -43,7 +43,8 @@ func (sy *Keeper) keepList(
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
-	p.record, p.RecordOutdated = record, changed || begins || record.Revision == 0
+	identified := sy.records.Identify(ctx, &record)
+	p.record, p.RecordOutdated = record, changed || begins || identified || record.Revision == 0
 
 	reached, err := sy.runChange(ctx, Planned, &p)
 	if reached < Proposed {

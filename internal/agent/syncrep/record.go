@@ -37,7 +37,7 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	if present.Describes(self, h) && len(present.Next) == 0 {
 		wanted, changed = present.Update(rule, st.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
 	}
-	if !changed {
+	if identified := sy.records.Identify(ctx, &wanted); !changed && !identified {
 		if st.RuleHeldAt == 0 {
 			sy.records.SetRuleHeldAt(status.Current.LSN)
 		}

@@ -48,6 +48,7 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 		return errors.New("the source is no primary that can be reached")
 	}
 	d := n.data
+	d.system = source.system
 	start := source.checkpoint
 	for start.prev != nil && (!start.isCheckpoint() || !d.wal.holds(start)) {
 		start = start.prev

@@ -117,7 +117,7 @@ func (i *instance) Report(ctx context.Context) (pg.Report, error) {
 	}
 	p := s.postmaster
 	report := pg.Report{
-		System: systemIdentifier, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
+		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
 		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
 	}
 	if r := s.recovery; r != nil {
@@ -191,6 +191,7 @@ func (c *conn) Status(ctx context.Context) (pg.Status, error) {
 		return status, nil
 	}
 	status.Current = s.data.wal.lastFlushed().position()
+	status.Flush = status.Current.LSN
 	if s.backend.blocked() {
 		status.Waiters = []pg.Waiter{{PID: s.backend.pid, Wait: "io/walsync"}}
 	}

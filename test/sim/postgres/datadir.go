@@ -21,6 +21,7 @@ type settings map[string]string
 
 // dataDir is a data directory. All of it but the WAL is flushed at once.
 type dataDir struct {
+	system    string // its system identifier
 	wal       walLog
 	histories map[wal.Timeline]historyFile
 	files     map[string]pg.ArchiveMark // the complete segments and the history files
@@ -53,7 +54,7 @@ func (s *slot) active() bool { return s.user != nil && !s.user.exited && !s.user
 
 func newDataDir(first *record, standby bool, conf settings) *dataDir {
 	d := &dataDir{
-		wal:       walLog{records: []*record{first}, flushed: 1},
+		system: systemIdentifier, wal: walLog{records: []*record{first}, flushed: 1},
 		histories: map[wal.Timeline]historyFile{}, files: map[string]pg.ArchiveMark{}, slots: map[string]*slot{},
 		state: pg.StateShutDown, checkpoint: first, conf: conf, autoConf: settings{},
 	}
@@ -66,7 +67,7 @@ func newDataDir(first *record, standby bool, conf settings) *dataDir {
 func (d *dataDir) control() pg.ControlData {
 	return pg.ControlData{
 		State: d.state, Checkpoint: d.checkpoint.begin, Redo: d.checkpoint.begin, Timeline: d.checkpoint.timeline,
-		MinRecovery: d.minRecovery, SystemIdentifier: systemIdentifier, Segment: segmentSize,
+		MinRecovery: d.minRecovery, SystemIdentifier: d.system, Segment: segmentSize,
 	}
 }
 

@@ -133,7 +133,7 @@ func (i *instance) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error
 		return pg.WALPosition{}, err
 	}
 	d := i.data
-	s := pg.WALPosition{Replayed: d.control().Replayed()}
+	s := pg.WALPosition{System: d.system, Replayed: d.control().Replayed()}
 	if s.End, s.Read = d.readFrom(s.Replayed); s.End.LSN == d.checkpoint.begin {
 		s.End.LSN++
 	}

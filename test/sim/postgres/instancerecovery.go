@@ -185,9 +185,9 @@ func (s *server) standing() pg.WALPosition {
 	r := s.recovery
 	if r == nil {
 		end := s.data.wal.lastFlushed().position()
-		return pg.WALPosition{End: end, Replayed: end, Complete: true, Primary: true}
+		return pg.WALPosition{System: s.data.system, End: end, Replayed: end, Complete: true, Primary: true}
 	}
-	standing := pg.WALPosition{End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
+	standing := pg.WALPosition{System: s.data.system, End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
 	if at := r.received.LSN; at > r.replayed.end {
 		standing.End = wal.Position{Timeline: s.data.history(max(s.timeline, r.received.Timeline)).At(at), LSN: at}
 	}

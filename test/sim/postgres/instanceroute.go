@@ -71,7 +71,7 @@ func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position
 		return pg.Source{}, err
 	}
 	found := pg.Source{
-		System: systemIdentifier, Major: majorVersion, Standby: s.inRecovery(),
+		System: s.data.system, Major: majorVersion, Standby: s.inRecovery(),
 		End: wal.Position{Timeline: s.timeline, LSN: s.sendable()}, History: s.data.history(s.timeline),
 	}
 	found.Divergence, found.Compared = i.data.divergence(offline(pg.WALPosition{End: end}), found.History)

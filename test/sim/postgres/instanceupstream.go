@@ -83,7 +83,7 @@ func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
 	if err != nil {
 		return pg.Server{Address: address}, err
 	}
-	return pg.Server{Address: address, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
+	return pg.Server{Address: address, System: s.data.system, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
 }
 
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
@@ -240,6 +240,9 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 	}
 	if err != nil {
 		return pg.Upstream{}, err
+	}
+	if s.data.system != i.data.system {
+		return pg.Upstream{Address: address, Foreign: true, Refusal: "database system identifier differs between the primary and standby"}, nil
 	}
 	u := pg.Upstream{
 		Address: address, Timeline: s.timeline, End: s.sendable(), History: s.data.history(s.timeline),

@@ -34,6 +34,7 @@ type receiver struct {
 // greeting is what a WAL receiver learns of a server before it asks for WAL.
 type greeting struct {
 	sender    *sender
+	system    string
 	standby   bool
 	timeline  wal.Timeline
 	histories map[wal.Timeline]historyFile
@@ -86,7 +87,7 @@ func (w *receiver) greeted(g greeting) {
 		return
 	}
 	w.sender, w.socket.onClose = g.sender, w.terminate
-	if g.timeline < w.from.Timeline || !w.fetchHistories(g) {
+	if g.system != w.recovery.data.system || g.timeline < w.from.Timeline || !w.fetchHistories(g) {
 		w.exit()
 		return
 	}

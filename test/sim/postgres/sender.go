@@ -61,7 +61,7 @@ func (p *postmaster) enqueue(client *socket, from *receiver) {
 
 func (w *sender) greeting() greeting {
 	s := w.server
-	return greeting{sender: w, standby: s.inRecovery(), timeline: s.timeline, histories: maps.Clone(s.data.histories)}
+	return greeting{sender: w, system: s.data.system, standby: s.inRecovery(), timeline: s.timeline, histories: maps.Clone(s.data.histories)}
 }
 
 func (w *sender) name() string {

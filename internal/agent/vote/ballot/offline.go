@@ -211,6 +211,11 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than
 // the node has acknowledged.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
+	control, err := b.db.Control(ctx)
+	if err != nil {
+		return v, err
+	}
+	b.records.CheckData(ctx, control)
 	record, err := b.records.Read(ctx)
 	if err != nil {
 		return v, err
@@ -231,9 +236,9 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	if v, err = b.voteOf(self, held); err != nil {
 		return v, err
 	}
-	v.Serial, v.Witness = record.Serial, true
+	v.Witness = true
 	v.Knowledge, err = b.records.StoreVote(ctx, record, candidate)
-	return v, err
+	return v.Under(record, b.records.Held(), b.conf.SyncGuard), err
 }
 
 // ClearOfflineLSN deletes the answer. It must precede a start, after which the instance may acknowledge more than the answer

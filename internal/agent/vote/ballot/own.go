@@ -44,8 +44,8 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 	default:
 		v, err = b.voteOf(self, s)
 	}
-	v.Serial, v.Knowledge = record.Version().Serial, knowledge
-	return v, record, err
+	v.Knowledge = knowledge
+	return v.Under(record, b.records.Held(), b.conf.SyncGuard), record, err
 }
 
 // candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.
@@ -62,7 +62,9 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	if err != nil {
 		return election.Vote{}, err
 	}
-	return election.Vote{Node: self, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed}, nil
+	return election.Vote{
+		Node: self, System: s.System, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed,
+	}, nil
 }
 
 // replayingVote returns the vote of a node whose server accepts no connections yet, from its WAL files. If they cannot be read
@@ -74,5 +76,5 @@ func (b *Box) replayingVote(ctx context.Context, self string, record *election.R
 		return election.Vote{}, err
 	}
 	history, err := b.server.History(end.Timeline)
-	return election.Vote{Node: self, Position: end, History: history, Replays: true}, err
+	return election.Vote{Node: self, System: b.records.Stored().System, Position: end, History: history, Replays: true}, err
 }

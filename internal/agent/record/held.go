@@ -1,0 +1,131 @@
+package record
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/wal"
+)
+
+// A node's vote counts only if its WAL reaches as far as it has before. Each monitor notes that LSN in the state file, and some of them
+// in the record file. If the data was replaced, the node may have acknowledged more than any monitor has seen. The LSN is then unknown
+// until the primary says how far it has written.
+
+const (
+	// heldInterval is the time between two writes of the LSN to the disk, while it advances.
+	heldInterval = 10 * time.Second
+
+	// heldTimeout is how long a monitor waits for such a write, which goes on without it.
+	heldTimeout = 200 * time.Millisecond
+)
+
+// Held returns the LSN that this node's WAL must reach for its vote to count.
+func (rk *Keeper) Held() wal.LSN { return max(rk.state.Get().Held, rk.Stored().Held) }
+
+// CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
+func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
+	replaced := rk.isReplaced(ctx, control)
+	if replaced {
+		rk.state.Save(func(st *State) { st.Held = election.HeldUnknown })
+	}
+	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
+		forgotten := s.System == "" && s.Record == nil // the node is new, or has lost its system disk
+		if s = s.ForSystem(control.SystemIdentifier); replaced || forgotten {
+			s.Held = election.HeldUnknown
+		}
+		return s
+	})
+}
+
+// isReplaced reports whether the data is of another system, is a backup that has not run yet, or lacks WAL that it has had.
+func (rk *Keeper) isReplaced(ctx context.Context, control pg.ControlData) bool {
+	held := rk.Held()
+	switch {
+	case held == election.HeldUnknown, !rk.Stored().IsAbout(control.SystemIdentifier), rk.server.MayBeBackup():
+		return true
+	case control.Replayed().LSN >= held:
+		return false
+	}
+	found, err := rk.db.WALPositionOnDisk(ctx)
+	if err != nil || !found.Read || found.End.LSN >= held { // the vote compares the position again
+		return false
+	}
+	rk.log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
+		"its vote does not count until it has caught up with a primary", rk.conf.DataDir, found.End.LSN, held)
+	return true
+}
+
+// BoundHeld replaces an unknown LSN before a start, if the primary answers. Without a record, no commit is known to be at stake.
+func (rk *Keeper) BoundHeld(ctx context.Context) {
+	if rk.Held() != election.HeldUnknown {
+		return
+	}
+	if record, err := rk.ReadBriefly(ctx); err == nil && record != nil && !rk.req.NoOtherPrimary() {
+		rk.boundByPrimary(ctx, record)
+	}
+}
+
+// boundByPrimary lowers the LSN to the end of the primary's WAL, which has every commit that this node has acknowledged.
+func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
+	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	s, err := rk.db.FirstServer(wait)
+	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
+	if err == nil && s.Primary && ownSystem && record.IsServedBy(s.System, s.Timeline) && s.End < rk.Held() {
+		rk.lowerHeld(ctx, s.End)
+	}
+}
+
+func (rk *Keeper) lowerHeld(ctx context.Context, to wal.LSN) {
+	rk.state.Update(func(st *State) { st.Held = to })
+	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.Held = to; return s })
+}
+
+// NoteHeld notes how much WAL a monitor has found.
+func (rk *Keeper) NoteHeld(ctx context.Context, status pg.Status) {
+	switch {
+	case status.Flushed() >= rk.Held():
+	case !status.InRecovery && rk.req.RolePromoted():
+		rk.lowerHeld(ctx, 0)
+	case status.Streams():
+		rk.boundByPrimary(ctx, rk.Stored().Record)
+	}
+	held := election.HeldAfterFlushing(rk.Held(), status.Flushed())
+	rk.state.Update(func(st *State) { st.Held = held })
+	rk.storeHeld(ctx, held)
+}
+
+// storeHeld writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
+func (rk *Keeper) storeHeld(ctx context.Context, held wal.LSN) {
+	before := rk.Stored()
+	if before.Held >= held || !before.Record.Synchronous() || system.Within(rk.host, rk.state.Get().HeldStoredAt, heldInterval) {
+		return
+	}
+	rk.state.Update(func(st *State) { st.HeldStoredAt = rk.host.Now() })
+	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	defer cancel()
+	after := before
+	after.Held = held
+	if err := rk.disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
+		rk.log.Debugf("the end of this node's WAL is not stored yet: %v", err)
+	}
+}
+
+// Identify gives a primary's record the system identifier if it lacks one, and reports whether it has.
+func (rk *Keeper) Identify(ctx context.Context, r *election.Record) bool {
+	if r.System != "" || system.Within(rk.host, rk.state.Get().SystemUnreadAt, timing.VerifyInterval) {
+		return false
+	}
+	control, err := rk.db.Control(ctx)
+	if err != nil {
+		rk.state.Update(func(st *State) { st.SystemUnreadAt = rk.host.Now() })
+	}
+	r.System = control.SystemIdentifier
+	return r.System != ""
+}

@@ -1,0 +1,127 @@
+package record_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// data is an instance whose WAL ends at end, and the server that its primary_conninfo leads to.
+type data struct {
+	system.Postgres
+	end      wal.LSN
+	isBackup bool
+	upstream pg.Server
+}
+
+func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
+
+func (d *data) FirstServer(context.Context) (pg.Server, error) { return d.upstream, nil }
+
+func (d *data) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
+	return pg.WALPosition{End: wal.Position{Timeline: 2, LSN: d.end}, Read: true}, nil
+}
+
+func streaming(at wal.LSN) pg.Status {
+	return pg.Status{InRecovery: true, Receive: &at, Receiver: &pg.Receiver{Status: "streaming"}}
+}
+
+// standbyOfSystem7 has been started, and a monitor has found its WAL at 500.
+func standbyOfSystem7(t *testing.T) (*agenttest.Agent, *agenttest.FakeCluster, *data) {
+	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=b revision=1 sync=b:1:a,c", nil)
+	d := &data{end: 500, upstream: pg.Server{System: "7", Timeline: 2, End: 900, Primary: true}}
+	a.DB = d
+	a.UseRunDir(t.TempDir())
+	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.NoteHeld(t.Context(), streaming(500))
+	return a, c, d
+}
+
+func reboot(t *testing.T, a *agenttest.Agent) { a.UseRunDir(t.TempDir()) }
+
+func TestAStartFindsReplacedData(t *testing.T) {
+	for name, c := range map[string]struct {
+		system string
+		change func(*agenttest.Agent, *data)
+		want   wal.LSN
+	}{
+		"the same data":     {"7", func(*agenttest.Agent, *data) {}, 500},
+		"an empty instance": {"8", func(*agenttest.Agent, *data) {}, election.HeldUnknown},
+		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.HeldUnknown},
+		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.HeldUnknown},
+		"a new system disk": {"7", func(a *agenttest.Agent, _ *data) { a.Disk = &agenttest.FakeDisk{} }, election.HeldUnknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, _, d := standbyOfSystem7(t)
+			c.change(a, d)
+			reboot(t, a)
+			a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: c.system})
+			reboot(t, a)
+			assert.Equal(t, c.want, a.Records.Held())
+		})
+	}
+}
+
+func TestTheLastMonitorCountsUntilAReboot(t *testing.T) {
+	a, _, d := standbyOfSystem7(t)
+	a.Records.NoteHeld(t.Context(), streaming(600))
+	assert.Equal(t, wal.LSN(500), a.Records.Stored().Held, "not every monitor writes to the disk")
+	a.Forget()
+	a.Next()
+	d.end = 550
+	a.Disk.(*agenttest.FakeDisk).Fail(errors.New("read-only file system"))
+	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Killed()
+	assert.Equal(t, election.HeldUnknown, a.Records.Held())
+}
+
+func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*pg.Server)
+		want   wal.LSN
+	}{
+		"that primary":   {func(*pg.Server) {}, 900},
+		"a standby":      {func(s *pg.Server) { s.Primary = false }, election.HeldUnknown},
+		"an old primary": {func(s *pg.Server) { s.Timeline = 1 }, election.HeldUnknown},
+		"another system": {func(s *pg.Server) { s.System = "8" }, election.HeldUnknown},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, _, d := standbyOfSystem7(t)
+			d.isBackup = true
+			a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+			c.change(&d.upstream)
+			a.Records.NoteHeld(t.Context(), streaming(700))
+			assert.Equal(t, c.want, a.Records.Held())
+			assert.Equal(t, c.want == election.HeldUnknown, a.Records.VoteWarning() != "")
+		})
+	}
+}
+
+// That is how a cluster is restored.
+func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
+	a, c, d := standbyOfSystem7(t)
+	d.end, c.Record = 100, ""
+	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.BoundHeld(t.Context())
+	assert.Zero(t, a.Records.Held())
+}
+
+func TestAPromotedNodeHoldsWhatItHasFlushed(t *testing.T) {
+	a, _, _ := standbyOfSystem7(t)
+	a.Remember(func(m *assembly.ActionState) { m.RecordState.Held = election.HeldUnknown })
+	primary := pg.Status{Current: wal.Position{Timeline: 3, LSN: 400}, Flush: 300}
+	a.Records.NoteHeld(t.Context(), primary)
+	assert.Equal(t, election.HeldUnknown, a.Records.Held(), "started by hand")
+	a.Req.Request = agenttest.PromotedMonitor()
+	a.Records.NoteHeld(t.Context(), primary)
+	assert.Equal(t, wal.LSN(300), a.Records.Held())
+}

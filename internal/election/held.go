@@ -1,0 +1,53 @@
+package election
+
+import (
+	"math"
+
+	"pgsqlms/internal/wal"
+)
+
+// A vote proves that its node has acknowledged no commit beyond a position. That is true only of the data with which the node has
+// acknowledged them. So each node stores how much WAL it has held (Stored.Held), and the record and each vote name their system.
+
+// HeldUnknown is Stored.Held of a node whose data was replaced: it may have acknowledged any commit that the primary has written.
+const HeldUnknown wal.LSN = math.MaxUint64
+
+// smallestWALPage is the smallest XLOG_BLCKSZ with which PostgreSQL can be built.
+const smallestWALPage = 1024
+
+// HeldAfterFlushing returns Stored.Held of a node that has flushed WAL up to an LSN. PostgreSQL flushes and sends WAL up to the end
+// of a record or of a page (XLogSendPhysical in walsender.c). The end of a page does not count: a crash drops an incomplete record.
+func HeldAfterFlushing(held, flushed wal.LSN) wal.LSN {
+	if flushed%smallestWALPage == 0 {
+		return held
+	}
+	return max(held, flushed)
+}
+
+// Under returns the vote as its node gives it under record r. held is Stored.Held, and guard the parameter sync_guard.
+//
+// A vote that proves nothing gets no serial. An agent of any release then leaves it out, and the node counts as absent.
+func (v Vote) Under(r *Record, held wal.LSN, guard bool) Vote {
+	v.Serial = r.Version().Serial
+	v.LacksWAL = guard && r.Synchronous() && !v.IsPrimary && v.Position.LSN < held
+	if v.LacksWAL || r.IsOfOtherSystem(v.System) {
+		v.Serial = 0
+	}
+	return v
+}
+
+// IsOfOtherSystem reports whether the record is about other data than that with this system identifier. Older agents name none.
+func (r *Record) IsOfOtherSystem(system string) bool {
+	return r != nil && r.System != "" && system != "" && r.System != system
+}
+
+// IsAbout reports whether what a node has stored may be about the data with this system identifier. The record may know better than
+// System: a server that was upgraded and started by hand has not been through a start action.
+func (s Stored) IsAbout(system string) bool {
+	return s.System == "" || s.System == system || s.Record != nil && s.Record.System == system
+}
+
+// IsServedBy reports whether a primary of this system on timeline t is the record's, so that it has every acknowledged commit.
+func (r *Record) IsServedBy(system string, t wal.Timeline) bool {
+	return r != nil && len(r.Next) == 0 && t == r.History.Timeline && !r.IsOfOtherSystem(system)
+}
