@@ -112,7 +112,7 @@ func (n *node) rejoins() bool {
 
 // needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
-	lost := c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
+	lost := c.postgres.IsOtherSystem(n.Node) || c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
 	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
 }
 

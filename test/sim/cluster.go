@@ -71,6 +71,7 @@ type node struct {
 	startedFor    *node            // its successor
 	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
 	rejoinBegun   bool             // and has left its directory
+	lostData      bool             // with a disk, and has not caught up since
 	wasHealthy    bool             // at the beginning of the monitor that runs
 }
 

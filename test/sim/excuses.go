@@ -70,6 +70,7 @@ func (c *cluster) observeAll() {
 func (c *cluster) observe(n *node) {
 	now := c.world.Elapsed()
 	c.observeReach(n)
+	c.noteCaughtUp(n)
 	member := n.Running() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
 	present := member && n.server.answers()
 	if !present || n.SystemDisk.Hung() { // a vote is stored before it is given
@@ -254,7 +255,7 @@ func (c *cluster) noteFencedPromotion(n *node, r election.Record) {
 	p := fencedPromotion{liedAt: n.liedAt, at: c.world.Elapsed(), from: c.postgres.End(n.Node).LSN, replaced: r.Node}
 	state, changed, known := c.pacemaker.State(n.Node), false, false
 	for _, other := range c.others(n) {
-		theirs := other.host.StoredRecord()
+		theirs := other.host.Stored().Record
 		if theirs == nil || theirs.Node != r.Node || theirs.History.Timeline != r.History.Timeline || waitsFor(theirs, n) || !waitsFor(&r, n) {
 			continue
 		}

@@ -109,6 +109,10 @@ var kinds = []kind{
 	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
 	{kind: OutsiderStops, inject: stopOutsider, lasts: true}, // only seeds with an outsider use these two
 	{kind: ArchiveCut, inject: cutArchive, lasts: true},
+	{kind: LostDataDisk, inject: loseDisks, lasts: true, takesNodeAway: true}, // only addDiskEpisode uses these four
+	{kind: LostSystemDisk, inject: loseDisks, lasts: true, takesNodeAway: true},
+	{kind: LostDisks, inject: loseDisks, lasts: true, takesNodeAway: true},
+	{kind: ReplacedData, inject: replaceInStandbyMode, lasts: true, takesNodeAway: true},
 	{kind: SiteFollow}, // injectAll carries out these two
 	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},

@@ -21,6 +21,9 @@ var features = map[string]func(Plan) bool{
 	},
 	"outsider": func(p Plan) bool { return p.Setup.Outsider },
 	"logical":  func(p Plan) bool { return p.Setup.LogicalFailover },
+	"disks": func(p Plan) bool {
+		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return slices.Contains(diskKinds, f.Kind) })
+	},
 	"site": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind == SiteFollow })
 	},

@@ -25,7 +25,12 @@ func NewPlan(seed uint64) Plan {
 	}
 	episodes := 6 + r.IntN(10)
 	siteAt := machine.NewRand(seed, "site").IntN(8 * episodes) // so one seed in eight has it
+	disks := machine.NewRand(seed, "disks")
+	lossy := machine.Pick(disks, 0, 0, 0, 0.4) // the share of the episodes that follow the loss of a disk
 	for episode := range episodes {
+		if disks.Chance(lossy) {
+			g.addDiskEpisode()
+		}
 		if episode == siteAt {
 			g.addSiteEpisodes()
 		}

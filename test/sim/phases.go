@@ -97,7 +97,7 @@ func (c *cluster) expectPrimary() {
 			return false
 		}
 		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun() ||
-			c.tookUnfencedPrimaryForOutsider()
+			c.tookUnfencedPrimaryForOutsider() || c.awaitsLostData()
 	})
 	if !settled {
 		c.violate(NoPrimary, "%s after the faults: %s", limit, c.describe())
@@ -189,7 +189,7 @@ func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
 	if c.attendUntil(recoveryWait, func() bool {
-		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.tookUnfencedPrimaryForOutsider()
+		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() || c.tookUnfencedPrimaryForOutsider()
 	}) {
 		c.checkExcluded()
 		return

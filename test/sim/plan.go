@@ -47,12 +47,13 @@ type Target string
 
 // The targets.
 const (
-	Primary Target = "the primary"       // or the last one
-	Standby Target = "a standby"         // any other node
-	Running Target = "a running standby" // if there is none, any
-	Newest  Target = "the standby that was started last"
-	DC      Target = "the DC"
-	Caller  Target = "that node" // of the call that has triggered the fault, or else of the fault before
+	Primary  Target = "the primary"       // or the last one
+	Standby  Target = "a standby"         // any other node
+	Running  Target = "a running standby" // if there is none, any
+	Newest   Target = "the standby that was started last"
+	Furthest Target = "the standby with the most WAL"
+	DC       Target = "the DC"
+	Caller   Target = "that node" // of the call that has triggered the fault, or else of the fault before
 )
 
 // Trigger says when a fault is injected. Its parts are waited for in this order, each for a limited time.

@@ -52,7 +52,7 @@ func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {
 			return false
 		}
 	}
-	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n.liedAt != never })
+	return !slices.ContainsFunc(c.nodes, func(n *node) bool { return n.liedAt != never || n.lostData })
 }
 
 // watchProgress looks at the cluster now and then, from now on.

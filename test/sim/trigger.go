@@ -180,6 +180,8 @@ func (i *injection) find(target Target) *node {
 		return machine.Pick(i.random, running...)
 	case target == Standby || target == Running:
 		return machine.Pick(i.random, standbys...)
+	case target == Furthest:
+		return i.furthest(standbys)
 	case target == Newest:
 		return slices.MaxFunc(standbys, func(a, b *node) int { return cmp.Compare(a.startBegan, b.startBegan) })
 	}

@@ -34,11 +34,14 @@ func (r *record) losePower() {
 // HasRecordCopy reports whether the record can be read without the disk.
 func (h *Host) HasRecordCopy() bool { return h.record.copied != "" }
 
-// StoredRecord returns the record on the node's disk, or nil.
-func (h *Host) StoredRecord() *election.Record {
+// Stored returns what the node's disk has.
+func (h *Host) Stored() election.Stored {
 	s, _ := h.record.decode(h.record.written)
-	return s.Record
+	return s
 }
+
+// LoseSystemDisk removes what the agent has stored on a node without power.
+func (h *Host) LoseSystemDisk() { h.record.written, h.record.flushed, h.journal = "", "", journal{} }
 
 func (v view) RecordFile(string) system.RecordFile { return recordFile{v} }
 

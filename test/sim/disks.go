@@ -1,0 +1,108 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// The faults in this file lose a disk, and put other data in its place. No commit is excused for them: if no node can prove that it has
+// all commits, the election has to wait.
+
+// The kinds.
+const (
+	LostDataDisk   Kind = "power loss and other data on a new disk"
+	LostSystemDisk Kind = "power loss and a new system disk"
+	LostDisks      Kind = "power loss and a new machine"
+	ReplacedData   Kind = "standby mode and other data"
+)
+
+var diskKinds = []Kind{LostDataDisk, LostDataDisk, LostSystemDisk, LostDisks, ReplacedData}
+
+// addDiskEpisode loses a disk. Mostly it is that of a node which has commits that the others lack, and the primary is lost, too.
+func (g *generator) addDiskEpisode() {
+	g.next = Trigger{Calm: true, Delay: g.Between(0, 8*time.Second)}
+	if g.Chance(0.7) {
+		cut := g.add(ReplicationCut)
+		cut.Target, cut.For = Running, g.Between(5*time.Second, 30*time.Second)
+		g.next.Delay = g.Between(0, 5*time.Second)
+	}
+	lost := g.add(machine.Pick(g.Rand, diskKinds...))
+	lost.Target = machine.Pick(g.Rand, Primary, Furthest, Furthest, Standby)
+	if g.Chance(0.7) {
+		g.next = machine.Pick(g.Rand, Trigger{}, Trigger{Delay: g.Between(0, lost.For+15*time.Second)}, g.trigger())
+		g.addMainFault(machine.Pick(g.Rand, PowerLoss, machine.Pick(g.Rand, g.main...)), g.Chance(0.5))
+	}
+}
+
+func loseDisks(i *injection) func() {
+	boot := powerLoss(i)
+	if i.fault.Kind != LostDataDisk {
+		i.node.host.LoseSystemDisk()
+		i.node.lostData = true
+	}
+	if i.fault.Kind != LostSystemDisk {
+		i.replaceData()
+	}
+	return boot
+}
+
+// replaceInStandbyMode leaves Pacemaker and /run as they are.
+func replaceInStandbyMode(i *injection) func() {
+	n, end := i.node, standbyMode(i)
+	stopped := func() bool { return n.heldStandby > 0 && !n.server.running() && len(n.Processes()) == 0 }
+	i.await(stopped, func() {
+		if stopped() {
+			i.replaceData()
+		}
+	})
+	return end
+}
+
+// replaceData gives the node an empty instance, a base backup or a snapshot. The manual takes a snapshot out of the guarantee if it has
+// all the WAL that the agent on that node knows of.
+func (i *injection) replaceData() {
+	n, known := i.node, i.node.host.Stored().Held
+	if i.fault.Kind == LostDisks {
+		known = i.postgres.End(n.Node).LSN
+	}
+	n.lostData = true
+	switch choice := i.random.IntN(3); {
+	case choice == 0:
+		n.Notef("has an empty instance")
+		i.postgres.InitDB(n.Node)
+	case choice == 1 && i.postgres.RestoreSnapshot(n.Node, known):
+		n.Notef("has a snapshot whose WAL ends at %s", i.postgres.End(n.Node))
+	default:
+		i.postgres.RestoreBackup(n.Node)
+		n.Notef("has a base backup whose WAL ends at %s", i.postgres.End(n.Node))
+	}
+}
+
+// noteCaughtUp ends the loss of a node that has all of the primary's commits again, and whose agent has stored that.
+func (c *cluster) noteCaughtUp(n *node) {
+	last := c.ledger.last
+	if n.lostData && last.node != nil && n.server.holds(last.Commit) && n.host.Stored().Held <= c.postgres.End(n.Node).LSN &&
+		c.streamsAsMember(n) && n.host.Stored().Record != nil && n.startBegan > c.progress.lastLoss() {
+		n.lostData = false
+	}
+}
+
+// lastLoss returns when a fault of these kinds last went on.
+func (p *progress) lastLoss() (at time.Duration) {
+	for _, k := range diskKinds {
+		at = max(at, p.lastSeen[k])
+	}
+	return at
+}
+
+// awaitsLostData reports whether the election waits for a node that has lost a disk. Only sync_guard=false ends that.
+func (c *cluster) awaitsLostData() bool {
+	return c.primary() == nil && c.awaits(func(n *node) bool { return n.lostData })
+}
+
+// furthest returns the node with the most WAL.
+func (c *cluster) furthest(nodes []*node) *node {
+	return slices.MaxFunc(nodes, func(a, b *node) int { return c.postgres.End(a.Node).Compare(c.postgres.End(b.Node)) })
+}
