@@ -6,6 +6,7 @@ import (
 	"maps"
 	"net/url"
 	"slices"
+	"strings"
 )
 
 // conditions are the query parameters of a request.
@@ -15,11 +16,12 @@ type conditions struct {
 	streaming bool    // a standby has to stream
 }
 
-// errNotEvaluated is returned for an unknown condition, such as Patroni's tags. No node meets it, or clients could be sent
-// to a node that the condition is meant to exclude.
+// errNotEvaluated is returned for one of Patroni's conditions that is not evaluated, such as a tag. No node meets it, or
+// clients could be sent to a node that the condition is meant to exclude.
 var errNotEvaluated = errors.New("expected lag, mode=write, mode=apply or replication_state=streaming")
 
-// parseConditions parses the query parameters. If a condition is given twice, both apply.
+// parseConditions parses the query parameters. If a condition is given twice, both apply. A parameter that is no condition
+// is ignored: clients add their own, for example to bypass a cache.
 func parseConditions(values url.Values) (conditions, error) {
 	q := conditions{written: values.Has("mode") && !slices.Contains(values["mode"], "apply")}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
@@ -43,7 +45,7 @@ func (q *conditions) add(name, value string) error {
 	case name == "replication_state" && value == "streaming":
 		q.streaming = true
 	case name == "mode" && (value == "write" || value == "apply"):
-	default:
+	case name == "replication_state", name == "mode", strings.HasPrefix(name, "tag_"):
 		return fmt.Errorf("the condition %q is not evaluated, %w", name+"="+value, errNotEvaluated)
 	}
 	return nil

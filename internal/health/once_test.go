@@ -6,8 +6,10 @@ import (
 	"context"
 	"encoding/json"
 	"io"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -103,11 +105,11 @@ func TestRequests(t *testing.T) {
 		"GET http://n1:8008/replica HTTP/1.1\r\n\r\n":                       503,
 		"GET http://n1:8008/primary/?lag=1 HTTP/1.1\r\n\r\n":                200,
 		"GET /primary?tag_dc=west HTTP/1.0\r\n\r\n":                         503,
-		"GET /read-only?lagg=1MB HTTP/1.0\r\n\r\n":                          503,
 		"GET /read-only?mode=writ HTTP/1.0\r\n\r\n":                         503,
 		"GET /read-only?replication_state=stopped HTTP/1.0\r\n\r\n":         503,
-		"GET /patroni?streaming HTTP/1.0\r\n\r\n":                           503,
-		"GET /metrics?lag=1 HTTP/1.0\r\n\r\n":                               503,
+		"GET /primary?_=1 HTTP/1.0\r\n\r\n":                                 200,
+		"GET /health?t=1 HTTP/1.0\r\n\r\n":                                  200,
+		"GET /metrics?t=1 HTTP/1.0\r\n\r\n":                                 200,
 		"GET /nothing HTTP/1.0\r\n\r\n":                                     404,
 		"GET /primary/../../etc/passwd HTTP/1.0\r\n\r\n":                    404,
 		"POST /restart HTTP/1.0\r\nContent-Length: 2\r\n\r\n{}":             405,
@@ -128,6 +130,25 @@ func TestRequests(t *testing.T) {
 	}
 	_, header, _ := ask(t, handler(t, primaryNode()), "PUT / HTTP/1.0\r\n\r\n")
 	require.Equal(t, "GET, HEAD, OPTIONS", header.Get("Allow"))
+}
+
+// Releases have answered these. A load balancer that is set up with one of them must not lose its nodes at an upgrade.
+func TestAParameterThatIsNoConditionChangesNoAnswer(t *testing.T) {
+	for role, node := range map[string]Snapshot{"primary": primaryNode(), "standby": standbyNode()} {
+		h := handler(t, node)
+		for _, path := range append(slices.Collect(maps.Keys(checks)), "/patroni", "/metrics") {
+			for _, method := range methods {
+				for _, asked := range []string{"?", "?lag=0&", "?lag=much&", "?mode=writ&", "?tag_dc=west&"} {
+					want, _, wantBody := ask(t, h, method+" "+path+strings.TrimRight(asked, "?&")+" HTTP/1.0\r\n\r\n")
+					for _, parameter := range []string{"_=1", "t=1&t=2", "probe", "from=http://lb/a"} {
+						code, _, body := ask(t, h, method+" "+path+asked+parameter+" HTTP/1.0\r\n\r\n")
+						require.Equal(t, want, code, "%s %s%s%s on a %s", method, path, asked, parameter, role)
+						require.Equal(t, wantBody, body)
+					}
+				}
+			}
+		}
+	}
 }
 
 // The fields are Patroni's, and none reveals anything that would help an intruder.

@@ -37,8 +37,6 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusMethodNotAllowed, "expected GET, HEAD or OPTIONS")
 	case r.URL.Path == "*": // it names no role, and a load balancer must not take every node for the primary
 		refuse(w, http.StatusServiceUnavailable, "expected a path such as /primary")
-	case r.URL.Path == "/metrics" && r.URL.RawQuery != "":
-		refuse(w, http.StatusServiceUnavailable, "expected nothing behind /metrics")
 	case r.URL.Path == "/metrics":
 		h.metrics(w, r)
 	case r.URL.Path == "/patroni":
