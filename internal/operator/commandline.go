@@ -60,7 +60,7 @@ func (c *call) branch(cmd subcommand) *cobra.Command {
 		return b
 	}
 	run := cmd.declareFlags(c, b.Flags())
-	if !slices.Contains(internalCommands, cmd.name) {
+	if needsRights(cmd.name) {
 		run = withRights(run)
 	}
 	b.RunE = func(_ *cobra.Command, args []string) error {

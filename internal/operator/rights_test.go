@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"os"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/survey"
 )
 
@@ -20,8 +22,8 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	require.NoError(t, err)
 	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
 	for _, args := range [][]string{
-		{"status"}, {"status", "--watch"}, {"status", "--output", "json"}, {"status", "--output", "prometheus"}, {"status", "--output", "nagios"},
-		{"check"}, {"history"}, {"explain"}, {"switchover", "--dry-run"}, {"restart", "--dry-run"}, {"rejoin", "--dry-run"},
+		{"status"}, {"status", "--watch"}, {"status", "--output", "prometheus"}, {"status", "--output", "nagios"},
+		{"check"}, {"switchover", "--dry-run"}, {"restart", "--dry-run"}, {"rejoin", "--dry-run"},
 	} {
 		var out bytes.Buffer
 		cmd, _ := find(args[0])
@@ -43,5 +45,33 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	require.NoError(t, err)
 	for _, uid := range []int{0, uid} {
 		require.NoError(t, survey.NewSurveyor(environ, "").MayLook(t.Context(), uid), uid)
+	}
+}
+
+// Alert hooks run as hacluster, and releases have answered them from what Pacemaker knows.
+func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
+	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	require.NoError(t, err)
+	state, err := filepath.Abs("../crm/testdata/healthy.mon.xml")
+	require.NoError(t, err)
+	nowhere := t.TempDir() // so that no query of PostgreSQL takes time, which would count as a server that does not answer
+	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
+		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
+	w := fakeTools{t, command.Variable(environ, "HA_SBIN_DIR")}
+	w.tool("crm_mon", "cat '"+state+"'")
+	w.tool("crm_node", "echo n2")
+	for line, want := range map[string]ExitCode{
+		"history": ExitWell, "history --output json": ExitWell, "explain": ExitWell, "explain n1": ExitWell, "explain --output json": ExitWell,
+		"status --output json": ExitUnknown,
+	} {
+		var stdout, stderr bytes.Buffer
+		args := strings.Fields(line)
+		cmd, _ := find(args[0])
+		c, err := parse(cmd, Process{Args: args, Environ: environ, Stdout: &stdout, Stderr: &stderr})
+		require.NoError(t, err)
+		c.uid = func() int { return 54321 }
+		require.Equal(t, want, c.runAction(t.Context(), cmd.name, c.run), "%s: %s%s", line, &stdout, &stderr)
+		require.Contains(t, stdout.String(), "n1", line)
+		require.Equal(t, want == ExitUnknown, strings.Contains(stderr.String(), "run it as root"), line)
 	}
 }
