@@ -150,6 +150,8 @@ func (j *rejoinChecker) lost(none string) string {
 func (j *rejoinChecker) notCompared() string {
 	const strangers = "the timelines of this node and of the primary have nothing in common"
 	switch {
+	case j.Stopped() && j.Data > pg.NewestMajor:
+		return fmt.Sprintf("this version of pgsqlms cannot read the WAL files of PostgreSQL %d with certainty", j.Data)
 	case j.Stopped() && j.Upstream.Compared, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
 		return ""
 	case j.Stopped():

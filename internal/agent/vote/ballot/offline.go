@@ -229,7 +229,7 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	case rejoin != "" || restored:
 		return v, errors.New("they are being replaced, or are a backup that has not run yet")
 	case !held.Read:
-		return v, errors.New("the end of the WAL was not reached in time")
+		return v, errors.New("the end of the WAL was not reached in time, or PostgreSQL is newer than this agent knows")
 	case record == nil:
 		return v, errors.New("the cluster has no record")
 	}
