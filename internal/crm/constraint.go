@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -123,13 +124,17 @@ func (c CIB) GroupOf(resource string) string {
 // Group returns the members of a group, or nil if there is no such group.
 func (c CIB) Group(name string) []string { return c.groups[name] }
 
-// Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses.
+// Addresses returns the parameter ip of each of the resources that has one, that is, their virtual addresses. An IPv6 address
+// is in its canonical form, so that it can be compared as text.
 func (c CIB) Addresses(resources []string) (found []string) {
 	r := c.reader("")
 	eachPrimitive(c.root, func(e, template *etree.Element) {
 		params := values{}
 		r.add(params, "instance_attributes", template, e)
 		if ip := params["ip"]; ip != "" && slices.Contains(resources, attr(e, "id")) {
+			if a, err := netip.ParseAddr(ip); err == nil {
+				ip = a.String()
+			}
 			found = append(found, ip)
 		}
 	})

@@ -37,6 +37,13 @@ func TestACreatedResourceIsReadBack(t *testing.T) {
 	assert.Empty(t, c.LocationsOf(r), "the constraint of a join prefers no node")
 }
 
+func TestAnAddressIsReadInItsCanonicalForm(t *testing.T) {
+	_, r, text := created(t, "pacemaker-3.9", "")
+	c, err := ParseCIB("<cib>" + strings.Replace(text, "192.0.2.10", "2001:DB8:0::0A", 1) + "</cib>")
+	require.NoError(t, err)
+	assert.Equal(t, []string{"2001:db8::a"}, c.Addresses(c.MandatoryFollowers(r)))
+}
+
 func TestRolesAreSpelledAsTheSchemaNeeds(t *testing.T) {
 	for schema, role := range map[string]string{"pacemaker-3.5": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted"} {
 		_, _, text := created(t, schema, "")

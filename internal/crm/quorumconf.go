@@ -57,6 +57,18 @@ func changesVotes(name, value string, nodes int) bool {
 	return false
 }
 
+// LinkAddresses returns the addresses or host names of all nodes' links in corosync.conf; none if that cannot be read.
+func LinkAddresses(path string) (found []string) {
+	text, _ := os.ReadFile(path)
+	for line := range strings.Lines(string(text)) {
+		name, value, _ := strings.Cut(strings.Join(strings.Fields(line), ""), ":")
+		if strings.HasPrefix(name, "ring") && strings.HasSuffix(name, "_addr") {
+			found = append(found, value)
+		}
+	}
+	return found
+}
+
 // HasQdevice reports whether corosync.conf configures a quorum device.
 func HasQdevice(path string) (bool, error) {
 	text, err := os.ReadFile(path)

@@ -101,8 +101,10 @@ func (j *checker) conninfoHosts() {
 	if j.ConninfoErr != nil {
 		return
 	}
-	hosts := strings.Split(j.Hosts, ",")
-	var left []string
+	var hosts, left []string // hosts has the node that each stands for, or ""
+	for host := range strings.SplitSeq(j.Hosts, ",") {
+		hosts = append(hosts, j.NodeAt(host))
+	}
 	for _, node := range j.others() {
 		if !slices.Contains(hosts, node) && !j.staysStandby(node) {
 			left = append(left, node)

@@ -2,7 +2,6 @@ package diagnosis
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -50,7 +49,7 @@ var siteConditions = []Condition{
 			switch {
 			case d.Site.IsPrimary():
 				return asExpected("the other site's primary answers at " + d.Site.Host)
-			case errors.Is(d.Site.Err, survey.ErrOtherCluster):
+			case d.Site.IsAstray():
 				return report(d.Site.Host+": "+console.FirstLine(d.Site.Err), "the other site's primary", "check where that address leads; pgsqlms site follow HOST changes it")
 			}
 			return reportIf(d.Site.Host != "" && d.Site.OK(), "the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
@@ -111,7 +110,7 @@ func (d *Diagnosis) isUnknownToSite(node string) bool {
 
 // siteUnreachable reports another site that has not answered. While WAL still arrives, only the lag is unknown.
 func (d *Diagnosis) siteUnreachable(address string) []Case {
-	if d.Site.Host != "" && d.Site.OK() || errors.Is(d.Site.Err, survey.ErrOtherCluster) {
+	if d.Site.Host != "" && d.Site.OK() || d.Site.IsAstray() {
 		return nil
 	}
 	why := console.FirstLine(cmp.Or(d.Site.Err, survey.ErrNotAsked))
@@ -137,7 +136,7 @@ func (d *Diagnosis) anyNodeAnswered() bool {
 // StreamingFromOutside returns the standbys that stream from no node of the cluster.
 func (d *Diagnosis) StreamingFromOutside() (nodes []string) {
 	for _, v := range d.Nodes {
-		if v.report != nil && (v.State == StateStreaming || v.State == StateCatchingUp) && !slices.Contains(d.NodeNames(), v.Upstream) {
+		if v.report != nil && (v.State == StateStreaming || v.State == StateCatchingUp) && d.NodeAt(v.Upstream) == "" {
 			nodes = append(nodes, v.Name)
 		}
 	}

@@ -260,6 +260,9 @@ func TestCheckFindsEach(t *testing.T) {
 		"move of what follows": {"constraints", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
 			f.CIB.Locations = []crm.Location{{ID: "cli-prefer-pgsql-vip", Resource: "pgsql-vip", Node: "n1", Score: crm.Infinity}}
 		}},
+		"one host, by its address": {"primary_conninfo", diagnosis.LevelError, func(f *survey.CheckFacts) {
+			f.Hosts, f.Resolved = "192.0.2.1", survey.Resolved{"n1": resolvesTo("192.0.2.1")}
+		}},
 		"one host": {"primary_conninfo", diagnosis.LevelError, func(f *survey.CheckFacts) { f.Hosts = "n1" }},
 		"leads here": {"primary_conninfo", diagnosis.LevelError, func(f *survey.CheckFacts) {
 			f.ByAddress = noAnswer(fmt.Errorf("%w: the name leads to this node itself", survey.ErrOtherCluster))

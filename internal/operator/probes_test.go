@@ -102,6 +102,7 @@ func withEachProbeFailed[F any](t *testing.T, well func(*testing.T) F) map[strin
 }
 
 func withWaits(f *survey.Survey) {
+	f.Resolved = survey.Resolved{"n1": resolvesTo("10.77.0.11")}
 	f.Waits = map[string]probe.Result[pg.Waits]{}
 	f.Configurations = map[string]probe.Result[settings.Snapshot]{}
 	for _, node := range f.NodeNames() {
@@ -124,6 +125,7 @@ func everythingAnswered(t *testing.T) survey.CheckFacts {
 var notNeeded = map[string]string{
 	"Site.Err":                  "only a standby site asks it; see TestTroubleOfAStandbySite",
 	"Site.Report.Backlog":       "the other site reports its own archiving",
+	"Resolved[n1]":              "the query of that host fails too, and is reported",
 	"ProcessesErr":              "asked only after Local has failed",
 	"ControlErr":                "asked only after Local has failed",
 	"ByAddress.Err":             "stands in for the primary's entry of Others",

@@ -1,6 +1,9 @@
 package operator
 
 import (
+	"fmt"
+	"net"
+	"net/netip"
 	"os"
 	"strings"
 	"syscall"
@@ -22,6 +25,10 @@ import (
 
 func siteReport(standby bool, end wal.LSN) survey.Answer {
 	return survey.Answer{Report: pg.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
+}
+
+func resolvesTo(address string) probe.Result[[]netip.Addr] {
+	return probe.Answered([]netip.Addr{netip.MustParseAddr(address)})
 }
 
 func (f *siteFacts) change(node string, change func(*pg.Report)) {
@@ -132,6 +139,59 @@ func TestSiteFollowPlan(t *testing.T) {
 		plan := planSite(f, siteOptions{address: c.address})
 		assert.Equal(t, c.refused, plan.Refused, says)
 		assert.Contains(t, siteSays(plan), says)
+	}
+}
+
+// The other site streams from this one, so nothing but the identity of a host keeps the primary.
+func TestSiteFollowTellsThisClusterFromAnother(t *testing.T) {
+	silent, own := noAnswer(syscall.ECONNREFUSED), noAnswer(fmt.Errorf("%w: it is the instance on n3", survey.ErrOwnServer))
+	for says, c := range map[string]struct {
+		host                     string
+		answer                   survey.Answer
+		mute                     string // a node that does not answer
+		refused, refusedIfForced bool
+	}{
+		"vip belongs to this cluster":            {"vip", silent, "", true, true},
+		"::ffff:a4d:64 belongs to this":          {"::ffff:a4d:64", silent, "", true, true},
+		"2001:DB8:0::03 belongs to this":         {"2001:DB8:0::03", silent, "", true, true},
+		"proxy: the server there belongs":        {"proxy", own, "", true, true},
+		"ring1 is an address of one of":          {"ring1", silent, "", true, false},
+		"whether typo belongs to this cluster":   {"typo", noAnswer(&net.DNSError{Err: "no such host", Name: "typo"}), "", true, false},
+		"whether closed belongs to this cluster": {"closed", noAnswer(errPgHba), "", true, false},
+		"compared with the instance on n3":       {"b2", siteReport(true, 1), "n3", true, false},
+		"compared with the instance on n1":       {"b2", siteReport(false, 1), "n1", true, false},
+		"a primary answers at b2":                {"b2", siteReport(false, 1), "n3", false, false},
+		"a primary answers at ring1":             {"ring1", siteReport(false, 1), "", false, false},
+		"stream from n1: b1":                     {"b2", silent, "", false, false},
+	} {
+		f := siteFacts{Survey: healthyCluster(t), furtherAddresses: []string{"192.0.2.3"}}
+		f.Resolved = survey.Resolved{"vip": resolvesTo("10.77.0.100"), "n3": resolvesTo("2001:db8::3"), "ring1": resolvesTo("192.0.2.3")}
+		f.change("n1", func(r *pg.Report) {
+			r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: lsn(1)}})
+		})
+		if c.mute != "" {
+			f.Others[c.mute] = noAnswer(errPgHba)
+		}
+		f.hosts = []survey.SiteAnswer{{Host: "b1", Answer: silent}, {Host: c.host, Answer: c.answer}}
+		f.Site = survey.MostTelling(f.hosts)
+		plan := planSite(f, siteOptions{address: "b1," + c.host})
+		assert.Contains(t, siteSays(plan), says)
+		assert.Equal(t, c.refused, plan.Refused, says)
+		assert.Equal(t, c.refusedIfForced, planSite(f, siteOptions{address: "b1," + c.host, force: true}).Refused, says)
+	}
+}
+
+func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) {
+	for _, sender := range []string{"n2", "192.0.2.2"} {
+		f := lostSite(t, "")
+		f.Resolved = survey.Resolved{"n2": resolvesTo("192.0.2.2")}
+		f.Site.Answer = siteReport(true, 0x300)
+		f.Site.Report.Receiver = &pg.ReceiverReport{Status: "streaming", Host: sender}
+		assert.True(t, planSite(f, siteOptions{}).Refused, "%s is another server there", sender)
+		f.change("n2", func(r *pg.Report) {
+			r.Standbys = []pg.StandbyReport{{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: lsn(0x300)}}}
+		})
+		assert.False(t, planSite(f, siteOptions{}).Refused, sender)
 	}
 }
 

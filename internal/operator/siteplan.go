@@ -38,6 +38,10 @@ type siteFacts struct {
 	following map[string]probe.Result[survey.Following]
 	version   string
 	versions  probe.Result[map[string]string]
+
+	// Of site follow.
+	hosts            []survey.SiteAnswer // of each host of the address
+	furtherAddresses []string            // see survey.FurtherAddresses
 }
 
 type sitePlanner struct {
@@ -122,11 +126,8 @@ func (p *sitePlanner) mayLose(format string, args ...any) {
 // planFollow plans to make this cluster a standby site.
 func (p *sitePlanner) planFollow() {
 	address := p.plan.Address
-	for _, host := range survey.SiteHosts(address) {
-		if p.IsOwnHost(host) {
-			p.add(diagnosis.LevelError, "other site", "", host+" belongs to this cluster", "the other site's virtual IP, or its nodes", "")
-			return
-		}
+	if p.refusesOwnHosts() {
+		return
 	}
 	p.plan.From = p.Primary
 	if p.plan.Done = p.IsStandbySite() && p.FollowedSite() == address && survey.Parameters(p.Resource).RemotePrimary == address; p.plan.Done {
@@ -135,6 +136,7 @@ func (p *sitePlanner) planFollow() {
 	p.refuseFor(func(one diagnosis.Case) bool {
 		return p.Primary != "" && one.About == p.Primary && one.Check == "managed"
 	})
+	p.checkHostsAreOthers()
 	p.checkSiteToFollow()
 	p.checkAgents()
 	p.checkConninfos()
@@ -179,22 +181,28 @@ func (p *sitePlanner) checkSiteList() {
 
 // checkHandover checks a planned change of sites: a standby outside the cluster must stream, so that it gets the primary's last WAL.
 func (p *sitePlanner) checkHandover() {
-	var outside []string
-	if primary := p.ReportOf(p.Primary); primary != nil {
-		for _, row := range primary.Standbys {
-			isNode := slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return strings.EqualFold(node, row.ApplicationName) })
-			if !isNode && row.State == "streaming" && row.Replay != nil && !row.Logical { // a WAL archiver replays nothing
-				outside = append(outside, row.ApplicationName)
-			}
-		}
-	}
-	if len(outside) > 0 {
+	if outside := p.outsideStandbysOf(p.Primary); len(outside) > 0 {
 		p.pass("other site", "it has no primary yet; these standbys outside the cluster stream from "+p.Primary+": "+strings.Join(outside, ", "))
 		return
 	}
 	p.failUnlessForced(siteText(p.Site)+", and no standby outside the cluster is known to stream from "+p.Primary,
 		"a site that streams from this one, or has a primary", p.RemedyOnPrimary("pgsqlms status, at the other site; --force demotes "+p.Primary+" all the same"))
 	p.mayLose("the commits that the other site has not received when it is promoted")
+}
+
+// outsideStandbysOf returns the standbys outside the cluster that stream from a node.
+func (p *sitePlanner) outsideStandbysOf(node string) (names []string) {
+	report := p.ReportOf(node)
+	if report == nil {
+		return nil
+	}
+	for _, row := range report.Standbys {
+		isNode := slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return strings.EqualFold(node, row.ApplicationName) })
+		if !isNode && row.State == "streaming" && row.Replay != nil && !row.Logical { // a WAL archiver replays nothing
+			names = append(names, row.ApplicationName)
+		}
+	}
+	return names
 }
 
 // checkAgents warns of agents that may not know the parameter.
@@ -220,7 +228,7 @@ func (p *sitePlanner) checkConninfos() {
 	for _, node := range p.NodeNames() {
 		switch f, err := p.facts.following[node].Get(); {
 		case err != nil:
-		case f.Names(p.plan.Address):
+		case f.NamesSite:
 			p.add(diagnosis.LevelWarning, check, node, "it names the other site, so no promotion here can be finished", "this cluster's own address", ownConninfoToDo)
 		case p.o.address == "":
 		case f.Obstacle != nil:
@@ -289,9 +297,10 @@ func (p *sitePlanner) checkSiteIsDown() {
 	}
 }
 
-// streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster.
+// streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster. The other site may know a
+// server of its own by that name, so the node must show a standby from outside.
 func (p *sitePlanner) streamsFromElsewhere(r *pg.ReceiverReport) bool {
-	return r != nil && r.Status == "streaming" && !slices.Contains(p.CIB.NodeNames, r.Host)
+	return r != nil && r.Status == "streaming" && len(p.outsideStandbysOf(p.NodeAt(r.Host))) == 0
 }
 
 // chooseTarget chooses the standby with the most WAL that may be the primary, and says what may be lost.

@@ -42,14 +42,25 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *idleWait) (found 
 	if err := surveyError(ctx, err); err != nil {
 		return found, plan, err
 	}
-	if address := siteInQuestion(&found, r.o); address != "" && (address != found.FollowedSite() || !found.Site.OK()) {
-		found.Site = r.askSite(ctx, &found, address)
+	facts := siteFacts{version: r.c.Version}
+	address := siteInQuestion(&found, r.o)
+	if address != "" && (r.o.address != "" || address != found.FollowedSite() || !found.Site.OK()) {
+		facts.hosts = r.askSite(ctx, &found, address)
+		found.Site = survey.MostTelling(facts.hosts)
 	}
-	facts := siteFacts{Survey: found, following: found.AskFollowing(ctx), version: r.c.Version, versions: r.s.AskVersions(ctx, found)}
+	if r.o.address != "" {
+		if facts.furtherAddresses, err = r.s.FurtherAddresses(); err != nil {
+			return found, plan, err
+		}
+		found.Resolve(ctx, sitePatience, append(survey.SiteHosts(address), facts.furtherAddresses...)...)
+	} else if receiver := found.Site.Report.Receiver; receiver != nil {
+		found.Resolve(ctx, sitePatience, receiver.Host)
+	}
+	facts.Survey, facts.following, facts.versions = found, found.AskFollowing(ctx, address), r.s.AskVersions(ctx, found)
 	return found, planSite(facts, r.o), surveyError(ctx, nil)
 }
 
-func (r *siteChanger) askSite(ctx context.Context, found *survey.Survey, address string) survey.SiteAnswer {
+func (r *siteChanger) askSite(ctx context.Context, found *survey.Survey, address string) []survey.SiteAnswer {
 	ctx, cancel := context.WithTimeout(ctx, sitePatience)
 	defer cancel()
 	return found.AskSite(ctx, address)
@@ -212,7 +223,7 @@ func (r *siteChanger) leadToSite(ctx context.Context) error {
 	}
 	r.say("the nodes are told to stream from %s", r.v.Address)
 	return r.awaitConninfos(ctx, "primary_conninfo does not lead to the other site", func(f survey.Following) bool {
-		return f.Site == r.v.Address || f.Site == "" && f.Names(r.v.Address)
+		return f.Site == r.v.Address || f.Site == "" && f.NamesSite
 	})
 }
 
@@ -222,7 +233,7 @@ func (r *siteChanger) leaveSite(ctx context.Context) error {
 	}
 	r.say("the nodes are told to leave %s", r.v.Address)
 	err := r.awaitConninfos(ctx, "primary_conninfo still leads to the other site", func(f survey.Following) bool {
-		return f.Site == "" && !f.Names(r.v.Address)
+		return f.Site == "" && !f.NamesSite
 	})
 	if err != nil {
 		r.v.ToDo = ownConninfoToDo + "; then pgsqlms site promote"
@@ -239,7 +250,7 @@ func (r *siteChanger) setParameter(ctx context.Context, address string) error {
 // awaitConninfos waits until primary_conninfo is as wanted on each node that tells it. The others are left to awaitStandbys.
 func (r *siteChanger) awaitConninfos(ctx context.Context, otherwise string, wanted func(survey.Following) bool) error {
 	return r.awaitCluster(ctx, applyWait, "not all nodes have done so", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		all := d.AskFollowing(ctx)
+		all := d.AskFollowing(ctx, r.v.Address)
 		left := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
 			f, err := all[node].Get()
 			return err != nil || wanted(f)

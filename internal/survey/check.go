@@ -126,6 +126,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 		return ReplicationTest{system, err}
 	})
 	asked.Wait()
+	f.Resolve(context.WithoutCancel(ctx), LookWait, strings.Split(f.Hosts, ",")...)
 	return f
 }
 

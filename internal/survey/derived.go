@@ -93,12 +93,6 @@ func (s *Survey) NodeNames() (names []string) {
 	return names
 }
 
-// IsOwnHost reports whether a host is a node of this cluster, or an address that goes with its primary.
-func (s *Survey) IsOwnHost(host string) bool {
-	own := slices.Concat(s.CIB.NodeNames, s.CIB.Addresses(s.CIB.Followers(s.Resource)))
-	return slices.ContainsFunc(own, func(name string) bool { return strings.EqualFold(name, host) })
-}
-
 // QueryableNodes returns the other nodes that are up, or whose state is unknown.
 func (s *Survey) QueryableNodes() (nodes []string) {
 	for _, name := range s.NodeNames() {

@@ -2,6 +2,9 @@ package survey
 
 import (
 	"context"
+	"errors"
+	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,6 +19,9 @@ import (
 // SiteWait is how long a survey waits for another site, which is further away than a node.
 const SiteWait = 2 * time.Second
 
+// ErrOwnServer means that an address of another site leads to an instance of this cluster.
+var ErrOwnServer = errors.New("the server there belongs to this cluster")
+
 // SiteAnswer is what answers at another site's address.
 type SiteAnswer struct {
 	Host string // of a list, the one that says most; empty if none was asked
@@ -28,6 +34,14 @@ func (a SiteAnswer) IsPrimary() bool { return a.Host != "" && a.OK() && !a.Repor
 // IsSilent reports whether no server was reached. One that refuses the login, or is starting, is not silent.
 func (a SiteAnswer) IsSilent() bool {
 	return pg.IsTransient(a.Err) && !pg.IsStartingUp(a.Err) && !pg.IsTooManyConnections(a.Err)
+}
+
+// IsUnresolved reports whether the host's name has no address here.
+func (a SiteAnswer) IsUnresolved() bool { return errors.As(a.Err, new(*net.DNSError)) }
+
+// IsAstray reports whether the host leads to a server that is not the other site's.
+func (a SiteAnswer) IsAstray() bool {
+	return errors.Is(a.Err, ErrOtherCluster) || errors.Is(a.Err, ErrOwnServer)
 }
 
 // rank orders the answers of a site's hosts by how much they suggest a primary there.
@@ -61,42 +75,79 @@ func (s *Survey) PrimaryReport(node string) *pg.Report {
 func SiteHosts(address string) []string { return strings.Split(address, ",") }
 
 // AskSite queries each host of a site as this node's WAL receiver would connect to it, for as long as ctx allows.
-func (s *Survey) AskSite(ctx context.Context, address string) SiteAnswer {
+func (s *Survey) AskSite(ctx context.Context, address string) []SiteAnswer {
+	return s.identified(s.askHosts(ctx, address))
+}
+
+func (s *Survey) askHosts(ctx context.Context, address string) (all []SiteAnswer) {
+	own, err := pg.Conninfo{}, s.Local.Err
+	if s.Instance.Instance != nil {
+		own, err = s.conninfo(ctx)
+	}
 	hosts := SiteHosts(address)
-	if s.Instance.Instance == nil {
-		return SiteAnswer{hosts[0], Answer{Err: s.Local.Err}}
+	answers := ofEach(hosts, func(host string) Answer {
+		if err != nil {
+			return Answer{Err: err}
+		}
+		return s.Ask(ctx, own.At(host))
+	})
+	for _, host := range hosts {
+		all = append(all, SiteAnswer{host, answers[host]})
 	}
-	own, err := s.conninfo(ctx)
-	if err != nil {
-		return SiteAnswer{hosts[0], Answer{Err: err}}
+	return all
+}
+
+// identified compares each answer with those of the nodes. Both sites have the same system identifier, but the postmaster's start
+// time, in microseconds, tells one server from another by whatever way it is reached.
+func (s *Survey) identified(answers []SiteAnswer) []SiteAnswer {
+	for n := range answers {
+		a := &answers[n]
+		for _, node := range s.NodeNames() {
+			switch own := s.ReportOf(node); {
+			case own == nil, a.Report.Started.IsZero():
+			case own.System != a.Report.System && a.OK():
+				a.Err = fmt.Errorf("%w: its system identifier is %s, that of %s is %s", ErrOtherCluster, a.Report.System, node, own.System)
+			case own.System == a.Report.System && own.Started.Equal(a.Report.Started):
+				a.Err = fmt.Errorf("%w: it is the instance on %s", ErrOwnServer, node)
+			}
+		}
 	}
-	answers := ofEach(hosts, func(host string) SiteAnswer { return SiteAnswer{host, s.Ask(ctx, own.At(host))} })
-	return answers[slices.MaxFunc(hosts, func(a, b string) int { return answers[a].rank() - answers[b].rank() })]
+	return answers
+}
+
+// MostTelling returns the answer of a site's hosts that most suggests a primary there.
+func MostTelling(answers []SiteAnswer) SiteAnswer {
+	if len(answers) == 0 {
+		return SiteAnswer{}
+	}
+	return slices.MaxFunc(answers, func(a, b SiteAnswer) int { return a.rank() - b.rank() })
 }
 
 // Following is what an instance says of its primary_conninfo, and of its replay.
 type Following struct {
 	Site       string    // the address to which the agent has led it; empty if there is none
-	OwnHosts   []string  // those that the administrator has named
+	NamesSite  bool      // the administrator's own primary_conninfo names a host of the site in question
 	Obstacle   error     // why the agent cannot lead it to another site
 	LastCommit time.Time // of the last transaction that it has replayed; zero if there was none since its start
 }
 
-// Names reports whether the administrator's primary_conninfo names a host of a site.
-func (f Following) Names(address string) bool {
-	return slices.ContainsFunc(SiteHosts(address), func(host string) bool { return slices.Contains(f.OwnHosts, host) })
+// AskFollowing queries each instance that has answered. address is that of the site in question.
+func (s *Survey) AskFollowing(ctx context.Context, address string) map[string]probe.Result[Following] {
+	site := SiteHosts(address)
+	return askEachInstance(ctx, s, func(ctx context.Context, conn *pg.Conn) (Following, error) {
+		f, named, err := readFollowing(ctx, conn)
+		resolved := s.Resolved.with(ctx, SiteWait, slices.Concat(site, named))
+		f.NamesSite = slices.ContainsFunc(named, func(host string) bool { return host != "" && resolved.Among(site, host) })
+		return f, err
+	})
 }
 
-// AskFollowing queries each instance that has answered.
-func (s *Survey) AskFollowing(ctx context.Context) map[string]probe.Result[Following] {
-	return askEachInstance(ctx, s, readFollowing)
-}
-
-func readFollowing(ctx context.Context, conn *pg.Conn) (f Following, err error) {
+// readFollowing also returns the hosts that the administrator has named.
+func readFollowing(ctx context.Context, conn *pg.Conn) (f Following, named []string, err error) {
 	rows, err := conn.Rows(ctx, "SELECT pg_catalog.current_setting('primary_conninfo'), "+
 		"coalesce(extract(epoch FROM pg_catalog.pg_last_xact_replay_timestamp())::bigint, 0)", 2)
 	if err != nil || len(rows) == 0 {
-		return f, err
+		return f, nil, err
 	}
 	own := conninfo.WithoutRoute(rows[0][0])
 	f.Site = conninfo.RouteOf(rows[0][0]).Primary
@@ -104,10 +155,10 @@ func readFollowing(ctx context.Context, conn *pg.Conn) (f Following, err error) 
 	if f.Obstacle = err; err == nil {
 		_, f.Obstacle = pg.Route{}.Apply(own, "")
 	}
-	f.OwnHosts = slices.Concat(SiteHosts(values["host"]), SiteHosts(values["hostaddr"]))
+	named = slices.Concat(SiteHosts(values["host"]), SiteHosts(values["hostaddr"]))
 	seconds, err := strconv.ParseInt(rows[0][1], 10, 64)
 	if seconds > 0 {
 		f.LastCommit = time.Unix(seconds, 0)
 	}
-	return f, err
+	return f, named, err
 }

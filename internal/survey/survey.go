@@ -67,6 +67,7 @@ type Survey struct {
 	Waits     map[string]probe.Result[pg.Waits] // by node
 	ByAddress Answer                            // from the address in primary_conninfo, whose node is not known
 	Site      SiteAnswer                        // from the site that this cluster follows, if it does
+	Resolved  Resolved                          // the hosts that are compared with the cluster's own
 
 	Configurations map[string]probe.Result[settings.Snapshot] // by node; see AskConfigurations
 
@@ -176,15 +177,18 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	if f.Local.OK() {
 		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })
 	}
+	var site []SiteAnswer
 	if address := f.FollowedSite(); address != "" {
 		asked.Go(func() {
 			ctx, cancel := context.WithTimeout(ctx, SiteWait)
 			defer cancel()
-			f.Site = f.AskSite(ctx, address)
+			site = f.askHosts(ctx, address)
 		})
 	}
 	f.askOtherNodes(ctx)
+	f.Resolve(ctx, LookWait, f.senders()...)
 	asked.Wait()
+	f.Site = MostTelling(f.identified(site))
 	return f, nil
 }
 

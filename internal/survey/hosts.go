@@ -1,0 +1,109 @@
+package survey
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/probe"
+)
+
+// Resolved are the IP addresses of host names, as this node resolves them. A name without an answer is compared by its spelling.
+type Resolved map[string]probe.Result[[]netip.Addr]
+
+func (r Resolved) addressesOf(host string) []netip.Addr {
+	if a, err := netip.ParseAddr(host); err == nil {
+		return []netip.Addr{a.Unmap().WithZone("")}
+	}
+	if found, err := r[host].Get(); err == nil {
+		return found
+	}
+	return nil
+}
+
+// Same reports whether two hosts have the same name, or share an address.
+func (r Resolved) Same(a, b string) bool {
+	theirs := r.addressesOf(b)
+	return strings.EqualFold(a, b) || slices.ContainsFunc(r.addressesOf(a), func(one netip.Addr) bool { return slices.Contains(theirs, one) })
+}
+
+// Among reports whether a host is the same as one of several.
+func (r Resolved) Among(hosts []string, host string) bool {
+	return slices.ContainsFunc(hosts, func(other string) bool { return r.Same(host, other) })
+}
+
+// with returns a copy that also has these hosts, as far as they resolve in time.
+func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) Resolved {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == "" || len(r.addressesOf(host)) > 0 })
+	all := Resolved{}
+	maps.Copy(all, r)
+	maps.Copy(all, ofEach(missing, func(host string) probe.Result[[]netip.Addr] {
+		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		for n := range found {
+			found[n] = found[n].Unmap().WithZone("")
+		}
+		return probe.Of(found, err)
+	}))
+	return all
+}
+
+// Resolve adds these hosts and the cluster's own to s.Resolved. If all are spelled as in the CIB, nothing is looked up.
+func (s *Survey) Resolve(ctx context.Context, wait time.Duration, hosts ...string) {
+	own := s.ownHosts()
+	if slices.ContainsFunc(hosts, func(host string) bool { return host != "" && !slices.Contains(own, host) }) {
+		s.Resolved = s.Resolved.with(ctx, wait, slices.Concat(hosts, own))
+	}
+}
+
+func (s *Survey) virtualIPs() []string { return s.CIB.Addresses(s.CIB.Followers(s.Resource)) }
+
+func (s *Survey) ownHosts() []string { return slices.Concat(s.CIB.NodeNames, s.virtualIPs()) }
+
+// IsOwnHost reports whether a host is a node of this cluster, or an address that goes with its primary.
+func (s *Survey) IsOwnHost(host string) bool { return s.Resolved.Among(s.ownHosts(), host) }
+
+// NodeAt returns the node that a host stands for; empty if there is none. A virtual IP stands for no node.
+func (s *Survey) NodeAt(host string) string {
+	if slices.Contains(s.CIB.NodeNames, host) {
+		return host
+	}
+	n := slices.IndexFunc(s.CIB.NodeNames, func(node string) bool { return s.Resolved.Same(node, host) })
+	if n < 0 || s.Resolved.Among(s.virtualIPs(), host) {
+		return ""
+	}
+	return s.CIB.NodeNames[n]
+}
+
+// senders returns the hosts from which the standbys that have answered receive WAL.
+func (s *Survey) senders() (hosts []string) {
+	for _, node := range s.NodeNames() {
+		if r := s.ReportOf(node); r != nil && r.Receiver != nil {
+			hosts = append(hosts, r.Receiver.Host)
+		}
+	}
+	return hosts
+}
+
+// FurtherAddresses returns the addresses of the nodes that the CIB does not have: those of Corosync's links, and those of this
+// machine.
+func (s Surveyor) FurtherAddresses() ([]string, error) {
+	found := append(crm.LinkAddresses(s.CorosyncFile), "0.0.0.0", "::") // a connection to these two leads to this machine
+	local, err := net.InterfaceAddrs()
+	if err != nil {
+		return nil, fmt.Errorf("this machine's addresses cannot be listed: %w", err)
+	}
+	for _, a := range local {
+		if network, isIP := a.(*net.IPNet); isIP {
+			found = append(found, network.IP.String())
+		}
+	}
+	return found, nil
+}
