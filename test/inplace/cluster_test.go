@@ -160,6 +160,12 @@ func (c cluster) awaitRefusal(reason string) {
 // cutPower takes the node's power, and waits until the others have fenced it and have a primary.
 func (c cluster) cutPower() {
 	c.t.Helper()
+	c.killAndAwaitFencing()
+	require.NoError(c.t, c.WaitReady(c.t.Context()))
+}
+
+func (c cluster) killAndAwaitFencing() {
+	c.t.Helper()
 	before, err := c.Fencings()
 	require.NoError(c.t, err)
 	require.NoError(c.t, c.KillNode(c.t.Context(), node))
@@ -170,7 +176,6 @@ func (c cluster) cutPower() {
 		}
 		return err
 	})
-	require.NoError(c.t, c.WaitReady(c.t.Context()))
 }
 
 // boot gives the node its power back, and mounts its volume before Pacemaker starts.

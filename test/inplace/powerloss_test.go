@@ -79,7 +79,7 @@ func (c cluster) repairWithAWayBack() {
 	c.boot()
 	c.awaitHalfway("pg_rewind")
 	c.run(node, "cd $data.before-rejoin-*; test -s global/pg_control; grep -rq '"+lostRow+"' pg_tblspc/*/")
-	c.cutPower()
+	c.killAndAwaitFencing()
 	c.boot()
 	c.awaitScript("the repair has ended", `pgsqlms history --output json | grep -c '"streams": true' | grep -x 2`)
 	assert.Contains(c.t, c.ReadLog(node, "/var/log/pacemaker/pacemaker.log"), "has put the data back")
