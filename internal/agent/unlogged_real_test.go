@@ -3,6 +3,7 @@
 package agent
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strings"
@@ -100,12 +101,18 @@ func TestRealUnloggedRowsOutliveACleanRestart(t *testing.T) {
 // The index has been split often, so its pages hold high numbers of the counter that the recovery sets back.
 func TestRealUnloggedGiSTIndexGoesOnWorking(t *testing.T) {
 	a := withUnlogged(t, "")
-	const fill = "INSERT INTO import (p) SELECT point(random(), random()) FROM generate_series(1, 30000)"
+	const fill = "INSERT INTO public.import (p) SELECT point(random(), random()) FROM generate_series(1, 30000)"
 	a.SQL(t, "CREATE INDEX ON import USING gist (p);"+fill)
 	asStandby(t, a, pg.Fast)
 	asStandby(t, a, pg.Fast) // before PostgreSQL 15, only the second start sets it back
 	a.Promoted(t)
-	a.SQL(t, fill)
+	conn, err := pg.New(a.Conf.Instance()).Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute) // an insert that loops ignores statement_timeout
+	defer cancel()
+	_, err = conn.Rows(ctx, fill, 0)
+	require.NoError(t, err)
 	require.Equal(t, "61000", a.SQL(t, `SET enable_seqscan = off; SET enable_bitmapscan = off;
 		SELECT count(*) FROM import WHERE p <@ box '(0,0),(1000,1000)'`))
 	a.Down(t, pg.Fast)
