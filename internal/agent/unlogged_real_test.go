@@ -142,8 +142,9 @@ func TestRealUnloggedRowsAreNotBroughtBack(t *testing.T) {
 			}
 		},
 		"if a file is missing": func(t *testing.T, a agenttest.RealInstance) {
+			dir, index := filepath.Split(a.SQL(t, "SELECT pg_relation_filepath('import_pkey')"))
 			asStandby(t, a, pg.Fast)
-			require.NoError(t, os.Remove(keptFiles(t, a)[1]))
+			require.NoError(t, os.Remove(filepath.Join(a.Conf.DataDir, dir, "pgsql_tmp.pgsqlms-unlogged", index)))
 		},
 		"if checksums were turned off": func(t *testing.T, a agenttest.RealInstance) {
 			asStandby(t, a, pg.Fast)
