@@ -49,7 +49,7 @@ func (p page) checksum(block uint32) uint16 {
 	for _, lane := range lanes {
 		sum ^= mix(mix(lane))
 	}
-	return uint16(sum%0xFFFF + 1) //nolint:gosec // at most 0xFFFF
+	return uint16(sum%0xFFFF + 1)
 }
 
 func mix(v uint32) uint32 {

@@ -70,7 +70,7 @@ func restoreHere(ctx context.Context) (moved bool, err error) {
 	if err := errors.Join(err, dirErr, serverErr); err != nil {
 		return false, err
 	}
-	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())} //nolint:gosec // IDs have 32 bits
+	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 	i := pg.New(pg.Config{BinDir: filepath.Dir(program), PGData: dataDir, User: self})
 	if err := n.fits(ctx, i); err != nil {
 		return false, err
