@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -90,4 +91,11 @@ func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 // taken from it.
 func (i *Instance) BackupLabel() (bool, error) {
 	return i.fileExists("backup_label")
+}
+
+// IsRewound reports whether pg_rewind has written backup_label, in the line that PostgreSQL reads too (read_backup_label).
+func (i *Instance) IsRewound() bool {
+	const most = 1 << 16
+	label, err := i.readFile("backup_label", most)
+	return err == nil && bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n"))
 }

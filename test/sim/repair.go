@@ -149,6 +149,7 @@ func (r *repairer) rewind(source *node) error {
 	if err := r.postgres.Rewind(n.Node, source.Node); err != nil {
 		return err
 	}
+	n.lostData = n.lostData || r.postgres.IsBaseBackup(n.Node) // the agent cannot tell a clone from a restored backup
 	n.Notef("%s has rewound the data to those of %s", r.process.Name, source.Name)
 	return nil
 }

@@ -30,7 +30,12 @@ func (rk *Keeper) Held() wal.LSN { return max(rk.state.Get().Held, rk.Stored().H
 
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
-	replaced := rk.isReplaced(ctx, control)
+	// pg_rewind removes only WAL after the fork, and the noted LSN may lie there.
+	rewound := rk.db.IsRewound()
+	if rewound && rk.Held() != election.HeldUnknown {
+		rk.lowerHeld(ctx, min(rk.Held(), control.Checkpoint))
+	}
+	replaced := !rewound && rk.server.MayBeBackup() || rk.isReplaced(ctx, control)
 	if replaced {
 		rk.state.Save(func(st *State) { st.Held = election.HeldUnknown })
 	}
@@ -43,11 +48,11 @@ func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 	})
 }
 
-// isReplaced reports whether the data is of another system, is a backup that has not run yet, or lacks WAL that it has had.
+// isReplaced reports whether the data is of another system, or lacks WAL that it has had.
 func (rk *Keeper) isReplaced(ctx context.Context, control pg.ControlData) bool {
 	held := rk.Held()
 	switch {
-	case held == election.HeldUnknown, !rk.Stored().IsAbout(control.SystemIdentifier), rk.server.MayBeBackup():
+	case held == election.HeldUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
 		return true
 	case control.Replayed().LSN >= held:
 		return false

@@ -20,10 +20,13 @@ type data struct {
 	system.Postgres
 	end      wal.LSN
 	isBackup bool
+	rewound  bool
 	upstream pg.Server
 }
 
 func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
+
+func (d *data) IsRewound() bool { return d.rewound }
 
 func (d *data) FirstServer(context.Context) (pg.Server, error) { return d.upstream, nil }
 
@@ -57,6 +60,7 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		"the same data":     {"7", func(*agenttest.Agent, *data) {}, 500},
 		"an empty instance": {"8", func(*agenttest.Agent, *data) {}, election.HeldUnknown},
 		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.HeldUnknown},
+		"rewound":           {"7", func(_ *agenttest.Agent, d *data) { d.isBackup, d.rewound, d.end = true, true, 400 }, 0},
 		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.HeldUnknown},
 		"a new system disk": {"7", func(a *agenttest.Agent, _ *data) { a.Disk = &agenttest.FakeDisk{} }, election.HeldUnknown},
 	} {

@@ -126,6 +126,8 @@ func TestRealRewindInPlace(t *testing.T) {
 	require.NoError(t, os.Remove(older))
 	require.NoError(t, p.Rewind(t.Context(), old.conninfo(), stallTest, nil))
 	require.True(t, old.layout().Filled)
+	require.True(t, old.IsRewound())
+	require.False(t, primary.IsRewound())
 	unfinished, err := p.Abandon()
 	require.True(t, unfinished && err == nil, "the data have the primary's configuration")
 

@@ -48,13 +48,12 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 		return errors.New("the source is no primary that can be reached")
 	}
 	d := n.data
-	d.system = source.system
 	start := source.checkpoint
 	for start.prev != nil && (!start.isCheckpoint() || !d.wal.holds(start)) {
 		start = start.prev
 	}
-	if start.begin < source.wal.oldest {
-		start = source.checkpoint
+	if d.rewound = start.begin >= source.wal.oldest && d.system == source.system; !d.rewound {
+		start, d.system = source.checkpoint, source.system
 	}
 	d.wal = walLog{records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed, oldest: source.wal.oldest}
 	d.histories, d.files, d.slots = maps.Clone(source.histories), maps.Clone(source.files), map[string]*slot{}

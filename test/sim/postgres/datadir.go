@@ -36,6 +36,7 @@ type dataDir struct {
 	pidFile        int // the process ID in postmaster.pid; 0 without the file
 
 	standbySignal, promoteFile, backupLabel, rejoining bool
+	rewound                                            bool // pg_rewind has written the last backup_label
 }
 
 // historyFile has no ancestors if the agent has written it, to skip a timeline.

@@ -16,6 +16,11 @@ func (i *instance) BackupLabel() (bool, error) {
 	return look(i, "BackupLabel", func() bool { return i.data.backupLabel })
 }
 
+func (i *instance) IsRewound() bool {
+	rewound, _ := look(i, "IsRewound", func() bool { return i.data.backupLabel && i.data.rewound })
+	return rewound
+}
+
 func (i *instance) StandbySignal() (bool, error) {
 	return look(i, "StandbySignal", func() bool { return i.data.standbySignal })
 }

@@ -24,6 +24,11 @@ func (c *Cluster) InitDB(m *machine.Node) {
 // IsOtherSystem reports whether a node has the instance that InitDB has made.
 func (c *Cluster) IsOtherSystem(m *machine.Node) bool { return c.on(m).data.system != systemIdentifier }
 
+// IsBaseBackup reports whether a node's data is a base backup that has not run yet.
+func (c *Cluster) IsBaseBackup(m *machine.Node) bool {
+	return c.on(m).data.backupLabel && !c.on(m).data.rewound
+}
+
 // RestoreSnapshot takes a node's data back to a moment at which its WAL ended before an LSN, and reports whether there was one.
 func (c *Cluster) RestoreSnapshot(m *machine.Node, before wal.LSN) bool {
 	n := c.on(m)
@@ -39,6 +44,7 @@ func (c *Cluster) RestoreSnapshot(m *machine.Node, before wal.LSN) bool {
 func (c *Cluster) RestoreBackup(m *machine.Node) {
 	d := c.on(m).data
 	c.RestoreSnapshot(m, d.wal.lastFlushed().end+1)
+	d.rewound = false
 	d.state, d.minRecovery, d.standbySignal, d.backupLabel = pg.StateArchiveRecovery, d.wal.last().position(), true, true
 }
 
@@ -51,7 +57,7 @@ func (d *dataDir) goBack(index int) {
 	}
 	wasPrimary := !d.standbySignal && d.checkpoint.timeline == d.newestTimeline()
 	d.wal.oldest, d.wal.damaged = min(d.wal.oldest, segmentStart(d.checkpoint.begin)), nil
-	d.files, d.slots, d.promoteFile = map[string]pg.ArchiveMark{}, map[string]*slot{}, false
+	d.files, d.slots, d.promoteFile, d.rewound = map[string]pg.ArchiveMark{}, map[string]*slot{}, false, false
 	for _, t := range slices.Collect(maps.Keys(d.histories)) {
 		if d.files[t.HistoryFile()] = pg.ArchiveDone; t > last.timeline {
 			d.removeHistory(t)
