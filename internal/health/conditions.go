@@ -20,11 +20,14 @@ type conditions struct {
 // clients could be sent to a node that the condition is meant to exclude.
 var errNotEvaluated = errors.New("expected lag, mode=write, mode=apply or replication_state=streaming")
 
-// parseConditions parses the query parameters. If a condition is given twice, both apply. A parameter that is no condition
-// is ignored: clients add their own, for example to bypass a cache.
-func parseConditions(values url.Values) (conditions, error) {
+// parseConditions parses the query parameters for a path. If a condition is given twice, both apply. A parameter that is no
+// condition is ignored: clients add their own, for example to bypass a cache. Only /readiness has the condition mode.
+func parseConditions(path string, values url.Values) (conditions, error) {
 	q := conditions{written: values.Has("mode") && !slices.Contains(values["mode"], "apply")}
 	for _, name := range slices.Sorted(maps.Keys(values)) {
+		if name == "mode" && path != "/readiness" {
+			continue
+		}
 		for _, value := range values[name] {
 			if err := q.add(name, value); err != nil {
 				return q, err

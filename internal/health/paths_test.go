@@ -39,10 +39,10 @@ func passingPaths(t *testing.T, l Snapshot, ask string) (paths []string) {
 	t.Helper()
 	values, err := url.ParseQuery(ask)
 	require.NoError(t, err)
-	q, err := parseConditions(values)
-	require.NoError(t, err)
 	l = l.At(now)
 	for _, path := range slices.Sorted(maps.Keys(checks)) {
+		q, err := parseConditions(path, values)
+		require.NoError(t, err)
 		if checks[path](l, q) {
 			paths = append(paths, path)
 		}

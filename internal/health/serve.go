@@ -63,7 +63,7 @@ func (h *Handler) check(w http.ResponseWriter, r *http.Request, is check) {
 		refuse(w, http.StatusBadRequest, "the part behind the question mark cannot be read")
 		return
 	}
-	q, err := parseConditions(values)
+	q, err := parseConditions(r.URL.Path, values)
 	if errors.Is(err, errNotEvaluated) {
 		refuse(w, http.StatusServiceUnavailable, err.Error())
 		return
