@@ -41,6 +41,9 @@ func (r *Record) IsOfOtherSystem(system string) bool {
 	return r != nil && r.System != "" && system != "" && r.System != system
 }
 
+// IsEmpty reports whether a node has neither started an instance nor seen a record, as far as its disk tells.
+func (s Stored) IsEmpty() bool { return s.System == "" && s.Record == nil && s.LastSerial == 0 }
+
 // IsAbout reports whether what a node has stored may be about the data with this system identifier. The record may know better than
 // System: a server that was upgraded and started by hand has not been through a start action.
 func (s Stored) IsAbout(system string) bool {

@@ -77,6 +77,9 @@ func (s Stored) AfterSeeing(r Record) Stored {
 	if _, outdated := s.InForce(r); outdated {
 		return s
 	}
+	if s.IsEmpty() && r.System != "" { // it may have lost its system disk; under older agents, it may never have had the file
+		s.Held = HeldUnknown
+	}
 	if s.Record == nil || s.Record.Serial != r.Serial {
 		s.VotedFor, s.FollowsOutside = s.VotedFor.without(r.LastToldToPromote()), false
 	}

@@ -30,6 +30,8 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 	return unlogged.Kept{}, nil
 }
 
+func (f *FakeInstance) IsRewound() bool { return false }
+
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
 
 func (f *FakeInstance) Control(context.Context) (pg.ControlData, error) { return pg.ControlData{}, nil }

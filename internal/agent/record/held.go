@@ -30,6 +30,11 @@ func (rk *Keeper) Held() wal.LSN { return max(rk.state.Get().Held, rk.Stored().H
 
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
+	if rk.Stored().IsEmpty() { // only the record can tell whether this node should have stored something
+		if _, err := rk.ReadBriefly(ctx); err != nil && !rk.server.MayBeBackup() {
+			return // the file stays empty, so that the next read of the record decides
+		}
+	}
 	// pg_rewind removes only WAL after the fork, and the noted LSN may lie there.
 	rewound := rk.db.IsRewound()
 	if rewound && rk.Held() != election.HeldUnknown {
@@ -40,8 +45,7 @@ func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 		rk.state.Save(func(st *State) { st.Held = election.HeldUnknown })
 	}
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
-		forgotten := s.System == "" && s.Record == nil // the node is new, or has lost its system disk
-		if s = s.ForSystem(control.SystemIdentifier); replaced || forgotten {
+		if s = s.ForSystem(control.SystemIdentifier); replaced {
 			s.Held = election.HeldUnknown
 		}
 		return s

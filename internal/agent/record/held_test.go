@@ -62,7 +62,6 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.HeldUnknown},
 		"rewound":           {"7", func(_ *agenttest.Agent, d *data) { d.isBackup, d.rewound, d.end = true, true, 400 }, 0},
 		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.HeldUnknown},
-		"a new system disk": {"7", func(a *agenttest.Agent, _ *data) { a.Disk = &agenttest.FakeDisk{} }, election.HeldUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
@@ -72,6 +71,23 @@ func TestAStartFindsReplacedData(t *testing.T) {
 			reboot(t, a)
 			assert.Equal(t, c.want, a.Records.Held())
 		})
+	}
+}
+
+// The agents of the first releases had no record file, so after an upgrade of a stopped cluster no node has one.
+func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
+	for label, want := range map[string]wal.LSN{" system=7": election.HeldUnknown, "": 0} {
+		for name, first := range map[string]func(*agenttest.Agent){
+			"a start":          func(a *agenttest.Agent) { a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"}) },
+			"a running server": func(*agenttest.Agent) {},
+		} {
+			a, c, _ := standbyOfSystem7(t)
+			a.Disk, c.Record = &agenttest.FakeDisk{}, c.Record+label
+			reboot(t, a)
+			first(a)
+			assert.NoError(t, a.Records.Refresh(t.Context()))
+			assert.Equal(t, want, a.Records.Held(), name+label)
+		}
 	}
 }
 

@@ -211,19 +211,15 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than
 // the node has acknowledged.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
-	control, err := b.db.Control(ctx)
-	if err != nil {
-		return v, err
-	}
-	b.records.CheckData(ctx, control)
 	record, err := b.records.Read(ctx)
 	if err != nil {
 		return v, err
 	}
+	control, controlErr := b.db.Control(ctx)
 	held, diskErr := b.db.WALPositionOnDisk(ctx)
 	rejoin, rejoinErr := b.db.UnfinishedRejoin()
 	restored, labelErr := b.db.BackupLabel()
-	switch err := errors.Join(diskErr, rejoinErr, labelErr); {
+	switch err := errors.Join(controlErr, diskErr, rejoinErr, labelErr); {
 	case err != nil:
 		return v, err
 	case rejoin != "" || restored:
@@ -236,6 +232,7 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	if v, err = b.voteOf(self, held); err != nil {
 		return v, err
 	}
+	b.records.CheckData(ctx, control)
 	v.Witness = true
 	v.Knowledge, err = b.records.StoreVote(ctx, record, candidate)
 	return v.Under(record, b.records.Held(), b.conf.SyncGuard), err
