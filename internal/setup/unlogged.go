@@ -12,11 +12,15 @@ import (
 
 // warnOfUnlogged says what becomes of the unlogged tables of an instance that init takes. Only a running one can name them.
 func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
-	const check, kept, manual = "unlogged", "init keeps the rows, but every switchover and failover empties", "docs/operations.md, Unlogged tables"
+	const check, manual = "unlogged", "docs/operations.md, Unlogged tables"
+	fate := "init keeps the rows, but every switchover and failover empties"
+	if unlogged.CheckVersion(p.db) != nil {
+		fate = "on this version of PostgreSQL, init empties"
+	}
 	if p.data.postmaster != 0 {
 		ctx, cancel := context.WithTimeout(ctx, connectWait)
 		defer cancel()
-		p.Checks = append(p.Checks, diagnosis.UnloggedOf(probe.Of(unlogged.ListLocal(ctx, p.db))).Findings(kept)...)
+		p.Checks = append(p.Checks, diagnosis.UnloggedOf(probe.Of(unlogged.ListLocal(ctx, p.db))).Findings(fate)...)
 		return
 	}
 	switch exist, err := unlogged.Exist(ctx, p.db); {
@@ -24,7 +28,7 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 		p.warn(check, "it is not known whether the instance has unlogged tables: "+console.FirstLine(err), "readable directories", manual)
 	case !exist:
 	case p.data.control.State == pg.StateShutDown:
-		p.warn(check, kept+" the instance's unlogged tables", "none whose rows are needed", "to have them named, start PostgreSQL and run the command again")
+		p.warn(check, fate+" the instance's unlogged tables", "none whose rows are needed", "to have them named, start PostgreSQL and run the command again")
 	default:
 		p.warn(check, "the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without init", "a clean shutdown", manual)
 	}

@@ -1,6 +1,7 @@
 package unlogged
 
 import (
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -27,14 +28,14 @@ const (
 )
 
 // resetGiST does that to the kept GiST indexes. The init fork shows the kind of a relation, and the size of a page.
-func (d database) resetGiST() error {
+func (d database) resetGiST(ctx context.Context) error {
 	for _, name := range d.files {
 		if !isNumber(name) {
 			continue
 		}
 		first, err := firstPage(filepath.Join(d.dir, name+initFork))
 		if err == nil && isGiST(first) {
-			err = resetIndex(filepath.Join(d.dir, keptDir, name), len(first))
+			err = resetIndex(ctx, filepath.Join(d.dir, keptDir, name), len(first))
 		}
 		if err != nil {
 			return err
@@ -62,7 +63,7 @@ func isGiST(p page) bool {
 }
 
 // resetIndex resets the pages in all segments of an index.
-func resetIndex(path string, pageSize int) error {
+func resetIndex(ctx context.Context, path string, pageSize int) error {
 	block := uint32(0)
 	for segment := 0; ; segment++ {
 		name := path
@@ -73,17 +74,22 @@ func resetIndex(path string, pageSize int) error {
 		if err != nil {
 			return unlessMissing(err)
 		}
-		block, err = resetSegment(f, pageSize, block)
-		if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
+		if block, err = resetSegment(ctx, f, pageSize, block); err == nil {
+			err = f.Sync()
+		}
+		if err = errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}
 }
 
 // resetSegment resets the pages of a file that begins with the given block, and returns the block after its end.
-func resetSegment(f *os.File, pageSize int, block uint32) (next uint32, err error) {
+func resetSegment(ctx context.Context, f *os.File, pageSize int, block uint32) (next uint32, err error) {
 	buffer := make([]byte, pagesPerRead*pageSize)
 	for at := int64(0); ; at += int64(len(buffer)) {
+		if err := context.Cause(ctx); err != nil {
+			return block, err
+		}
 		n, err := f.ReadAt(buffer, at)
 		if err != nil && !errors.Is(err, io.EOF) {
 			return block, err

@@ -25,6 +25,9 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	if !slices.ContainsFunc(found, func(d database) bool { return len(d.files) > 0 }) { // as on every standby
 		return keptEarlier(i)
 	}
+	if err := CheckVersion(i); err != nil {
+		return false, err
+	}
 	control, err := i.Control(ctx)
 	if err != nil {
 		return false, err
@@ -37,6 +40,15 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	}
 	err = command.AsUser(i.Config().User, func() error { return link(ctx, i.Config().DataDir, control, found) })
 	return err == nil, err
+}
+
+// CheckVersion returns walfile.ErrNewerVersion for an instance whose files are not kept, because their format may have changed.
+func CheckVersion(i *pg.Instance) error {
+	major, err := i.Version()
+	if err != nil {
+		return err
+	}
+	return walfile.CheckMajor(major)
 }
 
 // keptEarlier reports whether the files of an earlier start are still of use. What a failed promotion has left is of none.

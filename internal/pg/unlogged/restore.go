@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
@@ -24,6 +25,10 @@ const HookArgument = "restore-unlogged"
 // match its indexes. An exit code above 125 then shuts the server down (ExecuteRecoveryCommand in xlogarchive.c), and its next
 // start resets them all. Any other failure, even a missing program, leaves the promotion alone.
 var Hook = hook.Hook{Setting: "recovery_end_command", Suffix: " " + HookArgument + " %r || test ! -e " + movingFile + " || exit 126"}
+
+// prepareWait limits what comes before the first file is moved back, above all the rewriting of GiST indexes. It is half of the
+// default timeout of a promotion.
+const prepareWait = 15 * time.Second
 
 // RunHook is the body of the hook, and returns its exit code. PostgreSQL runs it in the data directory, and logs its output.
 func RunHook(ctx context.Context, restartFile string, log io.Writer) (code int) {
@@ -61,6 +66,8 @@ func runConfigured(ctx context.Context, restartFile string) error {
 
 // restoreHere moves the kept files back for the server in the working directory, if there are any.
 func restoreHere(ctx context.Context) (moved bool, err error) {
+	ctx, cancel := context.WithTimeoutCause(ctx, prepareWait, fmt.Errorf("it has taken more than %s", prepareWait))
+	defer cancel()
 	n, err := readNote(".")
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
@@ -75,7 +82,7 @@ func restoreHere(ctx context.Context) (moved bool, err error) {
 	if err := n.fits(ctx, i); err != nil {
 		return false, err
 	}
-	return true, inDatabases(i, func(dirs []string) error { return n.restore(dataDir, dirs) })
+	return true, inDatabases(i, func(dirs []string) error { return n.restore(ctx, dataDir, dirs) })
 }
 
 // fits returns an error unless the promotion continues the WAL right after the shutdown to which the files belong. The new timeline
@@ -99,8 +106,9 @@ func (n note) fits(ctx context.Context, i *pg.Instance) error {
 	return nil
 }
 
-// restore moves all files back. Whatever can fail for a cause in the files comes before the first of them is moved.
-func (n note) restore(dataDir string, dirs []string) error {
+// restore moves all files back. Whatever can fail for a cause in the files comes before the first of them is moved, and only
+// that part ends with ctx.
+func (n note) restore(ctx context.Context, dataDir string, dirs []string) error {
 	var kept []database
 	count := 0
 	for _, dir := range dirs {
@@ -116,7 +124,8 @@ func (n note) restore(dataDir string, dirs []string) error {
 		return fmt.Errorf("found %d kept files, expected %d", count, n.Files)
 	}
 	for _, d := range kept {
-		if err := d.resetGiST(); err != nil {
+		if err := d.resetGiST(ctx); err != nil {
+			err = fmt.Errorf("their GiST indexes could not be rewritten: %w", err)
 			return errors.Join(err, safefile.RemoveDurably(filepath.Join(dataDir, noteFile)))
 		}
 	}

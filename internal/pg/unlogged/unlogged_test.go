@@ -1,16 +1,20 @@
 package unlogged
 
 import (
+	"context"
 	"encoding/binary"
 	"os"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -66,7 +70,7 @@ func TestResetOfAnIndex(t *testing.T) {
 	damaged[100]++
 	require.NoError(t, os.WriteFile(path, slices.Concat(used(0), make(page, size)), 0o600))
 	require.NoError(t, os.WriteFile(path+".1", slices.Concat(used(2), damaged), 0o600))
-	require.NoError(t, resetIndex(path, size))
+	require.NoError(t, resetIndex(t.Context(), path, size))
 
 	first, err := os.ReadFile(path)
 	require.NoError(t, err)
@@ -78,4 +82,43 @@ func TestResetOfAnIndex(t *testing.T) {
 	assert.Zero(t, binary.NativeEndian.Uint64(p[p.special():]))
 	assert.Equal(t, p.checksum(2), p.storedChecksum())
 	assert.NotEqual(t, damaged.checksum(3), damaged.storedChecksum())
+}
+
+func writeFile(t *testing.T, path string, content []byte) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+	require.NoError(t, os.WriteFile(path, content, 0o600))
+}
+
+func TestNoFileOfANewerVersionIsKept(t *testing.T) {
+	dir := t.TempDir()
+	i := pg.New(pg.Config{PGData: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	writeFile(t, filepath.Join(dir, "PG_VERSION"), []byte(strconv.Itoa(walfile.NewestMajor+1)+"\n"))
+	writeFile(t, filepath.Join(dir, "base/5/16384"), nil)
+	_, err := Keep(t.Context(), i)
+	require.NoError(t, err, "without unlogged relations")
+
+	writeFile(t, filepath.Join(dir, "base/5/16384"+initFork), nil)
+	needsHook, err := Keep(t.Context(), i)
+	require.ErrorIs(t, err, walfile.ErrNewerVersion)
+	assert.False(t, needsHook)
+}
+
+func TestNoFileIsMovedBackIfAGiSTIndexTakesTooLong(t *testing.T) {
+	const size = 8192
+	root := make(page, size)
+	binary.NativeEndian.PutUint16(root[specialAt:], size-gistSpecialSize)
+	binary.NativeEndian.PutUint16(root[specialAt+2:], size) // pd_pagesize_version
+	binary.NativeEndian.PutUint16(root[size-2:], gistPageID)
+	dataDir := t.TempDir()
+	dir := filepath.Join(dataDir, "base/5")
+	writeFile(t, filepath.Join(dir, "16384"+initFork), root)
+	writeFile(t, filepath.Join(dir, keptDir, "16384"), root)
+	writeFile(t, filepath.Join(dataDir, noteFile), nil)
+
+	ctx, cancel := context.WithTimeout(t.Context(), 0)
+	defer cancel()
+	require.ErrorIs(t, note{Files: 1}.restore(ctx, dataDir, []string{dir}), context.DeadlineExceeded)
+	for _, path := range []string{filepath.Join(dir, "16384"), filepath.Join(dataDir, noteFile), filepath.Join(dataDir, movingFile)} {
+		assert.NoFileExists(t, path)
+	}
 }

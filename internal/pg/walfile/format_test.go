@@ -37,6 +37,7 @@ func TestANewerVersionHasNoCertainEnd(t *testing.T) {
 		assert.Equal(t, w.at(), end.LSN, "what has a right checksum is there")
 		assert.Equal(t, !c.newer, errors.Is(errs["End"], ErrEnd), "%+v", c)
 		_, _, errs["CopiedEnd"] = d.CopiedEnd(t.Context(), w.ends[0], Copied{})
+		_, errs["RecordEnd"] = d.RecordEnd(t.Context(), w.ends[0])
 		_, errs["CrashEnd"] = d.CrashEnd(t.Context(), 0, w.ends[0])
 		_, _, errs["LastFile"] = d.LastFile(t.Context(), size)
 		if c.major <= NewestMajor {

@@ -1,6 +1,7 @@
 package walfile
 
 import (
+	"cmp"
 	"context"
 
 	"pgsqlms/internal/wal"
@@ -12,5 +13,5 @@ func (d Dir) RecordEnd(ctx context.Context, begin wal.LSN) (wal.LSN, error) {
 	defer files.close()
 	r := &recordReader{page: files.page, segment: d.Segment, at: begin}
 	err := r.next()
-	return r.at, err
+	return r.at, cmp.Or(CheckMajor(d.Major), r.format.check(), err)
 }
