@@ -22,7 +22,7 @@ type setupFlags struct {
 
 func (s *setupFlags) declare(f *pflag.FlagSet) {
 	s.flags(f, "print every file and command, and do nothing")
-	f.Func("clients", "`networks` from which any role may log in with its password, as in 192.0.2.0/24,2001:db8::/64", func(text string) error {
+	f.Func("clients", "all `networks` whose clients may log in, as in 192.0.2.0/24,2001:db8::/64; drops earlier ones", func(text string) error {
 		for part := range strings.SplitSeq(text, ",") {
 			network, err := netip.ParsePrefix(strings.TrimSpace(part))
 			if err != nil {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/pg/conftext"
 )
@@ -63,6 +64,9 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 		}
 		p.warn(check, path+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
 			"if they do not, add the rule yourself, and reload PostgreSQL")
+	}
+	if len(planned.removed) > 0 {
+		text += ", and remove the rules for " + strings.Join(planned.removed, ", ")
 	}
 	return edit{text: text, path: path, mode: 0o600, shown: showBlock(path, block, place, linesOf(planned.rules)), change: func(old string) (string, error) {
 		_, changed, err := rewrite(old)

@@ -49,6 +49,7 @@ func (f hbaFile) all() []conftext.Rule { return slices.Concat(f.above, f.inside,
 type admission struct {
 	rules    []conftext.Rule
 	withheld []withheld
+	removed  []string // the networks that lose a rule
 }
 
 // withheld is a node or network that gets no rule, because that might undo a decision of the administrator.

@@ -118,3 +118,14 @@ func TestALaterRunKeepsTheRulesForTheClients(t *testing.T) {
 		})
 	}
 }
+
+func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
+	const stays = "host all all 10.1.0.0/16 md5\nhost all all 10.4.0.0/16 reject\n"
+	for rules, want := range map[string]string{
+		stays: "let clients log in",
+		stays + "host a all 10.2.0.0/16 md5\nhost b all 10.2.0.0/16 md5\nhost all all fd00::/64 md5\n": "let clients log in, and remove the rules for 10.2.0.0/16, fd00::/64",
+	} {
+		on := hbaOccasion{text: "# BEGIN pgsqlms clients\n" + rules + "# END pgsqlms clients\n"}
+		assert.Equal(t, want, newPlanner(t).clientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].text)
+	}
+}

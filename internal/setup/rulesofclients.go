@@ -16,8 +16,14 @@ func admitClients(f hbaFile, networks []netip.Prefix, first bool) (admission, er
 	} else if model == nil {
 		model = usualIn(f, clientRules)
 	}
+	var removed []string
+	for _, r := range f.inside {
+		if isWithdrawn(r, networks) && !slices.Contains(removed, r.Address) {
+			removed = append(removed, r.Address)
+		}
+	}
 	f.inside = slices.DeleteFunc(f.inside, func(r conftext.Rule) bool { return isWithdrawn(r, networks) })
-	a := admission{rules: f.inside}
+	a := admission{rules: f.inside, removed: removed}
 	for _, network := range networks {
 		if slices.ContainsFunc(a.rules, func(r conftext.Rule) bool { own, _ := r.Network(); return r.Allows() && own == network }) {
 			continue
