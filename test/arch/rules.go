@@ -50,7 +50,7 @@ var mayImport = map[string][]string{
 
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
 
-	"internal/recordfile": {"internal/past", "internal/election", "internal/command"},
+	"internal/recordfile": {"internal/past", "internal/election", "internal/wal", "internal/command"},
 
 	"internal/pool": {"internal/libpq", "internal/command", "internal/pg"},
 

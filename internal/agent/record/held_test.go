@@ -137,7 +137,7 @@ func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
 
 func TestAPromotedNodeHoldsWhatItHasFlushed(t *testing.T) {
 	a, _, _ := standbyOfSystem7(t)
-	a.Remember(func(m *assembly.ActionState) { m.RecordState.Held = election.HeldUnknown })
+	a.Remember(func(m *assembly.ActionState) { m.Held = election.HeldUnknown })
 	primary := pg.Status{Current: wal.Position{Timeline: 3, LSN: 400}, Flush: 300}
 	a.Records.NoteHeld(t.Context(), primary)
 	assert.Equal(t, election.HeldUnknown, a.Records.Held(), "started by hand")
