@@ -18,7 +18,7 @@ type Attempt struct {
 
 	checkedAt       time.Time // the last check for obstacles
 	startupActivity activity  // of the startup process
-	endedPIDs       []int     // the sessions whose queries were cancelled
+	endedPIDs       []int     // the processes whose query or command was ended
 }
 
 // Close closes the connection, if there is one.

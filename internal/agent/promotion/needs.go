@@ -13,6 +13,7 @@ import (
 type Postgres interface {
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
+	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSlotSync(w pg.Worker) error
 	NewestTimeline() (newest wal.Timeline, err error)
 	PostmasterStatus() pg.PostmasterStatus

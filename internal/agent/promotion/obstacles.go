@@ -12,9 +12,9 @@ import (
 )
 
 // A standby that is told to promote first replays the WAL that it has. It waits for restore_command, which it calls for more WAL
-// and for newer timelines, and for queries that conflict with recovery. Neither wait has a timeout unless the administrator has
-// set one, and the cluster has no primary meanwhile. The election has already proved that this node holds every acknowledged
-// commit, so each is waited for only until it is seen to hang.
+// and for newer timelines, for queries that conflict with recovery, and from PostgreSQL 19 on for an answer from each of its
+// processes. No such wait has a timeout unless the administrator has set one, and the cluster has no primary meanwhile. The
+// election has already proved that this node holds every acknowledged commit, so each is waited for only until it is seen to hang.
 
 const (
 	// replayRate is a low estimate of the bytes that PostgreSQL replays in a second. A restarted standby replays again from its
@@ -53,8 +53,41 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 		return p.restartWithoutArchive(ctx, a, w)
 	case waitsForQueries(w) && idle >= conflictTimeout:
 		p.endConflicts(ctx, a, idle)
+	case idle >= conflictTimeout && p.waitsAtBarrier(ctx, a):
+		p.endConflicts(ctx, a, idle)
+		p.endArchiveCommand(a)
 	}
 	return nil
+}
+
+func (p *Promoter) waitsAtBarrier(ctx context.Context, a *Attempt) bool {
+	if a.Conn == nil {
+		return false
+	}
+	waits, err := a.Conn.WaitsAtBarrier(ctx)
+	if err != nil {
+		p.log.Infof("it is not known whether the promotion waits for another process: %v", err)
+	}
+	return waits
+}
+
+// endArchiveCommand ends the archive_command of a standby with archive_mode=always, and kills it the second time. The next
+// archiver tries the file again.
+func (p *Promoter) endArchiveCommand(a *Attempt) {
+	workers, _ := p.db.Workers()
+	for _, w := range workers {
+		if w.Kind != pg.Archiver || len(w.Programs) == 0 {
+			continue
+		}
+		again := slices.Contains(a.endedPIDs, w.PID)
+		if !again {
+			p.log.Warnf("the promotion of %s is held up by archive_command (%s): it is ended", p.conf.DataDir, w.Names())
+		}
+		if err := p.db.EndPrograms(w, again); err != nil {
+			p.log.Warnf("%v", err)
+		}
+		a.endedPIDs = append(a.endedPIDs, w.PID)
+	}
 }
 
 // endSlotSync ends the processes that synchronize logical slots from the old primary. The promotion would end them, too, but

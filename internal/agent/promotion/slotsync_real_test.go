@@ -27,22 +27,36 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 		t.Run(waiter, func(t *testing.T) {
 			a := agenttest.RealAgent(t, "wal_level = logical\nhot_standby_feedback = on\nprimary_slot_name = 'b'\n")
 			a.Since(t, pg.SlotSyncMajor, "logical slots are copied")
+			a.Promoted(t) // from 19 on, slots are copied only if the WAL says that logical decoding is on
 			a.Down(t, pg.Fast)
 			start(a, t)
 			require.Eventually(t, func() bool {
 				return a.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE backend_type = '"+waiter+"' AND wait_event LIKE 'Libpqwalreceiver%'") == "1"
 			}, time.Minute, timing.PollInterval)
 
-			ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-			defer cancel()
-			conn, err := a.DB.Connect(ctx)
-			require.NoError(t, err)
-			attempt := &promotion.Attempt{Conn: conn}
-			defer attempt.Close()
-			require.NoError(t, a.Promoter.Order(ctx, attempt))
-			require.NoError(t, a.Promoter.AwaitWrites(ctx, attempt))
+			promotesInTime(a, t)
 		})
 	}
+}
+
+func promotesInTime(a agenttest.RealInstance, t *testing.T) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	conn, err := a.DB.Connect(ctx)
+	require.NoError(t, err)
+	attempt := &promotion.Attempt{Conn: conn}
+	defer attempt.Close()
+	require.NoError(t, a.Promoter.Order(ctx, attempt))
+	require.NoError(t, a.Promoter.AwaitWrites(ctx, attempt))
+}
+
+// inBackground runs psql until the test ends.
+func inBackground(a agenttest.RealInstance, t *testing.T, text string) {
+	go command.Run(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"},
+		Env: []string{"PGHOST=" + a.Conf.Host}, User: &a.Conf.User,
+	})
 }
 
 // syncsByWorker starts a standby whose primary accepts connections and never answers.
@@ -63,19 +77,13 @@ func syncsBySession(a agenttest.RealInstance, t *testing.T) {
 	primary := a.Copied(t)
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
-	inBackground := func(i agenttest.RealInstance, text string) {
-		go command.Run(t.Context(), command.Cmd{
-			Path: filepath.Join(i.Conf.BinDir, "psql"), Args: []string{"-XAtqc", text, "postgres"},
-			Env: []string{"PGHOST=" + i.Conf.Host}, User: &i.Conf.User,
-		})
-	}
-	inBackground(primary, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")
+	inBackground(primary, t, "SET allow_system_table_mods = on; ALTER VIEW pg_replication_slots SET (security_barrier); SELECT pg_sleep(100)")
 	require.Eventually(t, func() bool {
 		return primary.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'PgSleep'") == "1"
 	}, time.Minute, timing.PollInterval)
 	a.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 dbname=postgres'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	inBackground(a, "SELECT pg_sync_replication_slots()")
+	inBackground(a, t, "SELECT pg_sync_replication_slots()")
 	require.Eventually(t, func() bool {
 		return primary.SQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock'") == "1"
 	}, time.Minute, timing.PollInterval)

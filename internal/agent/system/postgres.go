@@ -176,6 +176,7 @@ type Conn interface {
 	MemberSlots(ctx context.Context) (m pg.MemberSlots, err error)
 	Status(ctx context.Context) (pg.Status, error)
 	SwitchSegment(ctx context.Context) error
+	WaitsAtBarrier(ctx context.Context) (bool, error)
 	SwitchSegmentIfSynchronous(ctx context.Context) error
 	CommitsWaitFrom(ctx context.Context) (wal.LSN, error)
 }

@@ -310,4 +310,6 @@ func (c *conn) EndConflict(ctx context.Context, _ pg.Session, _ bool) error {
 	return c.query(ctx, "EndConflict", "")
 }
 
+func (c *conn) WaitsAtBarrier(context.Context) (bool, error) { return false, nil }
+
 func (c *conn) EndSlotSyncSessions(context.Context) (bool, error) { return false, nil }
