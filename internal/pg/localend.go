@@ -22,6 +22,14 @@ const shutdownEndWait = 500 * time.Millisecond
 // replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package walfile
 // does not know, it returns how far it got; if nothing can be read, the known position.
 func (i *Instance) localEnd(ctx context.Context, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
+	return i.localEndBy(ctx, walfile.Dir.End, known, segmentBytes)
+}
+
+// endReader is a method of walfile.Dir that reads to the end of the WAL.
+type endReader func(walfile.Dir, context.Context, wal.LSN) (wal.Position, error)
+
+// localEndBy is localEnd with the given reader.
+func (i *Instance) localEndBy(ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
 	ctx, cancel := context.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	end = known.End
@@ -29,7 +37,7 @@ func (i *Instance) localEnd(ctx context.Context, known WALPosition, segmentBytes
 		return end, false
 	}
 	err := i.asUser(func() error {
-		found, err := i.walDir(i.newestFrom(known.Replayed), segmentBytes).End(ctx, known.Replayed.LSN)
+		found, err := reader(i.walDir(i.newestFrom(known.Replayed), segmentBytes), ctx, known.Replayed.LSN)
 		if found.LSN > end.LSN {
 			end = found
 		}

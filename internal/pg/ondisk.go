@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -50,7 +51,7 @@ func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.H
 // endAfter is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
 // next timeline has the same LSNs and is no divergence.
 func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
-	end, read := i.localEnd(ctx, WALPosition{End: fork, Replayed: fork}, segmentBytes)
+	end, read := i.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}

@@ -92,4 +92,8 @@ func TestRealLongWALIsReadAtTheFork(t *testing.T) {
 	require.False(t, left)
 	_, left = record.DivergedAt(h, old.Divergence.EndPastFork(t.Context(), &record, h, held))
 	require.True(t, left)
+
+	// Both wrote a timeline 2 of their own, so only by chance does a record end at the fork. None ends at this position.
+	fork.LSN += 4
+	require.Greater(t, old.DB.EndAfter(t.Context(), fork, record.LatestHistory()).LSN, fork.LSN)
 }

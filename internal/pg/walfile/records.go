@@ -176,9 +176,18 @@ func roundUp(at wal.LSN, unit uint64) wal.LSN {
 	return wal.LSN((uint64(at) + unit - 1) / unit * unit)
 }
 
-// seek moves to the end of the record that ends at end, reading from the first record of a segment. That gives it the record's
-// start, without which a leftover record could be taken for the next one.
+// seek moves to the end of the record that ends at end.
 func (r *recordReader) seek(end wal.LSN) error {
+	err := r.reach(end)
+	if err == nil && r.at > end {
+		return ErrEnd // this is not the WAL that was replayed
+	}
+	return err
+}
+
+// reach moves to the end of the record that holds the last byte before end, reading from the first record of a segment. That gives
+// it the record's start, without which a leftover record could be taken for the next one.
+func (r *recordReader) reach(end wal.LSN) error {
 	first, err := r.firstBefore(end)
 	if err != nil {
 		return err
@@ -188,9 +197,6 @@ func (r *recordReader) seek(end wal.LSN) error {
 		if err := r.next(); err != nil {
 			return err
 		}
-	}
-	if r.at > end {
-		return ErrEnd // this is not the WAL that was replayed
 	}
 	return nil
 }

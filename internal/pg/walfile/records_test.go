@@ -147,6 +147,8 @@ func TestRecordsAreSought(t *testing.T) {
 			require.Equal(t, w.ends[n:], readEnds(r))
 		}
 		require.ErrorIs(t, r.seek(w.ends[n]-4), ErrEnd, "no record ends there")
+		require.NoError(t, r.reach(w.ends[n]-4))
+		require.Equal(t, w.ends[n:], readEnds(r), "a fork of another server's WAL may be there")
 	})
 }
 

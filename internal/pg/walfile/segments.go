@@ -35,8 +35,13 @@ type segmentFiles struct {
 // end returns the end of the last complete record after replayed, with its timeline. The error says why reading stopped, and is
 // ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is a different one.
 func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
+	return f.endFrom((*recordReader).seek, replayed)
+}
+
+// endFrom is end with the given way to find the first record.
+func (f *segmentFiles) endFrom(find func(*recordReader, wal.LSN) error, from wal.LSN) (wal.Position, error) {
 	r := &recordReader{page: f.page, segment: f.segment}
-	err := r.seek(replayed)
+	err := find(r, from)
 	if err != nil {
 		return wal.Position{}, fmt.Errorf("the log replayed is not there: %s", err) //nolint:errorlint // it is no end
 	}

@@ -31,6 +31,13 @@ func (d Dir) End(ctx context.Context, from wal.LSN) (wal.Position, error) {
 	return files.end(from)
 }
 
+// EndAfter is End for a position in another server's WAL. If the two have diverged before it, it may be in the middle of a record.
+func (d Dir) EndAfter(ctx context.Context, from wal.LSN) (wal.Position, error) {
+	files := d.files(ctx)
+	defer files.close()
+	return files.endFrom((*recordReader).reach, from)
+}
+
 // CrashEnd returns where a crash recovery that starts at redo would end. system is the system identifier that the page headers
 // must have. The timeline of the result is not set.
 func (d Dir) CrashEnd(ctx context.Context, system uint64, redo wal.LSN) (CrashEnd, error) {
