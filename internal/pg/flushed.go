@@ -22,7 +22,7 @@ const receiverPollInterval = 5 * time.Millisecond
 // receivesSQL checks for a row in pg_stat_wal_receiver, which exists while the receiver is connected. Any role can see that.
 // The receiver of a cascading standby does not count: it stays connected, and gets only what its upstream has flushed.
 const receivesSQL = `
-SELECT EXISTS (SELECT FROM pg_catalog.pg_stat_wal_receiver) AND NOT EXISTS (
+SELECT EXISTS (SELECT FROM ` + connectedReceiverSQL + `) AND NOT EXISTS (
          SELECT FROM pg_catalog.pg_settings
          WHERE name = 'primary_conninfo' AND pg_catalog.strpos(setting, '` + conninfo.UpstreamMark + `') > 0),
        (pg_catalog.pg_control_system()).system_identifier`

@@ -128,7 +128,7 @@ SELECT role.standby,
        pg_catalog.current_setting('pgsqlms.settings', true),
        pg_catalog.current_setting('pgsqlms.settings_refused', true),
        ` + applyDelaySQL + `
-FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
+FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
        extract(epoch FROM write_lag), extract(epoch FROM flush_lag), extract(epoch FROM replay_lag),

@@ -37,6 +37,10 @@ type Status struct {
 	ActualAddress *ActualAddress
 }
 
+// connectedReceiverSQL is pg_stat_wal_receiver without a receiver that is still connecting, which is listed from PostgreSQL 19 on.
+// A role that may not read the status gets that row, too.
+const connectedReceiverSQL = `(SELECT * FROM pg_catalog.pg_stat_wal_receiver WHERE status IS DISTINCT FROM 'connecting') AS receiver`
+
 // Receiver is a standby's WAL receiver.
 type Receiver struct {
 	Status   string       // "starting", "streaming", "waiting", "restarting", "stopping"
@@ -97,7 +101,7 @@ SELECT role.standby,
        pg_catalog.current_setting('max_wal_senders') = '0',
        ` + applyDelaySQL + `,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
-FROM role LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby;
+FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
 FROM pg_catalog.pg_stat_replication
 ORDER BY application_name, pid;

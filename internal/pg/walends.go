@@ -43,7 +43,7 @@ SELECT role.standby,
        (pg_catalog.pg_control_system()).system_identifier
 FROM role CROSS JOIN received
 CROSS JOIN pg_catalog.pg_control_checkpoint() AS checkpoint CROSS JOIN pg_catalog.pg_control_recovery() AS recovery
-LEFT JOIN pg_catalog.pg_stat_wal_receiver AS receiver ON role.standby`
+LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby`
 
 func (c *Conn) walEnds(ctx context.Context) (w walEnds, err error) {
 	r, err := c.single(ctx, walEndsSQL, 12)
