@@ -9,7 +9,7 @@ import (
 )
 
 // Newest is the latest major version whose keywords are known here. For a later version, unknown keywords are accepted.
-const Newest = 18
+const Newest = 19
 
 // keyword is an entry of libpq's table PQconninfoOptions.
 type keyword struct {
@@ -42,6 +42,7 @@ var keywords = map[string]keyword{
 	"load_balance_hosts":        {variable: "PGLOADBALANCEHOSTS", since: 16},
 	"max_protocol_version":      {variable: "PGMAXPROTOCOLVERSION", since: 18},
 	"min_protocol_version":      {variable: "PGMINPROTOCOLVERSION", since: 18},
+	"oauth_ca_file":             {variable: "PGOAUTHCAFILE", since: 19},
 	"oauth_client_id":           {since: 18},
 	"oauth_client_secret":       {since: 18},
 	"oauth_issuer":              {since: 18},
@@ -56,6 +57,7 @@ var keywords = map[string]keyword{
 	"scram_client_key":          {since: 18},
 	"scram_server_key":          {since: 18},
 	"service":                   {variable: "PGSERVICE"},
+	"servicefile":               {since: 19}, // addService reads PGSERVICEFILE, which is older
 	"ssl_max_protocol_version":  {variable: "PGSSLMAXPROTOCOLVERSION", since: 13},
 	"ssl_min_protocol_version":  {variable: "PGSSLMINPROTOCOLVERSION", since: 13},
 	"sslcert":                   {variable: "PGSSLCERT"},

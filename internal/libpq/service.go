@@ -80,7 +80,7 @@ func (c Client) readSection(path string, f file, name string, values Values) (fo
 			return true, fmt.Errorf("%s, line %d: a service that is looked up by LDAP is not supported", path, n+1)
 		default:
 			keyword, value, assigned := strings.Cut(line, "=")
-			if !assigned || keyword == "service" || !c.knows(keyword) {
+			if !assigned || keyword == "service" || keyword == "servicefile" || !c.knows(keyword) {
 				return true, refusef("%s, line %d: expected keyword=value, with a keyword of libpq other than service, and no blank before =", path, n+1)
 			}
 			values.setDefault(keyword, value)
