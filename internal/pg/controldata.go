@@ -96,6 +96,9 @@ const (
 // exiting with 0.
 const crcWarning = "crc checksum does not match"
 
+// versionWarning replaces it from 19 on if the file's version number is wrong, as in a file of zeros.
+const versionWarning = "created with a different version of postgresql, or it is corrupt"
+
 // tornReads is how often pg_control is reread after a wrong checksum. The server may be writing it, which is not atomic for a
 // reader.
 const (
@@ -138,7 +141,8 @@ func (i *Instance) controlOnce(ctx context.Context) (ControlData, error) {
 }
 
 func warnsOfCRC(output string) bool {
-	return strings.Contains(strings.ToLower(output), crcWarning)
+	output = strings.ToLower(output)
+	return strings.Contains(output, crcWarning) || strings.Contains(output, versionWarning)
 }
 
 // ParseControlData parses what pg_controldata prints under LC_ALL=C. Lines are found by their labels; a label that is missing,
