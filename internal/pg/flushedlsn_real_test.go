@@ -13,7 +13,7 @@ func TestRealFilesReachTheFlushedLSNAfterACrash(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
-	primary.sql("CREATE TABLE long AS SELECT pg_logical_emit_message(true, 'x', repeat('x', 3000000))")
+	primary.sql("CREATE TABLE public.long AS SELECT pg_logical_emit_message(true, 'x', repeat('x', 3000000))")
 	committed := primary.status().Flush
 	standby.wait("it has the commit", func() bool { return standby.status().Flushed() >= committed })
 	system := primary.held().System

@@ -20,6 +20,7 @@ import (
 
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/wal"
 )
 
 // These tests start real servers. They run as root, because acting as another
@@ -43,6 +44,29 @@ func since(t *testing.T, major int, what string) {
 	if here.Major < major {
 		t.Skipf("PostgreSQL %d: %s from %d on", here.Major, what, major)
 	}
+}
+
+// printed returns an LSN as the server writes it in a message.
+func printed(lsn wal.LSN) string {
+	if here.Major >= 19 {
+		return fmt.Sprintf("%X/%08X", uint64(lsn>>32), uint32(lsn))
+	}
+	return lsn.String()
+}
+
+// emptyBinDir makes a directory for programs below top, from which a copy of the server finds its libraries and shared files.
+func emptyBinDir(t *testing.T, top string) string {
+	t.Helper()
+	original := must(filepath.EvalSymlinks(here.Bin))
+	root, bin, share := filepath.Dir(original), "bin", "share"
+	if n := strings.Index(original, "/usr/lib/postgresql/"); n >= 0 { // Debian's layout, which may be unpacked anywhere
+		root, bin, share = original[:n+1], original[n+1:], "usr/share"
+	}
+	require.NoError(t, os.MkdirAll(filepath.Join(top, bin), 0o755))
+	for _, dir := range []string{filepath.Join(bin, "../lib"), share} {
+		require.NoError(t, os.Symlink(filepath.Join(root, dir), filepath.Join(top, dir)))
+	}
+	return filepath.Join(top, bin)
 }
 
 // server is an instance with a directory of its own.

@@ -29,9 +29,13 @@ func TestRealTheServerReadsALiteralAsItsText(t *testing.T) {
 	conn, err := newPrimary(t).start().Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
+	standard := []string{"on", "off"}
+	if here.Major >= 19 { // it cannot be turned off any more
+		standard = standard[:1]
+	}
 	rapid.Check(t, func(r *rapid.T) {
 		text := rapid.StringOf(rapid.SampledFrom([]rune("an0'\"\\;-$ \n\rä"))).Draw(r, "text")
-		_, err := conn.query(t.Context(), "SET standard_conforming_strings = "+rapid.SampledFrom([]string{"on", "off"}).Draw(r, "standard"))
+		_, err := conn.query(t.Context(), "SET standard_conforming_strings = "+rapid.SampledFrom(standard).Draw(r, "standard"))
 		require.NoError(r, err)
 		row, err := conn.single(t.Context(), "SELECT encode(convert_to("+Literal(text)+", 'UTF8'), 'hex')", 1)
 		require.NoError(r, err)

@@ -100,7 +100,7 @@ func TestRealExitReasonWaitsForTheLoggingCollector(t *testing.T) {
 	require.NoError(t, err)
 	s.wait("it takes connections", func() bool { return s.PostmasterStatus() == StatusReady })
 	var collector int
-	s.wait("the collector has its title", func() bool { collector = s.titled("logger"); return collector != 0 })
+	s.wait("the collector has its title", func() bool { collector = max(s.titled("logger"), s.titled("syslogger")); return collector != 0 })
 	s.freeze(collector)
 	log, err := os.OpenFile(s.data("log/server.log"), os.O_APPEND|os.O_WRONLY, 0)
 	require.NoError(t, err)

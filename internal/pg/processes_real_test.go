@@ -329,13 +329,9 @@ func TestRealOtherProgramsInTheDataDirectory(t *testing.T) {
 // An upgrade replaces the program of a running server.
 func TestRealReplacedProgram(t *testing.T) {
 	top := t.TempDir()
-	bin := filepath.Join(top, "bin")
-	require.NoError(t, os.Mkdir(bin, 0o755))
+	bin := emptyBinDir(t, top)
 	for _, dir := range []string{top, filepath.Dir(top)} {
 		require.NoError(t, os.Chmod(dir, 0o755))
-	}
-	for _, dir := range []string{"lib", "share"} { // which some builds look for beside the program
-		require.NoError(t, os.Symlink(filepath.Join(filepath.Dir(here.Bin), dir), filepath.Join(top, dir)))
 	}
 	out, err := exec.Command("cp", filepath.Join(here.Bin, "postgres"), filepath.Join(bin, "postgres")).CombinedOutput()
 	require.NoError(t, err, string(out))

@@ -36,8 +36,7 @@ func TestRealArchiveCommandOfAnAdministrator(t *testing.T) {
 	require.Equal(t, s.file("data")+" "+here.User.Home+" \n", string(seen))
 }
 
-// speakGerman makes servers started from now on log in German. Every machine has the locale C.UTF-8, and gettext honours
-// LANGUAGE for it.
+// speakGerman makes servers started from now on log in German. The locale is a link to C.UTF-8, which every machine has.
 func (s *server) speakGerman() {
 	s.t.Helper()
 	config, err := exec.Command(filepath.Join(here.Bin, "pg_config"), "--configure").Output()
@@ -46,7 +45,12 @@ func (s *server) speakGerman() {
 		s.t.Skip("this PostgreSQL was built without translations")
 	}
 	s.t.Setenv("LANGUAGE", "de")
-	s.configure("lc_messages = 'C.UTF-8'")
+	plain := must(filepath.Glob("/usr/lib/locale/C.*")) // newer C libraries translate nothing under that name
+	require.NotEmpty(s.t, plain)
+	if err := os.Symlink(plain[0], "/usr/lib/locale/de_AT.utf8"); !os.IsExist(err) {
+		require.NoError(s.t, err)
+	}
+	s.configure("lc_messages = 'de_AT.UTF-8'")
 }
 
 // Refusals are understood in another language: removed WAL, and a slot that is missing, in use or logical.
@@ -123,17 +127,13 @@ func TestRealLinkedSecrets(t *testing.T) {
 // A server under the name that EDB gives it is started, known and stopped.
 func TestRealServerOfAnotherName(t *testing.T) {
 	s := newPrimary(t)
-	bin := s.file("bin")
-	require.NoError(t, os.Mkdir(bin, 0o755))
+	bin := emptyBinDir(t, s.file("edb"))
 	text, err := os.ReadFile(filepath.Join(here.Bin, "postgres"))
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "edb-postgres"), text, 0o755))
 	for _, name := range []string{"pg_ctl", "pg_controldata"} {
 		require.NoError(t, os.Symlink(filepath.Join(here.Bin, name), filepath.Join(bin, name)))
 	}
-	prefix := filepath.Dir(here.Bin) // from which a server goes to its libraries
-	require.NoError(t, os.Symlink(filepath.Join(prefix, "lib"), s.file("lib")))
-	require.NoError(t, os.Symlink(strings.Replace(prefix, "/usr/lib/", "/usr/share/", 1), s.file("share")))
 	s.cfg.BinDir = bin
 	require.NoError(t, s.CheckBinaries())
 	require.NoError(t, s.CheckVersion(t.Context()))

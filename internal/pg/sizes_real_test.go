@@ -4,7 +4,6 @@ package pg
 
 import (
 	"os/exec"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -44,9 +43,8 @@ func TestRealCollation(t *testing.T) {
 	s.sql("CREATE DATABASE german TEMPLATE template0 LC_COLLATE 'de_DE.UTF-8' LC_CTYPE 'de_DE.UTF-8'")
 	c, err := s.Checkup(t.Context())
 	require.NoError(t, err)
-	library, err := exec.Command("getconf", "GNU_LIBC_VERSION").Output()
-	require.NoError(t, err)
-	require.Equal(t, strings.TrimPrefix(strings.TrimSpace(string(library)), "glibc "), c.Collation)
+	require.Regexp(t, `^2\.\d+$`, c.Collation) // the server may bring a C library of its own
+	require.Equal(t, s.sql("SELECT collversion FROM pg_collation WHERE collname = 'de_DE.utf8'"), c.Collation)
 }
 
 // A setting in postgresql.auto.conf, or in start_opts, goes before postgresql.conf.

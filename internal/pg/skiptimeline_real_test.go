@@ -79,7 +79,7 @@ func TestRealTheSameTimelineTwice(t *testing.T) {
 	require.NoError(t, a.SetStandby(t.Context()))
 	a.follow(b, "a")
 	a.start()
-	a.waitLogged("started streaming WAL from primary at 0/5000000 on timeline 2") // for a moment, and again
+	a.waitLogged("started streaming WAL from primary at " + printed(0x5000000) + " on timeline 2") // for a moment, and again
 }
 
 func TestRealSkipTimeline(t *testing.T) {

@@ -166,7 +166,7 @@ func TestRealAskPrimaryAfterDivergence(t *testing.T) {
 	require.Greater(t, u.Divergence.Bytes, uint64(end-left.End))
 	require.Less(t, u.Divergence.Bytes, uint64(end-left.End)+200)
 	require.Contains(t, u.Refusal, fmt.Sprintf("requested starting point %s on timeline 1 is not in this server's history ("+
-		"This server's history forked from timeline 1 at %s.)", a.held().Replayed.LSN, left.End))
+		"This server's history forked from timeline 1 at %s.)", printed(a.held().Replayed.LSN), printed(left.End)))
 	require.Equal(t, wal.Timeline(2), u.Timeline)
 
 	// The other way round: who was promoted by hand, and asks the old primary.

@@ -262,7 +262,7 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	require.True(t, standby.held().Complete, "what it received since its start it knows")
 	require.Greater(t, want.LSN, standby.held().Replayed.LSN)
 	require.Equal(t, want.LSN, standby.held().Known)
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
+	require.Equal(t, WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
 	primary.stop(Immediate)
 	return standby, want
 }
@@ -316,7 +316,7 @@ func TestRealWALPositionOfAnUnfinishedStandby(t *testing.T) {
 
 	standby.sql("SELECT pg_wal_replay_resume()")
 	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.held())
+	require.Equal(t, WALPosition{System: s.System, End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // pg_wal gives the exact end of a cleanly shut down primary's WAL, which its standbys must hold.
@@ -382,7 +382,7 @@ func TestRealWALPositionWithoutAPrimary(t *testing.T) {
 	standby.again("recovery_min_apply_delay = 0")
 	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
 	require.Nil(t, standby.status().Receive, "the trap is not there, this test proves nothing")
-	require.Equal(t, WALPosition{End: want, Replayed: want, Complete: true}, standby.held())
+	require.Equal(t, WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // A crashed primary that was started as a standby has replayed its own WAL.

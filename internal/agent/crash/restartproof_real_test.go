@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/wal"
 )
 
@@ -127,10 +128,7 @@ func TestRealDamageBeforeTheCheckpointRecord(t *testing.T) {
 // The last checkpoint is still on the previous timeline.
 func TestRealWALIsReadAcrossAPromotion(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	checkpointer, err := strconv.Atoi(a.SQL(t, "select pid from pg_stat_activity where backend_type = 'checkpointer'"))
-	require.NoError(t, err)
-	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
-	a.Promoted(t)
+	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return a.SQL(t, text) }, func() error { return a.DB.Promote(t.Context()) })
 	flushed, err := wal.ParseLSN(a.SQL(t, "select pg_current_wal_flush_lsn()"))
 	require.NoError(t, err)
 	a.Down(t, pg.Kill)

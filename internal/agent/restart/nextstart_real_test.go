@@ -5,6 +5,7 @@ package restart_test
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -43,7 +44,7 @@ func TestRealAnUpgradeIsAskedOnceForItsVersion(t *testing.T) {
 // The next start is predicted for each of the five settings that a standby needs as high as its primary, wherever the new value
 // comes from.
 func TestRealChangedSettingsAreKnownBeforeTheRestart(t *testing.T) {
-	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 70\n")
+	a := agenttest.RealAgent(t, "max_connections = 110\nmax_worker_processes = 9\nmax_wal_senders = 11\nmax_prepared_transactions = 5\nmax_locks_per_transaction = 140\n")
 	next := func() map[string]int {
 		t.Helper()
 		a.SQL(t, "SELECT pg_reload_conf()")
@@ -59,9 +60,11 @@ func TestRealChangedSettingsAreKnownBeforeTheRestart(t *testing.T) {
 	require.Equal(t, map[string]int{
 		"max_connections": 50, "max_worker_processes": 4, "max_wal_senders": 5, "max_prepared_transactions": 2, "max_locks_per_transaction": 32,
 	}, next())
+	locks, err := strconv.Atoi(a.SQL(t, "SELECT boot_val FROM pg_settings WHERE name = 'max_locks_per_transaction'")) // doubled in 19
+	require.NoError(t, err)
 	a.SQL(t, "ALTER SYSTEM RESET ALL")
 	a.Configure(t, "")
 	require.Equal(t, map[string]int{ // initdb writes max_connections = 100 into postgresql.conf
-		"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0, "max_locks_per_transaction": 64,
+		"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10, "max_prepared_transactions": 0, "max_locks_per_transaction": locks,
 	}, next())
 }

@@ -4,8 +4,6 @@ package standby_test
 
 import (
 	"context"
-	"strconv"
-	"syscall"
 	"testing"
 	"time"
 
@@ -16,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
 )
 
 // A primary that died before the first checkpoint after its promotion starts as the standby that it was, and accepts connections
@@ -27,10 +26,7 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	primary := old.Copied(t)
 
 	require.NoError(t, old.Server.StartStandby(t.Context()))
-	checkpointer, err := strconv.Atoi(old.SQL(t, "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"))
-	require.NoError(t, err)
-	require.NoError(t, syscall.Kill(checkpointer, syscall.SIGSTOP))
-	old.Promoted(t)
+	pgtest.PromoteWithoutCheckpoint(t, func(text string) string { return old.SQL(t, text) }, func() error { return old.DB.Promote(t.Context()) })
 
 	// Its first commit is before the primary's switch point, and its replay is delayed.
 	old.SQL(t, "CREATE TABLE late ()")

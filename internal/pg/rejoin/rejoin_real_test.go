@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
 )
@@ -352,10 +353,7 @@ func TestRealRewindBeforeTheFirstCheckpoint(t *testing.T) {
 	old.start().write()
 	primary := newStandby(t, old, "new").start()
 	old.waitStreaming("new")
-	checkpointer := primary.process("checkpointer")
-	signal(t, checkpointer, syscall.SIGSTOP)
-	require.NoError(t, primary.Promote(t.Context()))
-	primary.wait("promoted", func() bool { return primary.isPrimary() })
+	checkpointer := pgtest.PromoteWithoutCheckpoint(t, primary.sql, func() error { return primary.Promote(t.Context()) })
 	old.write()
 	old.stop(pg.Fast)
 	old.follow(primary, "old")
