@@ -277,7 +277,8 @@ func (j *rejoinChecker) readable() {
 func (j *rejoinChecker) system(here string) {
 	there := j.Upstream.System
 	j.must("other-system", "system", here == there, fmt.Sprintf("system identifier %s here, %s on %s", here, there, j.Source), "the same: other data are never replaced",
-		"move the data here away by hand, if they are not needed")
+		"to delete the data here and clone the primary: pgsqlms join --discard-data; to keep it, or if join refuses: "+
+			MoveDataAway(j.Node, j.DataDirState.DataDir)+"; pgsqlms rejoin")
 }
 
 func answered(err error) string {

@@ -32,6 +32,13 @@ func Cleanup(resource, node string) string {
 	return "crm_resource --cleanup -r " + shell.Word(resource) + " --node " + shell.Word(node)
 }
 
+// MoveDataAway returns the steps that empty a data directory which Pacemaker may use. An instance whose files are moved while it
+// runs cannot be stopped, and its node is fenced.
+func MoveDataAway(node, dir string) string {
+	standby := "crm_standby -N " + shell.Word(node)
+	return standby + " -v on; crm_resource --wait; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + standby + " -D"
+}
+
 // Deletion returns the command that deletes a constraint which crm_resource did not create.
 func Deletion(id string) string {
 	return "pcs constraint delete " + shell.Word(id) + ", or crm configure delete " + shell.Word(id)

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
@@ -21,7 +22,8 @@ import (
 // checkDisposable checks that what the data directory holds may be removed.
 func (p *joinPlanner) checkDisposable(context.Context) error {
 	dir := p.layout.DataDir
-	const expected, todo = "an empty directory, or an instance without user data", "move the data away; or, to delete them, add --discard-data"
+	const expected = "an empty directory, or an instance without user data"
+	todo := "to delete the data, add --discard-data; to keep it: " + p.moveDataAway()
 	switch d := p.data; {
 	case d.contents == nothing:
 		p.pass(checkData, dir+" is empty")
@@ -41,6 +43,14 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 		p.refuse(checkData, dir+" has an instance with user data, or files that are not PostgreSQL's", expected, todo)
 	}
 	return nil
+}
+
+// moveDataAway returns the steps that empty the data directory without a running instance in it.
+func (p *joinPlanner) moveDataAway() string {
+	if p.isAdmitted() || p.isActive() {
+		return diagnosis.MoveDataAway(p.Node, p.layout.DataDir)
+	}
+	return "stop PostgreSQL if it runs, then move all that is in " + p.layout.DataDir + " away, and leave the empty directory"
 }
 
 // checkPlaces checks that this node has room for the primary's data and configuration, and the files that it names.

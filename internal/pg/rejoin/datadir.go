@@ -75,11 +75,17 @@ func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]str
 		return settings, err
 	}
 	work, findErr := d.db.UnfinishedRejoin()
-	if findErr != nil || work == "" {
-		return nil, d.configurationGone(err)
-	}
 	aside := d.cfg
-	aside.PGData = filepath.Join(work, ownFiles)
+	switch {
+	case findErr == nil && work != "":
+		aside.PGData = filepath.Join(work, ownFiles)
+	case d.namesConfigFile() && d.lacks("."):
+		aside.PGData = "/" // postgres refuses a missing -D even if it reads nothing from there
+	case !d.namesConfigFile() && d.lacks(configFile):
+		return nil, fmt.Errorf("%w: there is no %s", ErrConfigurationGone, d.path(configFile))
+	default:
+		return nil, err
+	}
 	settings, asideErr := pg.New(aside).Settings(ctx, names...)
 	if asideErr != nil {
 		return nil, err
@@ -87,17 +93,14 @@ func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]str
 	return settings, nil
 }
 
-// configurationGone replaces err by ErrConfigurationGone if postgresql.conf is missing and start_opts name no other file.
-func (d *DataDir) configurationGone(err error) error {
-	const file = "postgresql.conf"
-	lookErr := d.asUser(func() error {
-		_, err := os.Lstat(filepath.Join(d.cfg.PGData, file))
-		return err
-	})
-	if !errors.Is(lookErr, fs.ErrNotExist) || strings.Contains(d.cfg.StartOpts, "config_file") {
-		return err
-	}
-	return fmt.Errorf("%w: there is no %s", ErrConfigurationGone, filepath.Join(d.cfg.PGData, file))
+const configFile = "postgresql.conf"
+
+// namesConfigFile reports whether start_opts name the configuration file.
+func (d *DataDir) namesConfigFile() bool { return strings.Contains(d.cfg.StartOpts, "config_file") }
+
+// lacks reports whether an entry of the data directory is known to be missing.
+func (d *DataDir) lacks(name string) bool {
+	return errors.Is(d.asUser(func() error { _, err := os.Stat(d.path(name)); return err }), fs.ErrNotExist)
 }
 
 // HasTools returns an error if pg_basebackup or pg_rewind cannot be executed.

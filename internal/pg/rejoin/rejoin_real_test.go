@@ -303,6 +303,18 @@ func TestRealRejoinWithoutConfiguration(t *testing.T) {
 	require.ErrorIs(t, err, ErrConfigurationGone)
 }
 
+// A configuration outside the data directory is read although that directory is missing.
+func TestRealRejoinWithoutDataDirectory(t *testing.T) {
+	s := newServer(t)
+	text := "data_directory = '" + s.file("data") + "'\nprimary_conninfo = 'host=n1'\n"
+	require.NoError(t, os.WriteFile(s.file("outside.conf"), []byte(text), 0o644))
+	config := s.Config()
+	config.StartOpts = "-c config_file=" + s.file("outside.conf")
+	c, err := Of(pg.New(config)).Conninfo(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, "n1", c.Host())
+}
+
 // An in-place rejoin runs to completion.
 func TestRealRejoinInPlace(t *testing.T) {
 	old, primary := apart(t, pg.Kill)
