@@ -172,7 +172,9 @@ func (r *rejoiner) verifyBackup(ctx context.Context) error {
 		err = r.verifyFiles(ctx, pgrejoin.AgainstClone)
 	case r.found.DataDirState.Exists && !r.found.DataDirState.Changed && !r.found.Damaged():
 		r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files", r.v.Primary)
-		err = r.readBackup(ctx)
+		if err = r.readBackup(ctx); err != nil {
+			err = fmt.Errorf("%w: %w", err, errPrevented)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)

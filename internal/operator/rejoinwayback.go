@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// errPrevented marks an obstacle that has come up since the plan was made. The next plan sees it, too, and waits.
+// errPrevented marks an obstacle that has come up since the plan was made. The next survey sees it, too, and waits.
 var errPrevented = errors.New("nothing was changed")
 
 // keepWayBack copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts

@@ -38,9 +38,30 @@ func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 	return done
 }
 
-// lastingFailure returns why the last rewind has failed, if a dry run still fails for that cause and no re-clone can take
-// its place; otherwise "".
+// lastingFailure returns why the planned repair would fail as the last one did; "" if there is no sign of that.
 func (r *repairer) lastingFailure(ctx context.Context, found repairSurvey) string {
+	if found.plan.Way == diagnosis.ByClone {
+		return r.lastingCloneFailure(ctx, found)
+	}
+	return r.lastingRewindFailure(ctx, found)
+}
+
+// lastingCloneFailure reads a whole base backup after a failure, and returns why that fails. Only a role without pg_rewind's
+// rights needs it: with them, the plan has tried the primary's files.
+func (r *repairer) lastingCloneFailure(ctx context.Context, found repairSurvey) string {
+	if found.MayTrySource() || !repair.LastRunFailed(found.Journal) {
+		return ""
+	}
+	found.lock.release()
+	if err := r.rejoin(found, rejoinView{}).readBackup(ctx); err != nil {
+		return "pg_basebackup would fail: " + console.FirstLine(err)
+	}
+	return ""
+}
+
+// lastingRewindFailure returns why the last rewind has failed, if a dry run still fails for that cause and no re-clone can take
+// its place.
+func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey) string {
 	failure := repair.LastFailure(found.Journal)
 	onlyRewind := found.plan.Way == diagnosis.ByRewind && found.plan.NoClone != ""
 	if failure == "" || !onlyRewind || !found.Stopped() || !found.Disk.Clean() {

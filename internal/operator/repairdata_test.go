@@ -292,6 +292,29 @@ func TestAFailedRewindIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 	require.True(t, w.repairer.withoutAttempt(t.Context(), w.survey(), repair.Verdict{Repair: true}).Repair)
 }
 
+// Without pg_rewind's rights, only a base backup shows what the primary cannot read.
+func TestAFailedCloneIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
+	for name, attempts := range map[string]int{"its trial": 0, "pg_basebackup": 1} {
+		w := newSoleCopy(t, metadata.RepairCopy)
+		w.r.found.UpstreamSQL.Allowed = false
+		w.tool("pg_basebackup", "exit 1")
+		unreadable := errors.New("could not open file")
+		next := func(trial error) repair.Verdict {
+			w.r.readBackup = func(context.Context) error { return trial }
+			return w.repairer.withoutAttempt(t.Context(), w.survey(), repair.Verdict{Repair: true})
+		}
+		require.True(t, next(unreadable).Repair, "nothing has failed yet")
+		if attempts > 0 {
+			next(nil)
+		}
+		require.False(t, w.attempt(t.Context()).Final, name)
+		w.requireDataUnchanged()
+		require.Len(t, past.Repairs(w.survey().Journal), attempts, name)
+		require.Equal(t, repair.Verdict{Reason: "pg_basebackup would fail: could not open file"}, next(unreadable), name)
+		require.True(t, next(nil).Repair, name)
+	}
+}
+
 func TestNoDataAreRemovedForASourceThatCannotBeRead(t *testing.T) {
 	for name, change := range map[string]func(*rejoiner){
 		"a.bak cannot be read": func(r *rejoiner) {

@@ -132,6 +132,16 @@ func LastFailure(journal []past.Entry) string {
 	return all[len(all)-1].Text
 }
 
+// LastRunFailed reports whether the last rejoin of the repair process has failed, even if it did not count as an attempt.
+func LastRunFailed(journal []past.Entry) bool {
+	for _, e := range slices.Backward(journal) {
+		if e.Action == past.RepairAction {
+			return e.Text != ""
+		}
+	}
+	return false
+}
+
 func lastTime(journal []past.Entry) string {
 	if why := LastFailure(journal); why != "" {
 		return "; the last time: " + why
