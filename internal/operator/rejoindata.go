@@ -163,21 +163,25 @@ func (r *rejoiner) verifyBackup(ctx context.Context) error {
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
-	bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
-	err := r.tryBackup(bounded)
-	cancel()
-	switch {
-	case err != nil:
-	case r.found.MayTrySource():
-		err = r.verifyFiles(ctx, pgrejoin.AgainstClone)
-	case r.found.DataDirState.Exists && !r.found.DataDirState.Changed && !r.found.Damaged():
-		r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files", r.v.Primary)
-		if err = r.readBackup(ctx); err != nil {
-			err = fmt.Errorf("%w: %w", err, errPrevented)
-		}
+	d := r.found.DataDirState
+	all, err := pgrejoin.CloneTrial{
+		Connect: r.tryBackup, ConnectWait: survey.SourceWait, Files: r.trySourceFiles, Backup: r.readTrialBackup,
+		HasData: d.Exists && !d.Changed && !r.found.Damaged(),
+	}.Run(ctx)
+	if len(all) > 0 {
+		err = r.preventedBy(all)
 	}
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)
+	}
+	return nil
+}
+
+// readTrialBackup reads a whole base backup, and throws it away.
+func (r *rejoiner) readTrialBackup(ctx context.Context) error {
+	r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files", r.v.Primary)
+	if err := r.readBackup(ctx); err != nil {
+		return fmt.Errorf("%w: %w", err, errPrevented)
 	}
 	return nil
 }

@@ -95,7 +95,7 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyFiles(ctx, againstRewind); err != nil {
+	if err := r.verifyFiles(ctx); err != nil {
 		return err
 	}
 	var clearing sync.WaitGroup

@@ -98,7 +98,7 @@ func (r *rejoiner) takeToRewind(ctx context.Context) error {
 	if err := r.verifySource(ctx); err != nil {
 		return err
 	}
-	if err := r.verifyFiles(ctx, againstRewind); err != nil {
+	if err := r.verifyFiles(ctx); err != nil {
 		return err
 	}
 	return r.work.Take()

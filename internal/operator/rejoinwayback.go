@@ -52,20 +52,29 @@ func (r *rejoiner) putBack(ctx context.Context, work *pgrejoin.InPlace) error {
 	return nil
 }
 
-// verifyFiles has the primary open its files once more, just before the first change. against selects the obstacles that matter.
-func (r *rejoiner) verifyFiles(ctx context.Context, against func([]pgrejoin.Obstacle) []pgrejoin.Obstacle) error {
-	all, err := r.tryFiles(ctx)
-	if err != nil {
-		return fmt.Errorf("the files of %s could not be tried: %w", r.v.Primary, err)
+// verifyFiles has the primary open its files once more, just before pg_rewind's first change.
+func (r *rejoiner) verifyFiles(ctx context.Context) error {
+	all, _, err := r.trySourceFiles(ctx)
+	if len(all) > 0 {
+		return r.preventedBy(all)
 	}
-	if all = against(all); len(all) > 0 {
-		return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.v.Primary, r.found.Instance.User.Name), errPrevented)
-	}
-	return nil
+	return err
 }
 
-// againstRewind returns all obstacles: pg_rewind fails on each.
-func againstRewind(all []pgrejoin.Obstacle) []pgrejoin.Obstacle { return all }
+// trySourceFiles returns the obstacles among the primary's files. tried is false if the role may not open them.
+func (r *rejoiner) trySourceFiles(ctx context.Context) (all []pgrejoin.Obstacle, tried bool, err error) {
+	if !r.found.MayTrySource() {
+		return nil, false, nil
+	}
+	if all, err = r.tryFiles(ctx); err != nil {
+		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", r.v.Primary, err)
+	}
+	return all, true, nil
+}
+
+func (r *rejoiner) preventedBy(all []pgrejoin.Obstacle) error {
+	return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.v.Primary, r.found.Instance.User.Name), errPrevented)
+}
 
 // sourcePolls is how many pauses of a wait lie between two questions of whileSourceLasts.
 const sourcePolls = 4

@@ -36,20 +36,19 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 }
 
 // verifySource returns an error unless the primary would give a base backup. It runs just before the old contents are removed.
-// If those may be user data, and the role may not open the primary's files, it reads a whole backup.
 func (p *joinPlanner) verifySource(ctx context.Context) error {
 	s := &p.source
-	all, tried, err := p.trySourceFiles(ctx)
+	all, err := rejoin.CloneTrial{
+		Connect: func(ctx context.Context) error { return p.db.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
+		Files: p.trySourceFiles,
+		Backup: func(ctx context.Context) error {
+			_, err := pg.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
+			return err
+		},
+		HasData: p.data.contents != nothing && p.data.contents != unfinished,
+	}.Run(ctx)
 	if len(all) > 0 {
 		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.layout.User.Name))
-	}
-	if err == nil {
-		bounded, cancel := context.WithTimeout(ctx, connectWait)
-		defer cancel()
-		err = p.db.TryBackup(bounded, s.at)
-	}
-	if err == nil && !tried && p.o.DiscardData {
-		_, err = pg.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
 	}
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and nothing was removed: %w", s.node, err)

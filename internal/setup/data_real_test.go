@@ -176,3 +176,17 @@ func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
 	require.NoError(t, i.checkSourceFiles(t.Context()))
 	require.True(t, i.Refused())
 }
+
+func TestRealAJoinWithoutRightsReadsABackupFirst(t *testing.T) {
+	i := newInstance(t)
+	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "pg_hba.conf"), []byte("local all all trust\nlocal replication all trust\n"), 0o600))
+	i.ctl("start")
+	i.sql("postgres", "create role plain login replication")
+	to, err := i.db.UsableConninfo(t.Context(), "host="+i.Root+" user=plain")
+	require.NoError(t, err)
+	i.source.node, i.source.sql, i.source.at = "n1", to, to
+	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "root.bak"), []byte("a"), 0o600))
+	require.NoError(t, i.verifySource(t.Context()), "an empty directory has nothing to lose")
+	i.data.contents = unused
+	require.ErrorContains(t, i.verifySource(t.Context()), "root.bak")
+}
