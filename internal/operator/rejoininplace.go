@@ -103,6 +103,9 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 	defer clearing.Wait()
 	rewind := func(ctx context.Context) error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }
 	if err := r.runRewind(func() error { return r.whileSourceLasts(ctx, rewind) }); err != nil {
+		if r.v.cloneFinishes && work.Changed() { // with the data put back, the next rewind would fail at the same place
+			r.v.NoClone = ""
+		}
 		return r.cloneInstead(ctx, err)
 	}
 	r.v.Used = diagnosis.ByRewind

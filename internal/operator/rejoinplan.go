@@ -23,6 +23,8 @@ type rejoinPlan struct {
 	Refused bool               `json:"refused"`
 	diagnosis.Rejoin
 	Steps []string `json:"steps"`
+
+	cloneFinishes bool // only the parameter repair is against a clone, and it allows one for half-changed data
 }
 
 // planRejoin makes the plan from the facts.
@@ -32,10 +34,11 @@ func planRejoin(f survey.RejoinFacts, o rejoinOptions) rejoinPlan {
 		options = repair.Options(f)
 	}
 	a := repair.Assess(f, options)
+	cloneFinishes := o.onlyRewind && a.NoClone == ""
 	if o.onlyRewind {
 		a.NoClone = cmp.Or(a.NoClone, metadata.Repair+"="+metadata.RepairRewind+" allows none")
 	}
-	p := rejoinPlan{Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{}}
+	p := rejoinPlan{Node: f.Node, Primary: f.Source, Checks: a.Checks, Refused: a.Refused, Rejoin: a.Rejoin, Steps: []string{}, cloneFinishes: cloneFinishes}
 	if !p.Refused && !p.Nothing {
 		p.Steps = rejoinSteps{f, a.Rejoin}.all()
 	}

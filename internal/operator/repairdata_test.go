@@ -195,6 +195,28 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 	}
 }
 
+// repair=rewind allows a clone only for a rewind that has failed after its first change, and only if the primary passes the trial.
+func TestACloneFinishesAHalfDoneRewind(t *testing.T) {
+	for name, c := range map[string]struct {
+		script string
+		trial  error
+		clones bool
+	}{
+		"halfway":         {rewindBegins + "exit 1", nil, true},
+		"before a change": {"exit 1", nil, false},
+		"a failed trial":  {rewindBegins + "exit 1", errSlow, false},
+	} {
+		w := newSoleCopy(t, metadata.RepairRewind)
+		w.setRewindScript(c.script)
+		w.r.tryBackup = func(context.Context) error { return c.trial }
+		require.Equal(t, c.clones, w.attempt(t.Context()).Final, "%s: %s", name, w.out.String())
+		require.Equal(t, c.clones, w.r.v.Used == diagnosis.ByClone, name)
+		if !c.clones {
+			w.requireOldData(w.data)
+		}
+	}
+}
+
 func TestACloneInPlaceKeepsAWayBack(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairCopy)
 	w.r.found.Disk.Hints = false
