@@ -81,14 +81,17 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 }
 
 // releaseWayBacks cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
-// Call it only when this node streams: it is consistent then, and holds the WAL up to the fork itself.
+// Call it only when this node is consistent: it holds the WAL up to the fork itself then.
 func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corrected bool) {
 	hasWAL, err := pgrejoin.Of(found.Instance.Instance).ReleaseWayBacks(found.Upstream.History)
 	if err != nil {
 		r.log.Infof("repair: a copy of the old data stays: %s", console.FirstLine(err))
 	}
 	for back := range hasWAL {
-		r.log.Infof("repair: this node streams, so the copy of the old data in %s is removed, but for any diverged WAL", back)
+		r.log.Infof("repair: the way back in %s is no longer needed: only its diverged WAL stays, if it has any", back)
+		if !last.Ended { // a power loss has kept the repair from naming it
+			last.Kept = max(last.Kept, back)
+		}
 	}
 	left, released := hasWAL[last.Kept]
 	if !released {
@@ -100,10 +103,12 @@ func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corre
 	return true
 }
 
-// releaseLate is releaseWayBacks for a standby that has begun to stream after its repair had ended.
+// releaseLate is releaseWayBacks for data that have become consistent after their repair had ended. They may need another repair by
+// now, which would wait for the disk space of the copy.
 func (r *repairer) releaseLate(ctx context.Context, found repairSurvey) {
 	all := past.Repairs(found.Journal)
-	if len(all) == 0 || !found.plan.Nothing || found.FromErr != nil || found.DataDirState.Unfinished {
+	consistent := found.plan.Nothing || found.plan.Proved && found.Consistent()
+	if len(all) == 0 || !consistent || found.FromErr != nil || found.DataDirState.Unfinished {
 		return
 	}
 	if last := all[len(all)-1]; r.releaseWayBacks(found, last.Repair) {

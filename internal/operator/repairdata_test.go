@@ -233,6 +233,7 @@ func TestAWayBackOutlastsItsRepair(t *testing.T) {
 	w.r.askSelf = func(context.Context) (pg.Report, error) { cancel(); return pg.Report{}, errSlow }
 	w.attempt(ctx)
 	found := w.survey()
+	found.Disk.State = pg.StateArchiveRecovery
 	w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{})
 	w.requireOldData(w.r.v.Kept)
 
@@ -245,6 +246,31 @@ func TestAWayBackOutlastsItsRepair(t *testing.T) {
 	w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{Final: true})
 	require.NoDirExists(t, filepath.Join(w.r.v.Kept, "base"))
 	require.True(t, past.Repairs(w.survey().Journal)[0].Repair.OnlyWAL)
+}
+
+// A power loss leaves the copy, and a journal that does not name it. The node may have diverged again before anybody looks.
+func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
+	w := newSoleCopy(t, metadata.RepairRewind)
+	ctx, cancel := context.WithCancel(t.Context())
+	var journal []byte
+	w.r.askSelf = func(context.Context) (pg.Report, error) {
+		journal, _ = os.ReadFile(w.repairer.journal)
+		cancel()
+		return pg.Report{}, errSlow
+	}
+	w.attempt(ctx)
+	require.NoError(t, os.WriteFile(w.repairer.journal, journal, 0o600))
+	dir, waits := pgrejoin.Of(w.r.found.Instance.Instance), repair.Verdict{Reason: "no disk space"}
+
+	w.write("data/backup_label", "")
+	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
+	require.True(t, dir.HasWayBack(), "the new data were never started")
+
+	require.NoError(t, os.Remove(filepath.Join(w.data, "backup_label")))
+	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
+	require.False(t, dir.HasWayBack())
+	last := past.Repairs(w.survey().Journal)[0].Repair
+	require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
 }
 
 func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {

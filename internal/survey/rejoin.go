@@ -169,6 +169,12 @@ func (f *RejoinFacts) Damaged() bool {
 	return !f.Local.OK() && (!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, pg.ErrDamaged) || errors.Is(f.DataErr, pg.ErrDamaged))
 }
 
+// Consistent reports whether the data are known to be consistent: the instance answers, or has last run as a primary.
+func (f *RejoinFacts) Consistent() bool {
+	wasPrimary := f.DiskErr == nil && (f.Disk.State == pg.StateInProduction || f.Disk.State == pg.StateShutDown)
+	return f.Local.OK() || wasPrimary && !f.DataDirState.Labeled
+}
+
 // Stopped reports whether it is certain that no process runs in the data directory.
 func (f *RejoinFacts) Stopped() bool {
 	return !f.Local.OK() && !errors.Is(f.Local.Err, ErrNotAsked) && f.ProcessesErr == nil && !f.Processes.Running()

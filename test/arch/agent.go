@@ -35,7 +35,7 @@ var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
 	"internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
-	"internal/pg/unlogged",
+	"internal/pg/unlogged", "internal/pg/rejoin",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

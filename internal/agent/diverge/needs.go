@@ -30,6 +30,7 @@ type Postgres interface {
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	WALPosition(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
+	HasWayBack() bool
 }
 
 // Host is what this package needs of the host, out of system.Host.

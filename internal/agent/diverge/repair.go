@@ -40,12 +40,13 @@ func (j *Judge) RepairLost(ctx context.Context) {
 }
 
 // ResumeRepair restarts a repair that was interrupted, by a power loss for example. That leaves a constraint, or a directory that
-// prevents a start. It acts only in a probe, the only action on a node that the constraint bans.
+// prevents a start, or a copy of the data that only the repair process removes.
+// It acts only in a probe, the only action on a node that the constraint bans.
 func (j *Judge) ResumeRepair(ctx context.Context) {
 	if j.conf.Repair == metadata.RepairOff || !j.req.Probe() {
 		return
 	}
-	if found, err := j.db.UnfinishedRejoin(); err == nil && found != "" {
+	if found, err := j.db.UnfinishedRejoin(); err == nil && found != "" || j.db.HasWayBack() {
 		j.startRepair(ctx)
 		return
 	}

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/walcopy"
@@ -56,6 +57,8 @@ func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) {
 	return logical.ReadPrimary(ctx, l.Instance)
 }
+
+func (l localPostgres) HasWayBack() bool { return rejoin.Of(l.Instance).HasWayBack() }
 
 // volumeWait limits the query to systemd, which only improves an exit reason.
 const volumeWait = time.Second

@@ -67,6 +67,7 @@ type DataDirectory interface {
 	StandbySignal() (bool, error)
 	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
+	HasWayBack() bool // see rejoin.DataDir.HasWayBack
 	CheckWritable() error
 	FileType(path string) (fs.FileMode, error)
 	IsDataDir(path string) (bool, error)

@@ -26,6 +26,7 @@ type DataDirState struct {
 	Exists     bool   // it exists, in its place or at Aside
 	Aside      string // where an interrupted rejoin has moved it, unchanged; usually empty
 	Empty      bool   // it has no entries
+	Labeled    bool   // it may have a backup_label: a copy that has not been started is not consistent, whatever pg_control says
 	Foreign    bool   // its entries are not PostgreSQL's
 	Contested  string // complete data of an interrupted rejoin whose place is taken by something else; usually empty
 	Work       string // the work directory
@@ -193,7 +194,7 @@ func (p *DataDirState) measure(ctx context.Context, dir string, leftovers []stri
 	if p.Exists {
 		names, err := safefile.ListNames(dir)
 		errs = append(errs, err)
-		p.Empty = err == nil && len(names) == 0
+		p.Empty, p.Labeled = err == nil && len(names) == 0, err != nil || slices.Contains(names, "backup_label")
 		p.Own, err = readableSize(ctx, dir, names)
 		if ctx.Err() == nil {
 			p.OwnErr = err

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -267,6 +268,16 @@ func (d *DataDir) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, 
 		}
 	}
 	return hasWAL, nil
+}
+
+// HasWayBack reports whether a copy waits for ReleaseWayBacks.
+func (d *DataDir) HasWayBack() (has bool) {
+	all, _ := d.OldData()
+	_ = d.asUser(func() error {
+		has = slices.ContainsFunc(all, func(back string) bool { _, is := readWayBackNote(back); return is })
+		return nil
+	})
+	return has
 }
 
 // readWayBackNote returns the note of a directory, and whether that is a way back which nobody uses.

@@ -32,6 +32,9 @@ func (i *instance) UnfinishedRejoin() (string, error) {
 	return i.dataDir + ".rejoin", nil
 }
 
+// HasWayBack is false: the simulated repair keeps no copy.
+func (*instance) HasWayBack() bool { return false }
+
 func (i *instance) SetStandby(ctx context.Context) error {
 	err := i.caller.Call(ctx, machine.DataIO, "SetStandby", "")
 	if err == nil {
