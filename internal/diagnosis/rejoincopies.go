@@ -32,9 +32,13 @@ func (j *rejoinChecker) copies() {
 		return
 	}
 	if j.NoWayBack != "" {
+		todo := "free disk space in " + parentOf(j.DataDirState.DataDir)
+		if !j.DataDirState.Files.Complete {
+			todo = "try again when the storage is less busy"
+		}
 		j.fail("no-room-for-way-back", "space", "", NoWayBackText(j.NoWayBack, j.Source),
 			"a second standby that streams, or disk space for a copy of the data until this node streams",
-			"free disk space in "+parentOf(j.DataDirState.DataDir)+", or start another standby; or take the risk: "+inPlaceCommand)
+			todo+", or start another standby; or take the risk: "+inPlaceCommand)
 		return
 	}
 	j.WayBack = true

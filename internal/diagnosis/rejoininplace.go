@@ -2,7 +2,10 @@ package diagnosis
 
 import (
 	"fmt"
+	"maps"
 	"math"
+	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/console"
@@ -98,6 +101,11 @@ func (j *rejoinChecker) inPlaceCloneObstacle() (why, todo string) {
 	}
 	if j.SQLErr != nil {
 		return j.Source + " does not say where its tablespaces are: " + console.FirstLine(j.SQLErr), "try again; pgsqlms check; pg_hba.conf on " + j.Source
+	}
+	for _, dir := range slices.Sorted(maps.Values(j.UpstreamSQL.Locations)) {
+		if strings.HasSuffix(dir, `\`) { // in --tablespace-mapping it would escape the equals sign, and cannot be escaped itself
+			return "the tablespace " + dir + " of " + j.Source + " ends in a backslash, which pg_basebackup cannot map", "rejoin by hand (docs/recovery.md)"
+		}
 	}
 	if j.UpstreamSQL.Tablespaces > 0 || !d.Sized { // how much goes to which volume is not known
 		return "", ""

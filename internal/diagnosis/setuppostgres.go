@@ -664,12 +664,16 @@ func (j *checker) service() {
 
 // keptData warns of old data that a rejoin has kept: a copy is as large as the database.
 func (j *checker) keptData() {
-	paths, err := j.OldData.Get()
+	all, err := j.OldData.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause
 		j.unanswered("old-data-unasked", "free space", "whether data from before a rejoin is kept", err, "check beside the data directory")
 	}
-	for _, path := range paths {
-		j.warn("old-data", "free space", j.Node, "the data from before a rejoin is kept in "+path, "no data that are not needed any more", "rm -r "+shell.Word(path))
+	for _, kept := range all {
+		what := "the data from before a rejoin"
+		if kept.OnlyWAL {
+			what = "the WAL that only this node had before a rejoin"
+		}
+		j.warn("old-data", "free space", j.Node, what+" is kept in "+kept.Path, "no data that are not needed any more", "rm -r "+shell.Word(kept.Path))
 	}
 }
 

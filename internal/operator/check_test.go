@@ -277,7 +277,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"unused slot":   {"kept WAL", diagnosis.LevelWarning, func(f *survey.CheckFacts) { withSlot(f, "n1", pg.Slot{Name: "old", Retained: 1 << 20}) }},
 		"inodes":        {"free space", diagnosis.LevelError, func(f *survey.CheckFacts) { f.Space[0].Files, f.Space[0].FreeFiles = 1000000, 12 }},
 		"old data": {"free space", diagnosis.LevelWarning, func(f *survey.CheckFacts) {
-			f.OldData = probe.Answered([]string{"/data.before-rejoin-20261121T175230Z"})
+			f.OldData = probe.Answered([]pgrejoin.Kept{{Path: "/data.before-rejoin-20261121T175230Z"}})
 		}},
 		"a repair beside a mount point":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{DataDir: "/data", Writable: true, Mounted: []string{"/data"}})},
 		"a repair with a linked pg_wal":            {"repair", diagnosis.LevelWarning, repairOf(false, pgrejoin.Layout{Writable: true, Elsewhere: pgrejoin.Elsewhere{WALLink: "/wal"}})},

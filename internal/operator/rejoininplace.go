@@ -18,7 +18,7 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	if err == nil && (r.v.Way != diagnosis.BySweep || r.found.DataDirState.Filled) {
 		r.say("puts this node's own files back")
 		kept := &r.v.KeptWAL
-		if work.WayBack() != "" {
+		if r.v.keptWayBack = work.WayBack() != ""; r.v.keptWayBack {
 			kept = &r.v.Kept
 		}
 		*kept, err = work.Finish(r.c.now())

@@ -37,6 +37,8 @@ type rejoinView struct {
 	ClearError string        `json:"constraint_error,omitempty"`
 	ToDo       string        `json:"to_do,omitempty"`
 
+	keptWayBack bool // Kept is a way back, which the repair process cuts down once the node streams
+
 	unchanged bool // the rejoin ended before it changed anything
 	prevented bool // it has begun, and met an obstacle before its first change; see errPrevented
 }
@@ -92,7 +94,7 @@ func (v rejoinView) todo() string {
 		return "pgsqlms status"
 	case v.Left != "":
 		return "rm -r " + shell.Word(v.Left) + ", as root"
-	case v.Outcome == outcomeDone && v.kept() != "":
+	case v.Outcome == outcomeDone && v.kept() != "" && !v.keptWayBack:
 		return "rm -r " + shell.Word(v.kept()) + ", when you do not need it"
 	}
 	return ""
@@ -120,7 +122,7 @@ func (v rejoinView) endText(s console.Style) string {
 		e.Line("the work is half-done in %s: PostgreSQL is not started on %s until it is done", v.HalfDone, v.Node)
 		e.Line("do not remove it: %s/own may hold this node's only configuration", v.HalfDone)
 	}
-	if v.Kept != "" {
+	if v.Kept != "" && (!v.keptWayBack || v.Outcome != outcomeDone) {
 		e.Line("the old data is kept in %s", v.Kept)
 	}
 	if v.KeptWAL != "" {

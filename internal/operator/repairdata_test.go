@@ -187,10 +187,14 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			}
 			require.Equal(t, repair.Verdict{Final: true}, w.attempt(t.Context()), w.out.String())
 			require.NotContains(t, w.out.String(), "exit code 9")
+			require.NotContains(t, w.out.String(), "the old data is kept")
 			w.r.v.KeptWAL = w.r.v.Kept
 			w.requireRepairedInside()
 			last := past.Repairs(w.survey().Journal)[0].Repair
 			require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
+			f := wellSetUp(t)
+			f.OldData = probe.Of(pgrejoin.Of(w.r.found.Instance.Instance).KeptData())
+			require.Contains(t, fmt.Sprint(notOK(viewCheck(f).Findings)), "the WAL that only this node had before a rejoin")
 		})
 	}
 }
@@ -395,4 +399,21 @@ func TestCheckNamesFilesThatStopARepair(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(notOK(viewCheck(f).Findings)), "keep a copy")
 	f.CIB.NodeNames, f.State.Nodes = f.CIB.NodeNames[:2], f.State.Nodes[:2]
 	require.Contains(t, fmt.Sprint(notOK(viewCheck(f).Findings)), "keep a copy")
+}
+
+func TestAnUnknownSizeIsNoLackOfDiskSpace(t *testing.T) {
+	f := divergedFacts(t)
+	withoutOtherStandby(&f)
+	f.DataDirState.Files.Complete = false
+	said := fmt.Sprint(notOK(planRejoin(f, rejoinOptions{automatic: true}).Checks))
+	require.Contains(t, said, "try again")
+	require.NotContains(t, said, "free disk space")
+}
+
+func TestNoCloneInPlaceMapsADirectoryThatEndsInABackslash(t *testing.T) {
+	f := divergedFacts(t)
+	f.UpstreamSQL.Tablespaces, f.UpstreamSQL.Locations = 1, pgrejoin.Tablespaces{"7": `/space\`}
+	p := planRejoin(f, rejoinOptions{inPlace: true, clone: true})
+	require.True(t, p.Refused)
+	require.Contains(t, p.NoClone, "ends in a backslash")
 }

@@ -38,8 +38,8 @@ type CheckFacts struct {
 	Replication map[string]ReplicationTest
 	Space       []pg.Space
 	SpaceErr    error
-	OldData     probe.Result[[]string]     // the old data directories that rejoins have kept
-	Files       probe.Result[rejoin.Files] // of this node's instance
+	OldData     probe.Result[[]rejoin.Kept] // the old data directories that rejoins have kept
+	Files       probe.Result[rejoin.Files]  // of this node's instance
 	Repair      RepairNeeds
 	Units       probe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
 	Quorum      probe.Result[crm.Quorum]          // queried only with two nodes

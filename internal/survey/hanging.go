@@ -187,8 +187,8 @@ func (i Instance) Version(ctx context.Context) (int, error) {
 func (i Instance) RejoinVersion(ctx context.Context) (int, error) {
 	return look(ctx, i, (*pg.Instance).RejoinVersion)
 }
-func (i Instance) OldData(ctx context.Context) ([]string, error) {
-	return look(ctx, i, func(of *pg.Instance) ([]string, error) { return rejoin.Of(of).OldData() })
+func (i Instance) OldData(ctx context.Context) ([]rejoin.Kept, error) {
+	return look(ctx, i, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() })
 }
 func (i Instance) Space(ctx context.Context) ([]pg.Space, error) {
 	return look(ctx, i, (*pg.Instance).Space)

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"pgsqlms/internal/pg/safefile"
 )
 
 // RemoveOldData removes one of the directories that OldData returns, and refuses any other path.
@@ -46,4 +48,26 @@ func (d *DataDir) OldData() (found []string, err error) {
 		return nil
 	})
 	return found, err
+}
+
+// Kept is a directory that OldData returns.
+type Kept struct {
+	Path    string
+	OnlyWAL bool // it has only the WAL that a rejoin in place has saved
+}
+
+// KeptData is OldData with what each directory holds.
+func (d *DataDir) KeptData() (all []Kept, err error) {
+	paths, err := d.OldData()
+	if err != nil {
+		return nil, err
+	}
+	err = d.asUser(func() error {
+		for _, path := range paths {
+			names, _ := safefile.ListNames(path)
+			all = append(all, Kept{Path: path, OnlyWAL: slices.Equal(names, []string{walDir})})
+		}
+		return nil
+	})
+	return all, err
 }
