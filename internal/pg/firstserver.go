@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"net"
-	"slices"
 	"strings"
 
 	"pgsqlms/internal/wal"
@@ -22,12 +21,12 @@ type Server struct {
 // IsOn reports whether the server's host is name, or shares an address with it.
 func (s Server) IsOn(ctx context.Context, name string) bool {
 	host, _, err := net.SplitHostPort(s.Address)
-	if err != nil || host == name {
+	if err != nil || strings.EqualFold(host, name) {
 		return err == nil
 	}
-	own, _ := net.DefaultResolver.LookupHost(ctx, host)
-	theirs, _ := net.DefaultResolver.LookupHost(ctx, name)
-	return slices.ContainsFunc(own, func(address string) bool { return slices.Contains(theirs, address) })
+	own, _ := LookupHost(ctx, host)
+	theirs, _ := LookupHost(ctx, name)
+	return ShareAddress(own, theirs)
 }
 
 // FirstServer queries the role and timeline of the server that this instance's WAL receiver would connect to. It uses no

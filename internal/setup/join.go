@@ -150,8 +150,7 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 // text that pg_hba.conf has before them.
 func (p *joinPlanner) ownEdits(hba string, more ...conftext.Setting) []edit {
 	on := hbaOccasion{text: hba, primary: p.source.node, primarys: p.source.hba}
-	earlier := p.source.conninfo
-	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.addressIn(earlier), earlier)))}
+	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
 	if p.usesOwnRole() {
 		return append(edits, p.accessEdits(on, p.o.Clients)...)
 	}
@@ -202,7 +201,7 @@ func (p *joinPlanner) adviseOthers() {
 		}
 	}
 	hosts := p.source.conninfo.Host()
-	switch listed := p.addressIn(p.source.conninfo) != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
+	switch listed := p.source.address != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
 	case !p.cib.NeedsJoin(p.resource) && !listed:
 		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
 	case p.cib.NeedsJoin(p.resource) && (!listed || !slices.Contains(p.network.nodeAddresses(), "samenet")):

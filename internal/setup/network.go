@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
 )
 
 // network is what this node knows of the addresses in the cluster.
@@ -33,9 +34,9 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 	}
 	p.network.of = map[string][]netip.Addr{}
 	for _, node := range p.cib.NodeNames {
-		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", node)
+		found, err := pg.LookupHost(ctx, node)
 		for _, a := range found {
-			if a = a.Unmap(); a.IsGlobalUnicast() {
+			if a.IsGlobalUnicast() {
 				p.network.of[node] = append(p.network.of[node], a)
 			}
 		}

@@ -74,13 +74,13 @@ func TestTheSlotLimitHasBounds(t *testing.T) {
 }
 
 func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
-	p := newPlanner(t)
-	earlier := conninfo.New(map[string]string{"host": "db.example.com", "application_name": "n2", "password": "x", "sslrootcert": "/a b", "gssencmode": "require"})
-	assert.Equal(t, "host=db.example.com port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 gssencmode=require sslrootcert='/a b'",
-		p.conninfo(p.addressIn(earlier), earlier).Value)
-	for _, hosts := range []string{"n2", "n1,n3"} {
+	p := plannerIn(t, "10.0.0.3")
+	earlier := conninfo.New(map[string]string{"host": "10.0.0.10", "application_name": "n2", "password": "x", "sslrootcert": "/a b", "gssencmode": "require"})
+	assert.Equal(t, "host=10.0.0.10 port=5432 user=pgsqlms_replicator application_name=n1 keepalives_idle=10 gssencmode=require sslrootcert='/a b'",
+		p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
+	for _, hosts := range []string{"n2", "n1,n3", "10.0.0.2", "::ffff:10.0.0.3"} {
 		earlier = conninfo.New(map[string]string{"host": hosts})
-		assert.Regexp(t, "^host=n2,n3 .* target_session_attrs=read-write", p.conninfo(p.addressIn(earlier), earlier).Value)
+		assert.Regexp(t, "^host=n2,n3 .* target_session_attrs=read-write", p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
 	}
 }
 

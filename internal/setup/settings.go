@@ -182,12 +182,19 @@ func (p *planner) hostsEdit() edit {
 	return e
 }
 
-// addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes.
-func (p *planner) addressIn(c pg.Conninfo) string {
-	if strings.Contains(c.Host(), ",") || slices.Contains(p.cib.NodeNames, c.Host()) {
+// addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any spelling.
+func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
+	host := c.Host()
+	if host == "" || strings.Contains(host, ",") || slices.Contains(p.cib.NodeNames, host) {
 		return ""
 	}
-	return c.Host()
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	addresses, _ := pg.LookupHost(ctx, host) // a name that does not resolve is no node's
+	if pg.ShareAddress(addresses, p.network.nodes()) {
+		return ""
+	}
+	return host
 }
 
 // settingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,

@@ -20,6 +20,7 @@ type source struct {
 	report      pg.Report
 	settings    values
 	conninfo    pg.Conninfo            // its own primary_conninfo
+	address     string                 // the host in that, if it moves with the primary
 	files       []pg.ConfigurationFile // those outside the data directory, which a base backup lacks
 	hba         string                 // the text of its pg_hba.conf; empty if that cannot be read
 	tablespaces []string
@@ -124,6 +125,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 	if s.conninfo, err = p.db.Client().Read(ctx, s.settings[conninfoSetting], p.layout.Major); err != nil {
 		return fmt.Errorf("its %s cannot be read here: %w", conninfoSetting, err)
 	}
+	s.address = p.addressIn(ctx, s.conninfo)
 	if s.tablespaces, err = conn.Tablespaces(ctx); err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
 )
 
@@ -29,8 +30,7 @@ func (r Resolved) addressesOf(host string) []netip.Addr {
 
 // Same reports whether two hosts have the same name, or share an address.
 func (r Resolved) Same(a, b string) bool {
-	theirs := r.addressesOf(b)
-	return strings.EqualFold(a, b) || slices.ContainsFunc(r.addressesOf(a), func(one netip.Addr) bool { return slices.Contains(theirs, one) })
+	return strings.EqualFold(a, b) || pg.ShareAddress(r.addressesOf(a), r.addressesOf(b))
 }
 
 // Among reports whether a host is the same as one of several.
@@ -46,11 +46,7 @@ func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) 
 	all := Resolved{}
 	maps.Copy(all, r)
 	maps.Copy(all, ofEach(missing, func(host string) probe.Result[[]netip.Addr] {
-		found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
-		for n := range found {
-			found[n] = found[n].Unmap().WithZone("")
-		}
-		return probe.Of(found, err)
+		return probe.Of(pg.LookupHost(ctx, host))
 	}))
 	return all
 }
