@@ -253,7 +253,6 @@ func (j *rejoinChecker) notRewindable() string {
 
 // primaryAgainstRewind returns why the primary does not allow pg_rewind, or "" if it does.
 func (j *rejoinChecker) primaryAgainstRewind() string {
-	obstacles, _ := j.SourceFiles.Get() // sourceFiles reports the error
 	switch {
 	case pg.IsAuth(j.SQLErr), pg.IsNoPrivilege(j.SQLErr):
 		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr)
@@ -264,7 +263,9 @@ func (j *rejoinChecker) primaryAgainstRewind() string {
 		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)"
 	case !j.UpstreamSQL.FullPageWrites:
 		return "full_page_writes is off on the primary"
-	case len(obstacles) > 0:
+	}
+	// A trial without an answer is no reason for a clone: sourceFiles refuses the plan.
+	if obstacles, err := j.SourceFiles.Get(); err == nil && len(obstacles) > 0 {
 		return SourceObstaclesText(obstacles, j.Source, j.Instance.User.Name)
 	}
 	return ""
