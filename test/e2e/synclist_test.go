@@ -78,7 +78,7 @@ func listIs(ctx context.Context, l *lab.Lab, node string, standbys ...string) er
 // recordIs says whether an election after the loss of this primary needs the vote of one of these standbys, and of no other node.
 func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...string) error {
 	record, err := l.Run(ctx, primary, "crm_attribute", "-t", "crm_config", "-n", "pgsqlms-"+lab.Resource, "-G", "-q")
-	if err == nil && !strings.Contains(record, " sync="+primary+":1:"+strings.Join(standbys, ",")+" past") {
+	if err == nil && !strings.Contains(record, " sync="+primary+":1:"+strings.Join(standbys, ",")+" system=") {
 		err = fmt.Errorf("the record is %s", record)
 	}
 	return err
