@@ -131,6 +131,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 		a.Upstream.Monitor(ctx, status)
 		a.Archive.Monitor(ctx, status.Current.Timeline)
 		a.Slots.MonitorPrimary(ctx, status)
+		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
 	}
 	return ocf.RunningPromoted, nil
 }

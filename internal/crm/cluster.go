@@ -178,6 +178,10 @@ func NextStartAttribute(resource string) string { return "next-start-" + resourc
 // in place. Its value identifies the server run that it applies to.
 func RestartAttribute(resource string) string { return "restart-" + resource }
 
+// CheckpointAttribute returns the name of the private node attribute with which a rejoin asks the primary's agent for a checkpoint.
+// It is set for the rejoin's own node, and its value is the timeline that the checkpoint must be on.
+func CheckpointAttribute(resource string) string { return "checkpoint-" + resource }
+
 // ArchiveGapAttribute returns the name of the private node attribute in which a primary reports WAL that the archive may
 // lack (see `pgsqlms check`): the first missing file, and the first one after the gap.
 func ArchiveGapAttribute(resource string) string { return "archive-gap-" + resource }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -223,7 +224,8 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 		cancel()
 		require.EqualError(t, err, "n3 has made no checkpoint on its timeline "+says)
 	}
-	require.Contains(t, w.out.String(), "the role in primary_conninfo may not ask for it")
+	require.Contains(t, w.out.String(), "the agent there is asked for it")
+	require.Equal(t, 1, strings.Count(w.calls(), "checkpoint-pgsqld"), "only with --checkpoint: %s", w.calls())
 }
 
 // The wait for the checkpoint ends if the primary is lost or replaced, because this node is kept down meanwhile.

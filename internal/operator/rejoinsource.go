@@ -64,11 +64,11 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 			return nil, nil
 		case !announced:
 			announced = true
-			asked, err := r.askCheckpoint(ctx, source)
+			complete, err := r.askCheckpoint(ctx, source)
 			if err != nil {
 				return nil, err
 			}
-			if asked { // the checkpoint is complete, so there is no need to pause
+			if complete { // there is no need to pause
 				return check(ctx)
 			}
 		}
@@ -123,16 +123,24 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 	return fmt.Errorf("%s has not answered for %s: %w", r.v.Primary, console.Duration(primaryWait), why)
 }
 
-// askCheckpoint requests a checkpoint if --checkpoint was given and the role has the right. Otherwise it prints that it
-// waits.
-func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (asked bool, err error) {
-	if r.checkpoint && source.MayCheckpoint {
+// askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without
+// the right to do so asks the primary's agent.
+func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (complete bool, err error) {
+	hint := checkpointHint
+	switch {
+	case r.checkpoint && source.MayCheckpoint:
 		r.say("asks %s for a checkpoint", r.v.Primary)
 		return true, r.found.Instance.CheckpointAt(ctx, r.found.From)
-	}
-	hint := checkpointHint
-	if r.checkpoint {
+	case r.checkpoint && r.found.Site.Host != "":
 		hint = "the role in primary_conninfo may not ask for it"
+	case r.checkpoint:
+		ctx, cancel := context.WithTimeout(ctx, constraintWait)
+		defer cancel()
+		if err := r.crm.SetPrivate(ctx, r.v.Node, crm.CheckpointAttribute(r.found.Resource.Name), source.Timeline.String()); err != nil {
+			hint = "the agent there cannot be asked for it: " + console.FirstLine(err)
+			break
+		}
+		hint = "the agent there is asked for it"
 	}
 	r.say("waits for %s's first checkpoint on timeline %d (%s)", r.v.Primary, source.Timeline, hint)
 	return false, nil

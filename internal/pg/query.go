@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/jackc/pgx/v5/pgproto3"
+
 	"pgsqlms/internal/wal"
 )
 
@@ -106,4 +108,14 @@ func (c *Conn) InRecovery(ctx context.Context) (bool, error) {
 func (c *Conn) Checkpoint(ctx context.Context) error {
 	_, err := c.query(ctx, "CHECKPOINT")
 	return err
+}
+
+// RequestCheckpoint sends a CHECKPOINT and returns at once, because the end of a wait would cancel the statement. The connection
+// can only be closed afterwards. A spread checkpoint that is under way is completed without further pauses.
+func (c *Conn) RequestCheckpoint(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	c.conn.Frontend().SendQuery(&pgproto3.Query{String: "CHECKPOINT"})
+	return c.conn.Frontend().Flush()
 }

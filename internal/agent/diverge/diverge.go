@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
 )
 
 // Judge compares this node's WAL with the primary's and with the record.
@@ -46,7 +47,11 @@ func New(
 	}
 }
 
-// State is the time of the last repair.
+// State is the time of the last repair, and what is known of a primary's first checkpoint.
 type State struct {
 	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
+
+	// The timeline on which a checkpoint is complete or requested, and when a monitor last looked; see HastenCheckpoint.
+	CheckpointedOn     wal.Timeline `json:"checkpointedOn,omitempty"`
+	CheckpointLookedAt time.Time    `json:"checkpointLooked,omitzero"`
 }

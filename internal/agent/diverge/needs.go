@@ -12,6 +12,7 @@ import (
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
+	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
 	SetPrivate(ctx context.Context, node, name, value string) error
 }
 

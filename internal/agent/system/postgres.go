@@ -175,6 +175,7 @@ type Conn interface {
 	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read
 	MakeSlot(ctx context.Context, name string) error
 	MemberSlots(ctx context.Context) (m pg.MemberSlots, err error)
+	RequestCheckpoint(ctx context.Context) error
 	Status(ctx context.Context) (pg.Status, error)
 	SwitchSegment(ctx context.Context) error
 	WaitsAtBarrier(ctx context.Context) (bool, error)

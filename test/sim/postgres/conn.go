@@ -263,6 +263,14 @@ func (c *conn) Checkpoint(ctx context.Context) error {
 	return c.await(ctx, func() bool { return s.checkpointsDone >= goal })
 }
 
+func (c *conn) RequestCheckpoint(ctx context.Context) error {
+	if err := c.query(ctx, "RequestCheckpoint", ""); err != nil {
+		return err
+	}
+	c.server.checkpoint()
+	return nil
+}
+
 // switchIf is pg_switch_wal() under a condition. wal_keep_size is never 0 here, so older segments are always kept.
 func (c *conn) switchIf(ctx context.Context, name string, wanted func() bool) error {
 	s := c.server

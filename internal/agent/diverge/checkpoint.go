@@ -1,0 +1,63 @@
+package diverge
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/wal"
+)
+
+// pg_rewind needs a source that has completed a checkpoint on its timeline. PostgreSQL spreads that one over minutes, and the role in
+// primary_conninfo may lack the right to hasten it. So a rejoin asks the primary's agent, by a private attribute. The agent does not
+// hasten it unasked: a checkpoint costs I/O while the clients return, and removes WAL that an absent standby may need.
+
+// checkpointInterval is the time from a promotion to the first look for such a request, and between two looks.
+const checkpointInterval = 2 * time.Second
+
+// HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
+// the checkpoint, and costs nothing after it.
+func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
+	st := j.state.Get()
+	if st.CheckpointedOn == t || system.Within(j.host, st.CheckpointLookedAt, checkpointInterval) ||
+		system.Within(j.host, j.server.PromotedAt(), checkpointInterval) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	done, err := j.checkpointIfAsked(ctx, t)
+	if err != nil {
+		j.log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
+	}
+	j.state.Update(func(st *State) {
+		if st.CheckpointLookedAt = j.host.Now(); done {
+			st.CheckpointedOn = t
+		}
+	})
+}
+
+// checkpointIfAsked reports whether the first checkpoint on timeline t is complete, or has now been requested.
+func (j *Judge) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done bool, err error) {
+	control, err := j.db.Control(ctx)
+	if err != nil || control.Timeline == t {
+		return err == nil, err
+	}
+	asked, err := j.crm.PrivateOfAll(ctx, crm.CheckpointAttribute(j.req.Instance))
+	if err != nil || !slices.Contains(slices.Collect(maps.Values(asked)), t.String()) {
+		return false, err
+	}
+	conn, err := j.server.ConnectToPrimary(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer conn.Close()
+	if err := conn.RequestCheckpoint(ctx); err != nil {
+		return false, err
+	}
+	j.log.Infof("a rejoin waits for the first checkpoint on timeline %d: PostgreSQL is told to complete it at once", t)
+	return true, nil
+}
