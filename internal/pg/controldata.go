@@ -57,6 +57,8 @@ type ControlData struct {
 	// MinRecovery is the minimum recovery point: how far the data files may contain changes beyond the checkpoint, as on a
 	// standby; zero otherwise.
 	MinRecovery wal.Position
+	// BackupStart is where the recovery of a base backup or of rewound data has begun, until that is consistent; zero otherwise.
+	BackupStart wal.LSN
 
 	// SystemIdentifier is shared by all copies of a database cluster; empty if unknown.
 	SystemIdentifier string
@@ -87,6 +89,7 @@ const (
 	labelTimeline    = "Latest checkpoint's TimeLineID"
 	labelRecovery    = "Minimum recovery ending location"
 	labelRecoveryTLI = "Min recovery ending loc's timeline"
+	labelBackupStart = "Backup start location"
 	labelSystem      = "Database system identifier"
 	labelSegment     = "Bytes per WAL segment"
 	labelChecksums   = "Data page checksum version"
@@ -164,7 +167,7 @@ func ParseControlData(output string) (ControlData, error) {
 	c.Segment, _ = strconv.ParseUint(optional.text(labelSegment), 10, 64)
 	c.MinRecovery = minRecovery(r.values)
 	c.MinRecovery.LSN = walfile.BeforePageHeader(c.MinRecovery.LSN, c.Segment)
-	c.Redo = optionalLSN(r.values, labelRedo)
+	c.Redo, c.BackupStart = optionalLSN(r.values, labelRedo), optionalLSN(r.values, labelBackupStart)
 	c.SystemIdentifier = optional.text(labelSystem)
 	c.Checksums = slices.ContainsFunc(r.values[labelChecksums], func(version string) bool { return version != "0" })
 	return c, nil

@@ -72,6 +72,7 @@ func (l agentLog) Write(line []byte) (int, error) {
 // checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
 	c.checkPromotion(r)
+	c.checkStart(r)
 	if r.Task != scheduler.Monitor || r.Interval == 0 || r.Killed && !r.TimedOut {
 		return
 	}

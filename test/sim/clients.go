@@ -17,6 +17,7 @@ type client struct {
 }
 
 func (c *cluster) startClients() {
+	c.startBatchJobs()
 	for _, n := range c.nodes {
 		(&client{cluster: c, node: n, random: c.world.Rand("client " + n.Name)}).tick()
 	}

@@ -129,6 +129,7 @@ func newCluster(plan Plan, detail Detail) *cluster {
 func (c *cluster) postgresConfig() postgres.Config {
 	s := c.plan.Setup
 	config := postgres.Config{SynchronousStandbyNames: func(*machine.Node) string { return s.List }, Archive: s.Archive, Outsider: s.Outsider}
+	config.LongTransactions, config.BusyRewinds = s.LongTransactions, s.BusyRewinds
 	if !s.HostList {
 		config.VIP = c.addressFrom
 	}

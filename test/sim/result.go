@@ -23,6 +23,7 @@ const (
 	NeedlessRefusal Check = "the right node's promotion fails"
 	VoteWithdrawn   Check = "a monitor takes back the vote for a promotion that is under way"
 	NeedlessHalt    Check = "a WAL receiver is halted although the primary stays"
+	NeedlessStart   Check = "a start waits for a standby that needs a primary in order to open"
 	NeedlessRejoin  Check = "after a mere crash, commits wait for a diverged node"
 	DivergedStarted Check = "a diverged standby is started"
 	LeftTimeline    Check = "a standby that is started streams from a replaced primary"

@@ -28,6 +28,10 @@ type Setup struct {
 	NoQuorumFreeze bool `json:",omitempty"`
 	// LogicalFailover says that the parameters slots and logical_failover are true, and that a consumer reads a logical slot.
 	LogicalFailover bool `json:",omitempty"`
+	// LongTransactions says that the primary runs batch jobs, during which a standby that is started accepts no connections.
+	LongTransactions bool `json:",omitempty"`
+	// BusyRewinds says that the primary writes while pg_rewind copies it, so that a rewound node is not consistent until it has streamed.
+	BusyRewinds bool `json:",omitempty"`
 	// Unequal are the nodes of other kinds.
 	Unequal Unequal `json:",omitzero"`
 	// Ranks are the bans of the promoted role, and the priorities.
@@ -123,6 +127,12 @@ func (s Setup) String() string {
 	}
 	if s.Archive {
 		parts = append(parts, "archive")
+	}
+	if s.LongTransactions {
+		parts = append(parts, "long transactions")
+	}
+	if s.BusyRewinds {
+		parts = append(parts, "writes during rewinds")
 	}
 	if s.NoQuorumFreeze {
 		parts = append(parts, "no-quorum-policy=freeze")

@@ -62,5 +62,8 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 	}
 	d.state, d.checkpoint, d.minRecovery = pg.StateArchiveRecovery, start, d.wal.last().position()
 	d.pidFile, d.standbySignal, d.promoteFile, d.backupLabel = 0, true, false, true
+	if d.rewound && c.config.BusyRewinds {
+		n.leaveOutLatestWAL(source)
+	}
 	return nil
 }

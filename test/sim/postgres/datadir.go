@@ -31,6 +31,7 @@ type dataDir struct {
 	state       pg.State
 	checkpoint  *record
 	minRecovery wal.Position
+	backupStart wal.LSN // zero unless the data are a copy that has yet to become consistent
 
 	conf, autoConf settings
 	pidFile        int // the process ID in postmaster.pid; 0 without the file
@@ -68,7 +69,7 @@ func newDataDir(first *record, standby bool, conf settings) *dataDir {
 func (d *dataDir) control() pg.ControlData {
 	return pg.ControlData{
 		State: d.state, Checkpoint: d.checkpoint.begin, Redo: d.checkpoint.begin, Timeline: d.checkpoint.timeline,
-		MinRecovery: d.minRecovery, SystemIdentifier: d.system, Segment: segmentSize,
+		MinRecovery: d.minRecovery, BackupStart: d.backupStart, SystemIdentifier: d.system, Segment: segmentSize,
 	}
 }
 

@@ -28,6 +28,9 @@ type Config struct {
 
 	Outsider bool // a receiver outside the cluster streams, too
 
+	LongTransactions bool // BeginLongTransaction is used
+	BusyRewinds      bool // the source writes during a rewind, so the rewound node needs WAL from a primary to become consistent
+
 	Archive              bool // archive_mode is on
 	ArchiveRefusesCopies bool // archive_command fails for a file that the archive has
 

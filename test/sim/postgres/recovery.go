@@ -34,6 +34,7 @@ type recovery struct {
 	replayed        *record // nil until pg_control has been read
 	lastCheckpoint  *record // that was replayed
 	replaying       bool
+	hasSnapshot     bool    // see closed.go
 	awaited         *record // the commit for whose delay a timer is set
 	replaceAfter    *record // when that is replayed, a delayed standby's WAL receiver gets the changed settings
 
@@ -76,6 +77,9 @@ func (r *recovery) begin() {
 	}
 	d.wal.truncate(d.wal.readable(d.checkpoint, r.target).index + 1)
 	d.flush(d.wal.last(), pg.Unmarked) // SyncDataDirectory
+	if r.hasSnapshot = d.checkpoint.givesSnapshot(); d.backupLabel {
+		d.backupStart = d.checkpoint.begin
+	}
 	r.replayed, r.lastCheckpoint, s.timeline, d.backupLabel = d.checkpoint, d.checkpoint, d.checkpoint.timeline, false
 	switch clean := d.state == pg.StateShutDown; {
 	case clean && !r.standby:
@@ -156,7 +160,9 @@ func (r *recovery) replay() (done bool) {
 		}
 		takes := timeFor(records[len(records)-1].volume-r.replayed.volume, r.node.replayRate)
 		if takes < time.Millisecond {
-			r.apply(records)
+			if r.apply(records); r.source == finishing {
+				return false
+			}
 			continue
 		}
 		r.replaying = true
@@ -172,6 +178,12 @@ func (r *recovery) replay() (done bool) {
 
 func (r *recovery) apply(records []*record) {
 	for _, rec := range records {
+		if why := r.checkTimelineSwitch(rec); why != "" {
+			r.source = finishing
+			r.server.postmaster.run(func() { r.server.postmaster.giveUp(why) })
+			return
+		}
+		r.hasSnapshot = r.hasSnapshot || rec.givesSnapshot()
 		if r.replayed = rec; rec.isCheckpoint() {
 			r.lastCheckpoint = rec
 		}
@@ -183,13 +195,6 @@ func (r *recovery) apply(records []*record) {
 	r.checkConsistency()
 	r.server.wakeSenders()
 	r.replaceReceiverIfDue()
-}
-
-// checkConsistency lets clients in once the minimum recovery point is reached (CheckRecoveryConsistency).
-func (r *recovery) checkConsistency() {
-	if !r.server.open && r.archiveRecovery && r.replayed.end >= r.data.minRecovery.LSN {
-		r.server.openForConnections()
-	}
 }
 
 // endOfFiles is for when pg_wal has no more. A crashed primary that was started as a standby becomes one only now (ReadRecord).

@@ -23,6 +23,8 @@ type server struct {
 	closing  bool         // the sessions have been ended
 	ended    bool
 
+	overflowed bool // a transaction with more than 64 subtransactions runs
+
 	checkpointsRunning, checkpointsDone int
 	lastCheckpointWritten               bool // the WAL senders exit when their standbys have it
 
@@ -82,6 +84,7 @@ func (s *server) becomePrimary() {
 	}
 	s.openForConnections()
 	s.wakeSenders()
+	s.logSnapshotLater()
 }
 
 func (s *server) reload(before settings) {
@@ -209,7 +212,7 @@ func (s *server) checkpoint() {
 			s.log(s.checkpointer, onlineCheckpoint, checkpointSize, func(r *record) {
 				s.completeCheckpoint(r)
 				finish()
-			})
+			}).overflowed = s.overflowed
 		}
 	})
 }

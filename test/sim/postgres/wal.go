@@ -26,6 +26,7 @@ const (
 	shutdownCheckpoint
 	endOfRecovery
 	segmentSwitch
+	runningTransactions
 )
 
 // record is a WAL record. It never changes, and all nodes that hold it share it: the pointer is its identity.
@@ -36,6 +37,7 @@ type record struct {
 	timeline   wal.Timeline
 	begin, end wal.LSN
 	volume     uint64    // bytes of this and all earlier records, without the empty rest of segments that were switched
+	overflowed bool      // its list of the running transactions lacks subtransactions
 	committed  time.Time // zero unless it is a client's commit
 }
 

@@ -1,0 +1,58 @@
+package sim
+
+import (
+	"time"
+
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// This file has what leaves a standby closed, so that it accepts no connections until a primary has sent it more WAL.
+
+// startBatchJobs has each primary run long transactions with many subtransactions, one after the other. A checkpoint passes during
+// each, and then a restartpoint on the standbys.
+func (c *cluster) startBatchJobs() {
+	if !c.plan.Setup.LongTransactions {
+		return
+	}
+	r := c.world.Rand("batch jobs")
+	var look func()
+	look = func() {
+		c.world.After(r.Between(time.Second, 20*time.Second), look)
+		primary := c.primary()
+		if primary == nil || !c.postgres.BeginLongTransaction(primary.Node, r.Between(20*time.Second, 10*time.Minute)) {
+			return
+		}
+		c.postgres.Checkpoint(primary.Node)
+		for _, n := range c.others(primary) {
+			c.world.After(time.Second, func() { c.postgres.Checkpoint(n.Node) })
+		}
+	}
+	look()
+}
+
+// addLossAfterRewind adds an episode in which the primary is lost with WAL that it has not sent, and its successor just when the
+// first one has been rewound.
+func (g *generator) addLossAfterRewind(r *machine.Rand) {
+	g.plan.Faults = append(g.plan.Faults,
+		Fault{When: Trigger{Calm: true}, Kind: Partition, Target: Primary, For: r.Between(5*time.Second, 15*time.Second), Choice: r.Uint64()},
+		Fault{When: Trigger{Delay: r.Between(5*time.Second, 20*time.Second)}, Kind: AbortTransition, Target: DC}, // a trigger waits only briefly
+		Fault{When: Trigger{Process: metadata.RepairProcess, Nth: 1}, Kind: AbortTransition, Target: DC},
+		Fault{
+			When: Trigger{Process: metadata.Start, Call: "Launch", Nth: 1, Delay: r.Between(0, machine.Pick(r, 0, 200*time.Millisecond))},
+			Kind: PowerLoss, Target: Primary, For: r.Between(0, 3*time.Minute), Choice: r.Uint64(),
+		})
+}
+
+// needlessStart is how long a start may take that has nothing to replay.
+const needlessStart = 30 * time.Second
+
+// checkStart reports a start that has waited for a closed standby to open. Pacemaker promotes no node meanwhile.
+func (c *cluster) checkStart(r pacemaker.Result) {
+	if r.Task == scheduler.Start && r.Took > needlessStart && c.postgres.IsClosed(r.Node) &&
+		c.onlyFaults(c.world.Elapsed()-r.Took, PowerLoss, Blackout, Partition, StandbyMode, StopNode, ColdStart, Restart) {
+		c.violate(NeedlessStart, "on %s, for %s: %s", r.Node.Name, r.Took.Round(time.Second), c.describe())
+	}
+}
