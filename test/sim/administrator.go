@@ -58,6 +58,7 @@ func (c *cluster) attend() {
 			n.Notef("the administrator reboots the node, whose shutdown hangs")
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
+		case c.unattended():
 		case primary != nil && n != primary && !c.onlyVotes(n) && c.needsRejoin(n, primary):
 			c.attendDiverged(n, primary)
 		case c.rejoinBlocksElection(n):

@@ -27,6 +27,8 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 		n.wasHealthy = c.healthy(n)
 	case metadata.Start:
 		n.startBegan = c.world.Elapsed()
+	case metadata.Stop:
+		c.noteStop(n)
 	case metadata.Notify:
 		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
 	}
@@ -72,6 +74,7 @@ func (l agentLog) Write(line []byte) (int, error) {
 // checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
 	c.checkPromotion(r)
+	c.checkFirstAttempt(r)
 	c.checkStart(r)
 	if r.Task != scheduler.Monitor || r.Interval == 0 || r.Killed && !r.TimedOut {
 		return

@@ -44,6 +44,7 @@ type cluster struct {
 	aborts              *machine.Rand                    // while ManyAborts lasts
 	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
 	progress            progress
+	comeback            comeback
 	lastRecord          *parsedRecord
 	lastTarget          *node
 	lastFault           time.Duration

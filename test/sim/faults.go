@@ -46,6 +46,7 @@ const (
 	CorosyncCrash   Kind = "killed Corosync"
 	InterfaceDown   Kind = "network interface down, which ends Corosync"
 	SlowCIB         Kind = "slow answers of the CIB"
+	SlowResource    Kind = "a slow resource that is started before a promotion"
 	AbortTransition Kind = "unrelated attribute change"
 	ManyAborts      Kind = "an attribute that often changes"
 	FencingSlow     Kind = "slow fencing"
@@ -107,6 +108,7 @@ var kinds = []kind{
 	{kind: CorosyncCrash, inject: crashCorosync, share: 0.1, lasts: true, movesPrimary: true},
 	{kind: InterfaceDown, inject: takeInterfaceDown, share: 0.05, lasts: true, movesPrimary: true},
 	{kind: SlowCIB, inject: slowDownCIB, share: 0.12, lasts: true, standing: true},
+	{kind: SlowResource, inject: slowResource, share: 0.15, lasts: true, standing: true},
 	{kind: OutsiderStops, inject: stopOutsider, lasts: true}, // only seeds with an outsider use these two
 	{kind: ArchiveCut, inject: cutArchive, lasts: true},
 	{kind: LostDataDisk, inject: loseDisks, lasts: true, takesNodeAway: true}, // only addDiskEpisode uses these four
@@ -418,6 +420,11 @@ func slowDownCIB(i *injection) func() {
 	}
 	i.slowCIBs = append(i.slowCIBs, s)
 	return func() { i.slowCIBs = slices.DeleteFunc(i.slowCIBs, func(other *slowCIB) bool { return other == s }) }
+}
+
+func slowResource(i *injection) func() {
+	i.pacemaker.DelayPromotion(i.random.Between(0, machine.Pick(i.random, 15*time.Second, 45*time.Second)))
+	return func() { i.pacemaker.DelayPromotion(0) }
 }
 
 // changeParameter has Pacemaker reload the instances. As a rule a script changes several, each of which aborts the transition.

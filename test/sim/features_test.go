@@ -19,6 +19,7 @@ var features = map[string]func(Plan) bool{
 	"cascading-unequal": func(p Plan) bool {
 		return len(p.Setup.Upstreams) > 0 && p.Setup.Unequal != Unequal{}
 	},
+	"init":     func(p Plan) bool { return p.Setup.Init },
 	"outsider": func(p Plan) bool { return p.Setup.Outsider },
 	"logical":  func(p Plan) bool { return p.Setup.LogicalFailover },
 	"disks": func(p Plan) bool {

@@ -16,6 +16,9 @@ func NewPlan(seed uint64) Plan {
 	r := machine.NewRand(seed, "plan")
 	g := &generator{Rand: r, plan: Plan{Seed: seed, Setup: randomSetup(r)}}
 	g.plan.Setup.drawUnequal(machine.NewRand(seed, "unequal nodes"))
+	if r := machine.NewRand(seed, "init"); r.Chance(initShare) {
+		return g.planForInit(r)
+	}
 	g.chooseHabits()
 	g.chooseKinds()
 	g.plan.Setup.drawRanks(machine.NewRand(seed, "ranks"))
@@ -36,7 +39,43 @@ func NewPlan(seed uint64) Plan {
 		}
 		g.addEpisode()
 	}
-	if last := &g.plan.Faults[len(g.plan.Faults)-1]; last.For > 0 && r.Chance(0.5) {
+	return g.finish()
+}
+
+// initShare is the share of the seeds whose cluster init has made.
+const initShare = 0.3
+
+// planForInit returns a plan for such a cluster, without the faults that the second guarantee rules out.
+func (g *generator) planForInit(r *machine.Rand) Plan {
+	g.plan.Setup = g.plan.Setup.asInitMakesIt(r)
+	g.chooseHabits()
+	g.chooseKinds()
+	for range 4 + g.IntN(8) {
+		if g.Chance(0.2) {
+			g.addDoubleLoss()
+		} else {
+			g.addEpisode()
+		}
+	}
+	return g.finish()
+}
+
+// addDoubleLoss has two nodes lose their power, at once or one after the other. One of them stays away until there is a primary.
+func (g *generator) addDoubleLoss() {
+	g.next = Trigger{Calm: true, Delay: g.Between(0, 15*time.Second)}
+	stays := g.IntN(2)
+	for i := range 2 {
+		f := g.add(PowerLoss)
+		if f.Target = machine.Pick(g.Rand, Primary, Running); i == stays {
+			g.outlast(f, NextPrimary)
+		}
+		g.next = machine.Pick(g.Rand, Trigger{}, Trigger{Delay: g.Between(0, 30*time.Second)})
+	}
+}
+
+// finish lets the last fault go on until the end, in half of the plans.
+func (g *generator) finish() Plan {
+	if last := &g.plan.Faults[len(g.plan.Faults)-1]; last.For > 0 && g.Chance(0.5) {
 		last.For, last.From = Forever, Injection
 	}
 	return g.plan
@@ -73,7 +112,7 @@ func (g *generator) chooseKinds() {
 	for !slices.ContainsFunc(used, func(k Kind) bool { return describe(k).movesPrimary }) {
 		used = nil
 		for _, k := range kinds {
-			if g.Chance(k.share) {
+			if g.Chance(k.share) && (!g.plan.Setup.Init || !slices.Contains(outsideGuarantee, k.kind)) {
 				used = append(used, k.kind)
 				used = append(used, slices.DeleteFunc(slices.Clone(k.goesWith), func(Kind) bool { return g.Chance(0.3) })...)
 			}

@@ -93,7 +93,7 @@ func (c *cluster) expectPrimary() {
 		if c.pendingFences > 0 {
 			c.lastFault = c.world.Elapsed()
 		}
-		if c.world.Elapsed() < c.lastFault+noticedWithin {
+		if c.world.Elapsed() < c.lastFault+noticedWithin || c.owesWrites() {
 			return false
 		}
 		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun() ||
@@ -184,11 +184,15 @@ func (c *cluster) nothingCanRun() bool {
 	})
 }
 
-// expectRecovery brings all nodes back, and checks that with an administrator's help all is as at the beginning.
+// expectRecovery brings all nodes back, and checks that all is as at the beginning. An administrator helps, unless init has made
+// the cluster.
 func (c *cluster) expectRecovery() {
 	c.endFaults(func(Fault) bool { return true })
 	c.lastFault = c.world.Elapsed()
 	if c.attendUntil(recoveryWait, func() bool {
+		if c.unattended() {
+			return c.calm() && c.held() == ""
+		}
 		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() || c.tookUnfencedPrimaryForOutsider()
 	}) {
 		c.checkExcluded()

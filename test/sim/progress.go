@@ -43,7 +43,7 @@ const (
 )
 
 // harmless are the kinds of fault that are an excuse for none of the checks.
-var harmless = []Kind{AbortTransition, ManyAborts, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies}
+var harmless = []Kind{AbortTransition, ManyAborts, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies, SlowResource}
 
 // onlyFaults reports whether all faults since a moment were harmless or of these kinds.
 func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {
@@ -77,6 +77,7 @@ func (c *cluster) watchProgress() {
 	if last.server.writable() && c.allStreamFrom(last) {
 		p.lastWhole = now
 	}
+	c.checkComeback()
 	c.checkStandbySite()
 	c.checkElection(last)
 	c.checkReceivers(last)

@@ -12,6 +12,8 @@ import (
 // Setup is how the administrator has configured the cluster.
 type Setup struct {
 	Nodes int
+	// Init says that pgsqlms init has made the cluster, and that nobody repairs it.
+	Init bool `json:",omitempty"`
 	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
 	List string
 	// The agent's parameters; empty for the default.
@@ -103,8 +105,11 @@ func (s Setup) parameters() (set [][2]string) {
 			set = append(set, p)
 		}
 	}
+	if s.LogicalFailover || s.Init {
+		set = append(set, [2]string{metadata.Slots, "true"})
+	}
 	if s.LogicalFailover {
-		set = append(set, [2]string{metadata.Slots, "true"}, [2]string{metadata.LogicalFailover, "true"})
+		set = append(set, [2]string{metadata.LogicalFailover, "true"})
 	}
 	return set
 }
@@ -112,6 +117,8 @@ func (s Setup) parameters() (set [][2]string) {
 func (s Setup) String() string {
 	parts := []string{fmt.Sprintf("%d nodes", s.Nodes)}
 	switch {
+	case s.Init:
+		parts = append(parts, "made by init")
 	case s.List != "":
 		parts = append(parts, s.List)
 	case s.Sync == "":

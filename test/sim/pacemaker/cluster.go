@@ -83,6 +83,8 @@ type Cluster struct {
 	statusOrder []int // of the nodes in the CIB's status section
 	fencing     Fencing
 	lies        int
+	slowStart   time.Duration  // of a resource that precedes the promotion
+	slowOn      *daemons       // where that was started last
 	reforming   *machine.Timer // until new rings are formed
 	sequence    int            // of results
 }

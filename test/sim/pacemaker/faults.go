@@ -53,6 +53,10 @@ func (c *Cluster) DelayCIBSave(on *machine.Node, delay time.Duration) {
 	c.nodes[on.Index].saveDelay = delay
 }
 
+// DelayPromotion adds a resource that goes with the primary, and takes so long to start. Pacemaker starts it between the notification
+// and the promotion.
+func (c *Cluster) DelayPromotion(start time.Duration) { c.slowStart = start }
+
 // LoseWrittenAttributes erases a node's attributes from the CIB while attrd takes them for written.
 func (c *Cluster) LoseWrittenAttributes(of *machine.Node) {
 	if d := c.nodes[of.Index].daemons; d != nil {

@@ -75,10 +75,25 @@ func (t *transition) begin(a *scheduler.Action) {
 		t.progress[a], t.aborted, l.wanted = failed, true, true
 	case a.Task == scheduler.Shutdown:
 		l.broadcast(func(to *daemons) { to.shutdownAllowed(target) })
+	case a.Task == scheduler.Promote && l.cluster.slowStart > 0 && l.cluster.slowOn != target.daemons:
+		t.startSlowResource(a, target.daemons)
 	default:
 		t.progress[a] = running
 		l.sendTo(target, func(to *daemons) { to.execute(a, l.daemons) })
 	}
+}
+
+// startSlowResource puts off a promotion until the resource of DelayPromotion runs. If the transition is aborted meanwhile, the
+// promotion does not begin.
+func (t *transition) startSlowResource(promote *scheduler.Action, on *daemons) {
+	l := t.leader
+	t.progress[promote] = running
+	l.after(l.cluster.slowStart, func() {
+		if l.transition == t && t.progress[promote] == running {
+			l.cluster.slowOn, t.progress[promote] = on, waiting
+			t.advance()
+		}
+	})
 }
 
 // confirm notes the end of an action, and reports whether the transition was waiting for that.

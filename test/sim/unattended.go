@@ -1,0 +1,209 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// This file checks the second guarantee of docs/election.md. Some clusters are set up as pgsqlms init does it, and no administrator
+// cleans up or rejoins there. Each exception in this file stands in the manual, under "When the cluster needs a person".
+
+const (
+	// writesWithin is the guarantee's minute. It counts from the last fault, and from the end of a replay.
+	writesWithin = time.Minute
+
+	// streamsWithin bounds the time until each node that is up streams, from when clients write.
+	streamsWithin = 5 * time.Minute
+
+	// slowFactor is by how much slowness may delay both.
+	slowFactor = 5
+
+	// confirmedAfter is how long a standby streams until its monitors have had the primary confirm its record.
+	confirmedAfter = 8 * time.Second
+)
+
+var (
+	// absences keep a node away, and do nothing to the others.
+	absences = []Kind{PowerLoss, StopNode, StandbyMode}
+
+	// slowness delays the cluster, and must not keep it from coming back.
+	slowness = []Kind{Load, SlowCIB, AttrdSlow, SlowReplay, SlowResource, FencingSlow, Lag}
+
+	// outsideGuarantee are the faults that the guarantee rules out: disks keep what was flushed, and fencing works.
+	outsideGuarantee = []Kind{DamagedWAL, FencingLies}
+)
+
+// asInitMakesIt returns the setup with the parameters, operations and address of pgsqlms init.
+func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
+	made := DefaultSetup()
+	made.Init, made.Nodes, made.List = true, machine.Pick(r, 2, 3, 3, 3, 3, 3, 4, 5), ""
+	made.Sync, made.Repair = metadata.SyncPrefer, metadata.RepairRewind
+	made.CommitEvery = s.CommitEvery
+	return made
+}
+
+// comeback is what these checks remember.
+type comeback struct {
+	needsPerson bool                    // Pacemaker has omitted a fencing
+	lastExcused time.Duration           // when the guarantee last did not apply
+	lastSlow    time.Duration           // when slowness last went on
+	lastWell    map[*node]time.Duration // when a node last streamed, or was not expected to
+	lastApart   map[*node]time.Duration // when it last neither streamed nor took writes
+	setAside    map[*node]bool          // Pacemaker has stopped it while it had a quorum, and it has not been confirmed since
+}
+
+// unattended reports whether the cluster has to do without an administrator's repairs.
+func (c *cluster) unattended() bool { return c.plan.Setup.Init && !c.comeback.needsPerson }
+
+// checkComeback looks at a cluster that init has made.
+func (c *cluster) checkComeback() {
+	b, now := &c.comeback, c.world.Elapsed()
+	b.needsPerson = b.needsPerson || slices.ContainsFunc(c.nodes, func(n *node) bool { return n.liedAt != never })
+	if !c.unattended() {
+		return
+	}
+	if b.lastWell == nil {
+		b.lastWell, b.lastApart, b.setAside = map[*node]time.Duration{}, map[*node]time.Duration{}, map[*node]bool{}
+	}
+	if c.goesOn(func(k Kind) bool { return slices.Contains(slowness, k) }) {
+		b.lastSlow = now
+	}
+	c.noteConfirmed()
+	if !c.faultsHaveStopped() || !c.majorityHasProof() {
+		b.lastExcused = now
+	}
+	c.checkWrites()
+	c.checkStreaming()
+}
+
+// goesOn reports whether a fault of such a kind lasts yet.
+func (c *cluster) goesOn(such func(Kind) bool) bool {
+	return slices.ContainsFunc(c.ongoing, func(o *ongoing) bool { return o.timer.Pending() && such(o.fault.Kind) })
+}
+
+// faultsHaveStopped reports whether all that is left are slowness, nodes that are away, and what no cluster is without.
+func (c *cluster) faultsHaveStopped() bool {
+	tolerated := slices.Concat(absences, slowness, []Kind{ManyAborts, CIBSavedLate})
+	return c.world.Elapsed() > c.lastFault+progressEvery && c.commands == 0 && c.isAsConfigured() &&
+		!c.goesOn(func(k Kind) bool { return !slices.Contains(tolerated, k) })
+}
+
+// isAsConfigured reports whether Pacemaker runs wherever it should, and has the modes that the administrator wants: see restoreSetup.
+func (c *cluster) isAsConfigured() bool {
+	dc := c.pacemaker.DC()
+	if dc == nil {
+		return false
+	}
+	state := c.pacemaker.State(dc)
+	return !state.Maintenance && !slices.ContainsFunc(c.nodes, func(n *node) bool {
+		shown, _ := state.Node(n.Name)
+		wanted := n.heldOff+n.heldStopped == 0
+		return wanted != c.pacemaker.IsUp(n.Node) || c.pacemaker.ShutsDown(n.Node) || shown.Standby != (n.heldStandby > 0)
+	})
+}
+
+// majorityHasProof reports whether the nodes that are up are a majority, can prove that they hold every commit, and may run a primary
+// that has them.
+func (c *cluster) majorityHasProof() bool {
+	up := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n.heldOff+n.heldStopped > 0 })
+	switch primary := c.primary(); {
+	case 2*len(up) <= len(c.nodes) || c.pacemaker.StartsAwaitProbe():
+		return false
+	case primary != nil:
+		return true
+	case len(up) < len(c.nodes)-1: // a commit may be on the primary and one standby alone
+		return false
+	case slices.ContainsFunc(up, func(n *node) bool { return c.postgres.Replays(n.Node) || n.rejoinBegun }):
+		return false
+	case slices.ContainsFunc(up, func(n *node) bool { return n.heldStandby > 0 && !c.hasSpareCopy(n, up) }):
+		return false
+	}
+	return len(up) == len(c.nodes) || c.rememberAbsent(up)
+}
+
+// hasSpareCopy reports whether the files of a node in standby mode can be read, and a node that may run has all of their WAL.
+func (c *cluster) hasSpareCopy(n *node, up []*node) bool {
+	return !c.hasFailed(c.pacemaker.DC(), n) && !c.postgres.CrashedAsPrimary(n.Node) && slices.ContainsFunc(up, func(other *node) bool {
+		return other.heldStandby == 0 && c.holdsAllOf(other, up)
+	})
+}
+
+// rememberAbsent reports whether the nodes that are up know that the absent one has not been without a synchronous standby. They do
+// not if it had begun to, or if too many of them were stopped beside it.
+func (c *cluster) rememberAbsent(up []*node) bool {
+	r, err := c.recordOn(c.pacemaker.DC())
+	remembering := slices.DeleteFunc(slices.Clone(up), func(n *node) bool { return c.comeback.setAside[n] })
+	return err == nil && !r.Alone() && 2*len(remembering) > len(c.nodes)
+}
+
+// noteStop is called when Pacemaker stops an instance.
+func (c *cluster) noteStop(n *node) {
+	if c.comeback.setAside != nil && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) {
+		c.comeback.setAside[n] = true
+	}
+}
+
+// noteConfirmed ends that for the nodes that have taken part in the replication for some monitors.
+func (c *cluster) noteConfirmed() {
+	b, now, primary := &c.comeback, c.world.Elapsed(), c.primary()
+	for _, n := range c.nodes {
+		if primary == nil || n != primary && !c.streamsFrom(n, primary) || !c.faultsHaveStopped() {
+			b.lastApart[n] = now
+		} else if now > b.lastApart[n]+c.delayed(confirmedAfter, b.lastApart[n]) {
+			b.setAside[n] = false
+		}
+	}
+}
+
+// delayed returns a time limit, or a longer one if there was slowness since a moment.
+func (c *cluster) delayed(limit, since time.Duration) time.Duration {
+	if c.comeback.lastSlow >= since {
+		return slowFactor * limit
+	}
+	return limit
+}
+
+// owesWrites reports whether the guarantee applies, and no commit has been acknowledged since it does.
+func (c *cluster) owesWrites() bool {
+	now := c.world.Elapsed()
+	return c.unattended() && now > c.comeback.lastExcused+progressEvery && now > c.ledger.last.acknowledged+2*c.plan.Setup.CommitEvery
+}
+
+func (c *cluster) checkWrites() {
+	since := max(c.comeback.lastExcused, c.ledger.last.acknowledged)
+	if waited := c.world.Elapsed() - since; waited > c.delayed(writesWithin, since) {
+		c.violate(NoWrites, "for %s: %s", waited.Round(time.Second), c.describe())
+	}
+}
+
+func (c *cluster) checkStreaming() {
+	b, now, primary := &c.comeback, c.world.Elapsed(), c.primary()
+	for _, n := range c.nodes {
+		if primary == nil || n == primary || n.heldAway() || c.streamsFrom(n, primary) || c.postgres.Replays(n.Node) {
+			b.lastWell[n] = now
+		}
+		since := max(b.lastWell[n], b.lastExcused)
+		if now-since > c.delayed(streamsWithin, since) {
+			c.violate(StaysOut, "%s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
+		}
+	}
+}
+
+// checkFirstAttempt reports a promotion that fails after the mere loss of the primary's node, however slow the others are.
+func (c *cluster) checkFirstAttempt(r pacemaker.Result) {
+	if !c.unattended() || r.Task != scheduler.Promote || r.Code == ocf.Success {
+		return
+	}
+	last, whole := c.ledger.last.node, c.progress.lastWhole
+	othersStay := !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.lastAway >= whole || c.comeback.setAside[n] })
+	record, err := c.recordOn(r.Node)
+	if othersStay && last.heldOff > 0 && err == nil && !record.Alone() && c.onlyFaults(whole, slices.Concat(slowness, []Kind{PowerLoss})...) {
+		c.violate(SlownessFails, "on %s: %s", r.Node.Name, r.Reason)
+	}
+}
