@@ -9,6 +9,7 @@ needed='
 debootstrap debootstrap
 ip          iproute2
 mount       mount
+mkfs.ext4   e2fsprogs
 chroot      coreutils
 '
 

@@ -57,10 +57,11 @@ func (c cib) configuration() string {
 		fmt.Fprintf(&b, `<node id="%d" uname="%s"/>`, n.ID, n.Name)
 	}
 	b.WriteString("</nodes><resources>" + c.fenceDevice())
-	if !c.cfg.NoResources {
+	own := !c.cfg.NoResources && !c.cfg.Init
+	if own {
 		b.WriteString(c.clone())
 	}
-	hasVIP := !c.cfg.NoResources && !c.cfg.HostList
+	hasVIP := own && !c.cfg.HostList
 	if hasVIP {
 		b.WriteString(c.vip())
 	}

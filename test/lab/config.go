@@ -1,6 +1,7 @@
 package lab
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -15,11 +16,12 @@ import (
 
 // Names that the lab gives to things in the cluster.
 const (
-	Resource      = "pgsqld"       // the PostgreSQL primitive
-	CloneResource = "pgsqld-clone" // its promotable clone
-	VIPResource   = "pgsql-vip"    // the address that follows the promoted role
-	FenceResource = "fencing"      // the fence device
-	Client        = "client"       // the machine beside the nodes, for Dialer
+	Resource      = "pgsqld"         // the PostgreSQL primitive
+	CloneResource = "pgsqld-clone"   // its promotable clone
+	VIPResource   = "pgsql-vip"      // the address that follows the promoted role, in the manual setup
+	initsVIP      = Resource + "-ip" // the same, as init calls it
+	FenceResource = "fencing"        // the fence device
+	Client        = "client"         // the machine beside the nodes, for Dialer
 	agentPath     = "/usr/lib/ocf/resource.d/heartbeat/pgsqlms"
 	commandPath   = "/usr/sbin/pgsqlms"        // leads to it
 	helperPath    = "/usr/lib/pgsqlms-lab/lab" // this executable, inside of a node
@@ -34,6 +36,17 @@ const (
 	clientAddr = netPrefix + "200"
 	vipAddr    = netPrefix + "100"
 )
+
+// IsVIPResource says whether a resource is the address that follows the promoted role, in any lab.
+func IsVIPResource(name string) bool { return name == VIPResource || name == initsVIP }
+
+// VIPResource is the name of that resource in this lab.
+func (l *Lab) VIPResource() string {
+	if l.plan.Config.Init {
+		return initsVIP
+	}
+	return VIPResource
+}
 
 // Op is one operation of the PostgreSQL resource.
 type Op struct {
@@ -64,6 +77,12 @@ type Config struct {
 	// packaged systems to compare with: AgentPAF (default), AgentShell, AgentPatroni.
 	Agent   string
 	Patroni PatroniConfig // of AgentPatroni
+
+	// Init has "pgsqlms init" and "join" make the cluster, with their role and their defaults: see made.go. Params, CloneMeta
+	// and PGConf change those. Sync and Patient have no effect; the value SyncOff of the parameter sync makes it asynchronous.
+	Init bool
+	// Disks makes a power loss drop what was not flushed, below /var/lib/postgresql and /var/lib/pgsqlms: see disk.go.
+	Disks bool
 
 	Sync       bool          // synchronous replication, ANY 1 of all nodes
 	SyncNames  string        // synchronous_standby_names, when Sync's is not wanted
@@ -176,6 +195,9 @@ func (c Config) withDefaults() Config {
 	if c.Agent == AgentShell {
 		meta = shellMeta()
 	}
+	if c.Init { // which sets them on its own resources
+		clear(meta)
+	}
 	c.RscMeta = merged(meta, c.RscMeta)
 	c.Patroni = c.Patroni.withDefaults()
 	return c
@@ -196,7 +218,10 @@ func (c Config) validate() error {
 	if !suiteRule.MatchString(c.Suite) {
 		return fmt.Errorf("suite %q: expected the name of a Debian release, such as %s", c.Suite, DefaultSuite())
 	}
-	if err := c.validateHosts(); err != nil {
+	if c.Disks && c.Systemd != "" {
+		return errors.New("hosts that boot systemd have no disks that lose writes")
+	}
+	if err := errors.Join(c.validateHosts(), c.validateInit()); err != nil {
 		return err
 	}
 	if slices.Contains(packagedAgents, c.Agent) {

@@ -33,6 +33,9 @@
 //
 //   - config.go: what can be chosen, and its defaults
 //   - up.go, down.go, lab.go: the life of a lab
+//   - made.go: the cluster that "pgsqlms init" and "join" make (Config.Init)
+//   - disk.go, volume.go: file systems that lose writes with the power (Config.Disks), or hang
+//   - client.go: pgbench and the like on the client
 //   - exec.go, files.go, dial.go: run commands in a node, read and write its
 //     files, connect from a node or from the client
 //   - faults.go: power, cables, freezing, killing processes, packet filters
@@ -59,7 +62,7 @@
 //
 // The power switch is one process outside of the nodes, with a socket that each
 // node sees. Off means: switch port down, so that no FIN or RST gets out; SIGKILL
-// to everything in the node's cgroup; thaw it if it is frozen; wait until it is
+// to everything in the node's cgroup; shut its disks down; thaw it if it is frozen; wait until it is
 // empty; remove the network namespace. Only then it answers. After a reboot the
 // node has its power back 3 s later.
 //

@@ -13,7 +13,7 @@ import (
 type need struct{ command, pkg string }
 
 var (
-	labNeeds  = []need{{"ip", "iproute2"}}
+	labNeeds  = []need{{"ip", "iproute2"}, {"mkfs.ext4", "e2fsprogs"}}
 	treeNeeds = []need{{"debootstrap", "debootstrap"}, {"mount", "mount"}, {"chroot", "coreutils"}}
 )
 

@@ -52,8 +52,10 @@ func (l *Lab) remove(ctx context.Context, lock *fileLock) error {
 	if err := (network{name}).remove(ctx); err != nil {
 		return fmt.Errorf("network of the lab %s: %w", name, err)
 	}
-	if err := volumeOf(l.dir).unmount(); err != nil {
-		return err
+	for _, v := range volumesIn(l.dir) {
+		if err := v.unmount(ctx); err != nil {
+			return err
+		}
 	}
 	if err := os.RemoveAll(filepath.Join(l.dir, "nodes")); err != nil {
 		return err

@@ -3,6 +3,7 @@ package lab
 import (
 	"context"
 	"fmt"
+	"maps"
 	"strings"
 )
 
@@ -55,9 +56,14 @@ func (l *Lab) PGVersion() int { return l.plan.Facts.PostgreSQL }
 // PacemakerVersion is the nodes' Pacemaker, as 2.1.5.
 func (l *Lab) PacemakerVersion() string { return l.plan.Facts.Pacemaker }
 
-// ResourceParams are the parameters that the lab gives the PostgreSQL resource;
+// ResourceParams are the parameters that the lab, or init, gives the PostgreSQL resource;
 // a test that creates it with pcs or crmsh uses the same.
-func (l *Lab) ResourceParams() map[string]string { return l.cib().resourceParams() }
+func (l *Lab) ResourceParams() map[string]string {
+	if l.plan.Config.Init {
+		return maps.Clone(l.plan.InitParams)
+	}
+	return l.cib().resourceParams()
+}
 
 func (l *Lab) cib() cib { return cib{cfg: l.plan.Config, facts: l.plan.Facts, nodes: l.Nodes()} }
 

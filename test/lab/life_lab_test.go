@@ -64,6 +64,11 @@ func leftovers(t *testing.T, name string) []string {
 			found = append(found, line)
 		}
 	}
+	for _, p := range glob("/sys/block/loop*/loop/backing_file") {
+		if file, err := os.ReadFile(p); err == nil && strings.Contains(string(file), stateDir(name)+"/") {
+			found = append(found, p+" "+string(file))
+		}
+	}
 	for _, p := range glob("/proc/[0-9]*/cmdline") {
 		title, err := os.ReadFile(p)
 		if err == nil && strings.Contains(string(title), stateDir(name)+"/") {

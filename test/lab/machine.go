@@ -4,8 +4,10 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,7 +26,8 @@ type machine struct {
 	net    network
 	cgroup cgroup
 	boots  string // what it starts when it starts something, see servicesMain
-	volume volume // empty if it has none
+	volume volume // of Config.WALVolume; empty if it has none
+	disks  []disk
 	// filter sets packet filters in the machine.
 	filter func(ctx context.Context, script string) error
 
@@ -56,7 +59,7 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			At:       filepath.Join(dir, "root"),
 			Hostname: n.Name,
 			Binds: []Bind{
-				{Host: filepath.Join(dir, "data"), Inside: "/var/lib/postgresql", Write: true},
+				{Host: filepath.Join(dir, "data"), Inside: dataInNode, Write: true},
 				{Host: filepath.Join(labDir, "bin"), Inside: filepath.Dir(helperPath)},
 				{Host: sharedDir(labDir), Inside: "/srv/shared", Write: true},
 				{Host: powerDir(labDir), Inside: powerDirInNode},
@@ -75,6 +78,12 @@ func newMachine(labDir string, p plan, n Node) *machine {
 	if p.hasVolume(n) {
 		m.root.Binds = append(m.root.Binds, Bind{Host: string(volumeOf(labDir)), Inside: volumeInNode, Write: true})
 		m.volume = volumeOf(labDir)
+	}
+	m.disks = p.disks(labDir, n)
+	for _, d := range m.disks {
+		if d.inside == stateInNode {
+			m.root.Binds = append(m.root.Binds, Bind{Host: string(d.volume), Inside: d.inside, Write: true})
+		}
 	}
 	return m
 }
@@ -108,10 +117,8 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	if tree, err := os.ReadFile(ownTreeFile(m.dir)); err == nil {
 		m.root.Tree = string(tree)
 	}
-	for _, d := range []string{m.root.Upper, m.root.Work, m.root.At, filepath.Join(m.dir, "data")} {
-		if err := os.MkdirAll(d, 0o755); err != nil {
-			return err
-		}
+	if err := m.startStorage(ctx); err != nil {
+		return err
 	}
 	if err := m.net.plug(ctx, m.node.Name, m.node.Addr, 10+m.node.ID); err != nil {
 		return err
@@ -145,6 +152,36 @@ func (m *machine) start(ctx context.Context, services bool) error {
 		return m.filter(ctx, cutCorosync)
 	}
 	return nil
+}
+
+func (m *machine) startStorage(ctx context.Context) error {
+	for _, d := range []string{m.root.Upper, m.root.Work, m.root.At} {
+		if err := os.MkdirAll(d, 0o755); err != nil {
+			return err
+		}
+	}
+	for _, d := range m.disks {
+		if err := d.powerOn(ctx); err != nil {
+			return err
+		}
+	}
+	return os.MkdirAll(filepath.Join(m.dir, "data"), 0o755)
+}
+
+// cutStorage kills the processes first, so that none of them sees a disk fail. One that waits for a frozen file system ends only
+// once that is thawed.
+func (m *machine) cutStorage() error {
+	if err := m.cgroup.write("cgroup.kill", "1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	var errs []error
+	if m.volume != "" {
+		errs = append(errs, m.volume.thaw())
+	}
+	for _, d := range m.disks {
+		errs = append(errs, d.powerOff())
+	}
+	return errors.Join(errs...)
 }
 
 // startInit starts the machine's process 1 in its network namespace, its cgroup
@@ -251,7 +288,7 @@ func (m *machine) off(ctx context.Context, linked bool) error {
 // wipe kills what runs and takes the namespace and the cable away, and with
 // them the sockets that would speak up when the port is back.
 func (m *machine) wipe(ctx context.Context) error {
-	if err := m.volume.release(m.cgroup); err != nil {
+	if err := m.cutStorage(); err != nil {
 		return err
 	}
 	// Removed, not only emptied: a process that is started right in a cgroup which

@@ -47,6 +47,7 @@ func (pacemaker) look(ctx context.Context, l *Lab, s *Status) {
 		return
 	}
 	s.DC, s.DCState, s.Online, s.VIPNode, s.Failures = c.DC, c.DCState, c.Online, c.VIPNode, c.Failures
+	s.record = c.record
 	for name, ns := range s.Nodes {
 		ns.Role, ns.Failed, ns.Attributes = c.roles[name], c.failed[name], c.attributes[name]
 		ns.Score = ns.Attributes[scoreAttribute]
@@ -63,6 +64,9 @@ func (p pacemaker) missing(s *Status) []string {
 		if n := s.Nodes[name]; n.Powered && atoi(n.Score) <= 0 && n.Score != scoreNeverPrimary {
 			out = append(out, fmt.Sprintf("%s: a positive promotion score, found %q", name, n.Score))
 		}
+	}
+	if s.keepsList {
+		out = append(out, s.missingInList()...)
 	}
 	return out
 }
@@ -244,7 +248,7 @@ func (l *Lab) loadResources(ctx context.Context) error {
 	if res.Code != 0 {
 		return fmt.Errorf("loading the cluster's configuration: %s", res.Stderr)
 	}
-	if l.plan.Config.NoResources || l.plan.Config.StandbyOf != "" {
+	if c := l.plan.Config; c.NoResources || c.Init || c.StandbyOf != "" {
 		return l.awaitCluster(ctx)
 	}
 	ctx, cancel := context.WithTimeout(ctx, l.plan.Config.ReadyTimeout)

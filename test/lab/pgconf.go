@@ -38,7 +38,6 @@ func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
 		"ident_file":                   f.pgconf() + "/pg_ident.conf",
 		"listen_addresses":             "*",
 		"port":                         pgPort,
-		"lab.node":                     n.Name, // for a client to tell who answers, whatever the system does with the rest
 		"unix_socket_directories":      "/var/run/postgresql",
 		"max_connections":              "100",
 		"shared_buffers":               "64MB",
@@ -54,16 +53,6 @@ func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
 		"wal_retrieve_retry_interval":  "200ms",
 		"recovery_target_timeline":     "latest",
 		"primary_conninfo":             conninfo,
-		"logging_collector":            "on",
-		"log_directory":                "/var/log/postgresql",
-		"log_filename":                 "postgresql.log",
-		"log_rotation_age":             "0",
-		"log_rotation_size":            "0",
-		"log_line_prefix":              "%m [%p] %q%u@%d/%a ",
-		"log_replication_commands":     "on",
-		"log_checkpoints":              "on",
-		"timezone":                     "UTC",
-		"log_timezone":                 "UTC",
 	}
 	if c.Patient {
 		for _, name := range []string{"wal_sender_timeout", "wal_receiver_timeout", "wal_receiver_status_interval"} {
@@ -84,7 +73,27 @@ func pgConf(c Config, f treeFacts, nodes []Node, n Node) string {
 	if c.NoSync {
 		s["fsync"] = "off"
 	}
-	s = merged(s, c.PGConf)
+	return renderSettings(merged(merged(s, observedBy(n)), c.PGConf))
+}
+
+// observedBy are the settings by which the lab and its clients observe a node. They change nothing else.
+func observedBy(n Node) map[string]string {
+	return map[string]string{
+		"lab.node":                 n.Name, // for a client to tell who answers, whatever the system does with the rest
+		"logging_collector":        "on",
+		"log_directory":            "/var/log/postgresql",
+		"log_filename":             "postgresql.log",
+		"log_rotation_age":         "0",
+		"log_rotation_size":        "0",
+		"log_line_prefix":          "%m [%p] %q%u@%d/%a ",
+		"log_replication_commands": "on",
+		"log_checkpoints":          "on",
+		"timezone":                 "UTC",
+		"log_timezone":             "UTC",
+	}
+}
+
+func renderSettings(s map[string]string) string {
 	var b strings.Builder
 	for _, k := range slices.Sorted(maps.Keys(s)) {
 		fmt.Fprintf(&b, "%s = '%s'\n", k, strings.ReplaceAll(s[k], "'", "''"))

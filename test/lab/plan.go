@@ -20,6 +20,8 @@ type plan struct {
 	ClientTree string
 	Cgroup     string
 	Facts      treeFacts
+	// InitParams are the parameters of the resource that init has made, once it has.
+	InitParams map[string]string
 	// Made tells this lab from an earlier or later one of its name.
 	Made time.Time
 }

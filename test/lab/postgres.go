@@ -24,10 +24,13 @@ func (l *Lab) setUpPostgres(ctx context.Context) error {
 		}
 		return l.makeStandby(ctx, nodes[0].Name, n.Name)
 	})
-	if err != nil || !l.plan.hasVolume(nodes[0]) {
+	if err == nil && l.plan.hasVolume(nodes[0]) {
+		err = l.moveWALToVolume(ctx, nodes[0].Name)
+	}
+	if err != nil {
 		return err
 	}
-	return l.moveWALToVolume(ctx, nodes[0].Name)
+	return l.eachNode(func(n Node) error { return l.flush(n.Name) })
 }
 
 func (l *Lab) makePrimary(ctx context.Context, node string) error {
@@ -78,17 +81,17 @@ func (l *Lab) runOnce(ctx context.Context, node string) error {
 }
 
 // PgCtl runs pg_ctl start, stop (fast), restart (fast) or promote on a node, as an
-// administrator does by hand, and waits until it is done.
-func (l *Lab) PgCtl(ctx context.Context, node, action string) error {
+// administrator does by hand, and waits until it is done, unless further options say otherwise.
+func (l *Lab) PgCtl(ctx context.Context, node, action string, options ...string) error {
 	f := l.plan.Facts
-	_, err := l.runAs(ctx, node, "postgres", f.bindir()+"/pg_ctl", action, "--wait", "--silent",
+	_, err := l.runAs(ctx, node, "postgres", append([]string{f.bindir() + "/pg_ctl", action, "--wait", "--silent",
 		"--pgdata", f.pgdata(), "--log", "/var/log/postgresql/start.log", "--mode", "fast",
-		"--options", "-c config_file="+f.pgconf()+"/postgresql.conf")
+		"--options", "-c config_file=" + f.pgconf() + "/postgresql.conf"}, options...)...)
 	return err
 }
 
-// ConfigurePostgres writes every powered node's postgresql.conf anew, with these settings added to
-// or replacing the lab's, and has it read. Settings of an earlier call do not stay.
+// ConfigurePostgres writes every powered node's configuration anew, with these settings added to
+// or replacing those of the lab and of init, and has it read. Settings of an earlier call do not stay.
 func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string) error {
 	c := l.plan.Config
 	c.PGConf = merged(merged(map[string]string{}, c.PGConf), settings)
@@ -100,8 +103,11 @@ func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string)
 		if !power[n.Name].Powered {
 			return nil
 		}
-		text := pgConf(c, l.plan.Facts, l.Nodes(), n)
-		if err := l.WriteFile(n.Name, l.PGConf()+"/postgresql.conf", []byte(text), 0o644, "postgres"); err != nil {
+		file, text := "/postgresql.conf", pgConf(c, l.plan.Facts, l.Nodes(), n)
+		if c.Init {
+			file, text = changedSettings, renderSettings(settings)
+		}
+		if err := l.WriteFile(n.Name, l.PGConf()+file, []byte(text), 0o644, "postgres"); err != nil {
 			return err
 		}
 		_, err := l.SQL(ctx, n.Name, "select pg_reload_conf()")
@@ -109,12 +115,12 @@ func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string)
 	})
 }
 
-// DataDir is where the host has a node's data directory; it is there without power, too.
+// DataDir is where the host has a node's data directory; it is there without power, too, but for Config.Disks.
 func (l *Lab) DataDir(node string) string {
 	if l.plan.systemd() {
 		return l.LogFile(node, l.PGData())
 	}
-	rel, _ := strings.CutPrefix(l.plan.Facts.pgdata(), "/var/lib/postgresql")
+	rel, _ := strings.CutPrefix(l.plan.Facts.pgdata(), dataInNode)
 	return filepath.Join(nodeDir(l.dir, node), "data", rel)
 }
 

@@ -12,6 +12,7 @@ import (
 // WaitReady waits until the cluster is ready: exactly one primary by SQL, which
 // is the promoted one; every powered node streaming from it; the VIP on it; a
 // positive promotion score on every powered node; and a DC with nothing to do.
+// In a cluster made by init, commits also wait for all those standbys.
 // Without a deadline in ctx it waits Config.ReadyTimeout. Its error names what
 // is missing.
 func (l *Lab) WaitReady(ctx context.Context) error { return l.waitReady(ctx, false) }

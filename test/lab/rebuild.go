@@ -39,8 +39,11 @@ func (l *Lab) baseBackupFrom(ctx context.Context, address, node string) error {
 		return err
 	}
 	if _, err := l.runAs(ctx, node, "postgres", f.bindir()+"/pg_basebackup", "--pgdata", f.pgdata(), "--checkpoint", "fast",
-		"--no-sync", "--wal-method", "stream", "--host", address, "--port", pgPort, "--username", replUser); err != nil {
+		"--no-sync", "--wal-method", "stream", "--host", address, "--port", pgPort, "--username", l.ReplicationUser()); err != nil {
 		return err
 	}
-	return l.WriteFile(node, f.pgdata()+"/standby.signal", nil, 0o600, "postgres")
+	if err := l.WriteFile(node, f.pgdata()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
+		return err
+	}
+	return l.flush(node)
 }

@@ -27,7 +27,9 @@ type Status struct {
 
 	system         system // that knows what of this keeps it from being ready
 	withoutVIP     bool
-	wantsCandidate bool // some standby must be one that the system would promote
+	keepsList      bool   // see plan.keepsList
+	record         string // the cluster's
+	wantsCandidate bool   // some standby must be one that the system would promote
 }
 
 // NodeStatus is one node's part of a Status.
@@ -52,7 +54,7 @@ func (l *Lab) Status(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.system, s.withoutVIP = l.system(), l.plan.Config.HostList
+	s.system, s.withoutVIP, s.keepsList = l.system(), l.plan.Config.HostList, l.plan.keepsList()
 	s.system.look(ctx, l, s)
 	if l.plan.systemd() { // the resource has whatever name it was given
 		s.VIPNode = s.withVIP()
@@ -182,6 +184,7 @@ type clusterState struct {
 	Online      []string
 	VIPNode     string
 	Failures    []string
+	record      string
 	roles       map[string]string
 	failed      map[string]bool
 	attributes  map[string]map[string]string // by node, then by name
@@ -221,6 +224,9 @@ func (l *Lab) clusterStatus(ctx context.Context, node string) (*clusterState, er
 		return nil, err
 	}
 	if c.attributes, err = parseAttributes(dump); err != nil {
+		return nil, err
+	}
+	if c.record, err = parseRecord(dump); err != nil {
 		return nil, err
 	}
 	if c.DC != "" {
@@ -288,7 +294,7 @@ func parseCrmMon(text string) (*clusterState, error) {
 			switch id {
 			case Resource:
 				c.roles[n.Name], c.failed[n.Name] = newRole(r.Role), r.Failed
-			case VIPResource:
+			case VIPResource, initsVIP:
 				c.VIPNode = n.Name
 			}
 		}
@@ -315,10 +321,7 @@ func newRole(r string) string {
 // the node's reboot counts before one that lasts for ever.
 func parseAttributes(cib string) (map[string]map[string]string, error) {
 	type attrs struct {
-		Pairs []struct {
-			Name  string `xml:"name,attr"`
-			Value string `xml:"value,attr"`
-		} `xml:"instance_attributes>nvpair"`
+		Pairs []nvpair `xml:"instance_attributes>nvpair"`
 	}
 	var c struct {
 		Nodes []struct {

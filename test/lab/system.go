@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"pgsqlms/metadata"
 )
 
 // What Config.Agent may be beside the file of an agent: what the tree's own
@@ -89,6 +91,11 @@ func (l *Lab) Settings() map[string]string {
 	}
 	for name, value := range c.cloneMeta() {
 		s[name+" of the clone"] = value
+	}
+	for _, name := range []string{metadata.Sync, metadata.Slots, metadata.Repair} {
+		if value, set := l.plan.InitParams[name]; set {
+			s[name] = value
+		}
 	}
 	if c.Agent == AgentShell {
 		for _, name := range []string{"rep_mode", "restart_on_promote", "xlog_check_count"} {

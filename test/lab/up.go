@@ -132,6 +132,10 @@ func (l *Lab) steps() []step {
 	if l.plan.systemd() {
 		return []step{{"boot", l.bootHosts}, {"equip", l.equipHosts}}
 	}
+	if l.plan.Config.Init {
+		return slices.Concat([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.makeDebiansInstance}}, l.system().steps(l),
+			[]step{{"init", l.runInit}, {"join", l.runJoins}})
+	}
 	return append([]step{{"nodes", l.startNodes}, {"PostgreSQL", l.setUpPostgres}}, l.system().steps(l)...)
 }
 
@@ -147,7 +151,7 @@ func (l *Lab) startSwitches(ctx context.Context) error {
 		return err
 	}
 	if l.plan.Config.WALVolume {
-		if err := volumeOf(l.dir).make(ctx); err != nil {
+		if err := volumeOf(l.dir).make(ctx, volumeSize); err != nil {
 			return err
 		}
 	}
@@ -209,15 +213,21 @@ func (l *Lab) startPowerd() error {
 // equip writes a node's configuration.
 func (l *Lab) equip(n Node) error {
 	c, f := l.plan.Config, l.plan.Facts
-	files := []struct {
+	type file struct {
 		path, text, owner string
 		mode              os.FileMode
-	}{
+	}
+	files := []file{
 		{"/etc/hosts", hostsFile(l.Nodes(), l.VIP()), "", 0o644},
 		{"/etc/hostname", n.Name + "\n", "", 0o644},
-		{f.pgconf() + "/postgresql.conf", pgConf(c, f, l.Nodes(), n), "postgres", 0o644},
-		{f.pgconf() + "/pg_hba.conf", pgHBA(c, n), "postgres", 0o640},
-		{f.pgconf() + "/pg_ident.conf", "", "postgres", 0o640},
+	}
+	owned := []string{dataInNode}
+	if !c.Init {
+		owned = append(owned, f.pgconf(), "/var/log/postgresql")
+		files = append(files,
+			file{f.pgconf() + "/postgresql.conf", pgConf(c, f, l.Nodes(), n), "postgres", 0o644},
+			file{f.pgconf() + "/pg_hba.conf", pgHBA(c, n), "postgres", 0o640},
+			file{f.pgconf() + "/pg_ident.conf", "", "postgres", 0o640})
 	}
 	for _, file := range files {
 		if err := l.WriteFile(n.Name, file.path, []byte(file.text), file.mode, file.owner); err != nil {
@@ -232,7 +242,7 @@ func (l *Lab) equip(n Node) error {
 		if err != nil {
 			return err
 		}
-		for _, d := range []string{f.pgconf(), "/var/lib/postgresql", "/var/log/postgresql"} {
+		for _, d := range owned {
 			if err := os.MkdirAll(d, 0o755); err != nil {
 				return err
 			}

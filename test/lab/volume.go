@@ -7,7 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -30,21 +32,33 @@ func (p plan) hasVolume(n Node) bool { return p.Config.WALVolume && n.ID == 1 }
 
 func (v volume) image() string { return string(v) + ".img" }
 
-// make mounts a new file system. The kernel frees the loop device with the last mount.
-func (v volume) make(ctx context.Context) error {
-	if err := errors.Join(os.Mkdir(string(v), 0o755), os.WriteFile(v.image(), nil, 0o600), os.Truncate(v.image(), volumeSize)); err != nil {
+// make mounts a new file system of so many bytes, in a sparse file.
+func (v volume) make(ctx context.Context, size int64) error {
+	if err := errors.Join(os.WriteFile(v.image(), nil, 0o600), os.Truncate(v.image(), size)); err != nil {
 		return err
 	}
-	if err := runTool(ctx, nil, "mkfs.ext4", "-q", v.image()); err != nil {
+	if err := runTool(ctx, nil, "mkfs.ext4", "-q", "-b", "4096", "-J", "size=32", "-E", "lazy_journal_init=1", v.image()); err != nil {
 		return err
 	}
-	return runTool(ctx, nil, "mount", "-o", "loop", v.image(), string(v))
+	return v.mount(ctx)
+}
+
+// mountOptions: what has reached the loop device is safe, since the host keeps its power, so it needs no barriers. A file that
+// replaces another one is not flushed as a favor, which only ext4 would do.
+const mountOptions = "loop,nobarrier,noauto_da_alloc,noinit_itable,discard"
+
+// mount attaches a loop device, which the kernel frees with the last mount.
+func (v volume) mount(ctx context.Context) error {
+	if err := os.MkdirAll(string(v), 0o755); err != nil {
+		return err
+	}
+	return runTool(ctx, nil, "mount", "-t", "ext4", "-o", mountOptions, v.image(), string(v))
 }
 
 var errNoVolume = errors.New("the lab has no volume of its own mounted")
 
 // open opens the directory only if its file system is the one in the lab's file: without the mount it is the host's own, which
-// must never be frozen.
+// must never be frozen or shut down.
 func (v volume) open() (*os.File, error) {
 	dir, err := os.Open(string(v))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -58,12 +72,17 @@ func (v volume) open() (*os.File, error) {
 		dir.Close()
 		return nil, err
 	}
-	backing, err := os.ReadFile(fmt.Sprintf("/sys/dev/block/%d:%d/loop/backing_file", unix.Major(st.Dev), unix.Minor(st.Dev)))
-	if err != nil || !sameFile(strings.TrimSpace(string(backing)), v.image()) {
+	if !v.backs(fmt.Sprintf("/sys/dev/block/%d:%d", unix.Major(st.Dev), unix.Minor(st.Dev))) {
 		dir.Close()
 		return nil, errNoVolume
 	}
 	return dir, nil
+}
+
+// backs says whether a block device, named by its directory in /sys, is a loop device with the volume's file.
+func (v volume) backs(device string) bool {
+	backing, err := os.ReadFile(device + "/loop/backing_file")
+	return err == nil && sameFile(strings.TrimSpace(string(backing)), v.image())
 }
 
 func sameFile(a, b string) bool {
@@ -72,13 +91,18 @@ func sameFile(a, b string) bool {
 	return errA == nil && errB == nil && os.SameFile(one, other)
 }
 
-func (v volume) ioctl(request uint) error {
+// with does something to the volume's file system, and never to another one.
+func (v volume) with(do func(fd int) error) error {
 	dir, err := v.open()
 	if err != nil {
 		return err
 	}
 	defer dir.Close()
-	return unix.IoctlSetInt(int(dir.Fd()), request, 0)
+	return do(int(dir.Fd()))
+}
+
+func (v volume) ioctl(request uint) error {
+	return v.with(func(fd int) error { return unix.IoctlSetInt(fd, request, 0) })
 }
 
 // thaw has nothing to do without a volume, or with one that is not frozen.
@@ -89,31 +113,25 @@ func (v volume) thaw() error {
 	return nil
 }
 
-// release is for a power loss. A process that waits for a frozen file system ends only once that is thawed, so it is killed first
-// and does not run again.
-func (v volume) release(c cgroup) error {
-	if v == "" {
+// unmount returns when the loop device is free. A mount namespace that was made meanwhile, by any program, has a copy of the mount,
+// which goes only with the directory.
+func (v volume) unmount(ctx context.Context) error {
+	if !exists(v.image()) {
 		return nil
 	}
-	if err := c.write("cgroup.kill", "1"); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	return v.thaw()
-}
-
-func (v volume) unmount() error {
-	dir, err := v.open()
-	if errors.Is(err, errNoVolume) {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	dir.Close()
-	if err := unix.Unmount(string(v), unix.MNT_DETACH); err != nil {
+	err := v.with(func(int) error { return unix.Unmount(string(v), unix.MNT_DETACH) })
+	if err != nil && !errors.Is(err, errNoVolume) {
 		return fmt.Errorf("unmounting %s: %w", v, err)
 	}
-	return nil
+	if err := os.Remove(string(v)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return Await(ctx, 30*time.Second, 5*time.Millisecond, func(context.Context) error {
+		if slices.ContainsFunc(glob("/sys/block/loop*"), v.backs) {
+			return fmt.Errorf("a loop device still has %s", v.image())
+		}
+		return nil
+	})
 }
 
 func (l *Lab) moveWALToVolume(ctx context.Context, node string) error {

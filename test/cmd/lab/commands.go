@@ -67,6 +67,8 @@ func upFlags(c *call) {
 	c.fs.StringVar(&o.Agent, "agent", lab.AgentPAF, "agent under test: a file, or a packaged system: "+strings.Join(lab.PackagedAgents(), ", "))
 	c.fs.BoolFunc("systemd", "hosts that boot systemd, with Debian's packages installed and nothing set up", hosts(o, lab.HostsInstalled))
 	c.fs.BoolFunc("systemd-bare", "such hosts without those packages, which are in apt's cache", hosts(o, lab.HostsBare))
+	c.fs.BoolVar(&o.Init, "init", false, "the cluster that pgsqlms init and join make, with their defaults; needs -agent FILE")
+	c.fs.BoolVar(&o.Disks, "disks", false, "a power loss drops what was not flushed, of PostgreSQL's data and the agent's files")
 	c.fs.BoolVar(&o.Sync, "sync", false, "synchronous replication")
 	c.fs.BoolVar(&o.NoSync, "no-fsync", false, "PostgreSQL with fsync off")
 	c.fs.BoolVar(&o.NoResources, "no-resources", false, "a cluster with a fence device only")
