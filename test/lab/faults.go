@@ -221,7 +221,7 @@ func (l *Lab) postgresProcesses(node string) (postmaster process, children []pro
 		return process{}, nil, err
 	}
 	for _, p := range all {
-		if p.inside == atoi(first) {
+		if p.inside == atoi(first) && strings.Contains(p.title, "postgres") { // the file may be from before a power loss
 			postmaster = p
 		}
 	}

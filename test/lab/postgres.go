@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
+
+	"golang.org/x/sys/unix"
 )
 
 // setUpPostgres leaves the databases as an administrator does before the
@@ -110,8 +112,11 @@ func (l *Lab) ConfigurePostgres(ctx context.Context, settings map[string]string)
 		if err := l.WriteFile(n.Name, l.PGConf()+file, []byte(text), 0o644, "postgres"); err != nil {
 			return err
 		}
-		_, err := l.SQL(ctx, n.Name, "select pg_reload_conf()")
-		return err
+		postmaster, _, err := l.postgresProcesses(n.Name)
+		if err != nil {
+			return nil //nolint:nilerr // the next start reads it
+		}
+		return kill(unix.SIGHUP, postmaster) // a standby may answer no query
 	})
 }
 

@@ -1,0 +1,136 @@
+package faults
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/test/lab"
+	"pgsqlms/test/workload"
+)
+
+// A cluster that init has made comes back by itself. The runner only watches: it rebuilds no node, starts no Pacemaker, and
+// cleans up no failure.
+
+const (
+	// guaranteedTime is how soon clients write again when the faults have stopped, apart from the time to replay WAL.
+	guaranteedTime = time.Minute
+	// repairTime is what a repair adds until its node streams.
+	repairTime = 30 * time.Second
+)
+
+// wholeByItself waits until every node has power and streams.
+func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
+	began := time.Now()
+	bounded, cancel := context.WithTimeout(ctx, p.Allow.Whole+time.Duration(len(p.Allow.Diverging))*repairTime+wholeSlack)
+	defer cancel()
+	err := p.endLongTransaction(bounded)
+	if err == nil {
+		err = p.Lab.WaitWhole(bounded)
+	}
+	switch took := time.Since(began); {
+	case ctx.Err() != nil:
+		return took, ctx.Err()
+	case err != nil:
+		return took, fmt.Errorf("not whole after %.0f s: %s", took.Seconds(), missingIn(err))
+	default:
+		return took, nil
+	}
+}
+
+// endLongTransaction ends an endless transaction, but not before all standbys are started and stream: none may need its end for
+// anything but queries.
+func (p *Play) endLongTransaction(ctx context.Context) error {
+	if !p.Endless {
+		return nil
+	}
+	var missing error
+	err := lab.Await(ctx, time.Hour, time.Second, func(ctx context.Context) error {
+		now := p.standbysRun(ctx)
+		if ctx.Err() == nil {
+			missing = now
+		}
+		return now
+	})
+	if err != nil {
+		return errors.Join(missing, ctx.Err())
+	}
+	if err := p.worksAgain(ctx); err != nil {
+		return err
+	}
+	p.note("all standbys stream; the long transaction ends")
+	p.work.Release()
+	p.Endless = false
+	return nil
+}
+
+// standbysRun says what is missing until Pacemaker and the primary have all other nodes as standbys. It asks none of them.
+func (p *Play) standbysRun(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	primary, err := p.Lab.Primary(ctx)
+	if err != nil {
+		return err
+	}
+	streaming, err := p.Lab.SQL(ctx, primary, "select count(distinct application_name) from pg_stat_replication where state = 'streaming'")
+	if err != nil || streaming != fmt.Sprint(len(p.nodes())-1) {
+		return errors.Join(fmt.Errorf("%s standbys stream from %s", streaming, primary), err)
+	}
+	status, err := p.Lab.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, node := range p.nodes() {
+		if n := status.Nodes[node]; node != primary && (n.Role != "Unpromoted" || n.Failed) {
+			return fmt.Errorf("%s: its resource is %q, not Unpromoted, or has failed", node, n.Role)
+		}
+	}
+	return nil
+}
+
+// worksAgain waits until every part of the workload that writes has done so since the end of the faults.
+func (p *Play) worksAgain(ctx context.Context) error {
+	err := p.work.Await(ctx, p.injected, workload.Writing...)
+	if err != nil && ctx.Err() == nil {
+		return breach(I6, "the workload does not go on: %v", err)
+	}
+	return err
+}
+
+// Repair is one that an agent has made of its own node, as `pgsqlms history` shows it.
+type Repair struct {
+	At   time.Time `json:"time"`
+	Node string    `json:"node"`
+	Lost *uint64   `json:"wal_lost_bytes"` // nil if the node had not diverged
+}
+
+// repairs are those since the beginning. Each allows a start of data that was not shut down, and takes its time.
+func (p *Play) repairs(ctx context.Context) (all []Repair) {
+	for _, node := range p.nodes() {
+		var history struct{ Repairs []Repair }
+		text, err := p.Lab.Run(ctx, node, "pgsqlms", "history", "--output", "json")
+		if err == nil {
+			err = json.Unmarshal([]byte(text), &history)
+		}
+		if err != nil { // then none is allowed for
+			p.note("the repairs of %s are not known: %v", node, err)
+		}
+		for _, r := range history.Repairs {
+			if r.Node == node && !r.At.Before(p.began.Truncate(time.Second)) {
+				all = append(all, r)
+				p.Allow.allowRebuilding(node)
+				p.Allow.Whole += repairTime
+			}
+		}
+	}
+	return all
+}
+
+// reusable says that the next scenario finds the cluster as it would find a new one, without a cleanup: no failure is counted,
+// and none of the repairs of a day is used up.
+func (p *Play) reusable(ctx context.Context, e Evidence) bool {
+	status, err := p.Lab.Status(ctx)
+	return err == nil && len(status.Failures) == 0 && len(e.Repairs) == 0
+}
