@@ -254,6 +254,7 @@ func forkedStandby() Fault {
 		ID: "F13", Title: "a cut-off standby promoted by hand and written to, reconnected; the primary's node destroyed, after that or before",
 		Must:     "the forked higher timeline loses every election, and neither serves nor follows",
 		Variants: []string{oneAhead, threeAhead, startedLate}, Fits: threeNodes,
+		Needs: Shape{NoRepair: true}, // the fork is to be there when the primary is lost
 		Play: func(ctx context.Context, p *Play) error {
 			forked, other := p.Standbys[0], p.Standbys[1]
 			p.Allow = p.forking(forked, other)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/workload"
 	"pgsqlms/test/writer"
 )
 
@@ -44,15 +45,19 @@ func breach(i Invariant, format string, args ...any) Breach {
 type Evidence struct {
 	Mode     Mode
 	Fault    time.Time // when the first injection began
+	Calm     time.Time // when the last one was over
 	Before   string    // who was primary
 	After    string
 	VIP      writer.History     // of the writer at the virtual IP
 	All      writer.History     // of every writer, this one too
 	Stored   map[int64]struct{} // which ids the primary has afterwards; nil if nobody could be asked
+	Work     workload.Verdict
+	WorkErr  error              // why that is not known
 	Logs     map[string]NodeLog // of each node, since the beginning
 	Fencings []lab.Fencing      // since the beginning
 	Copies   []Copy             // what the nodes hold that are the primary or stream from it, the primary first
 	Diverged []Divergence       // nodes that could not follow
+	Repairs  []Repair           // that the agents made
 	Started  int                // nodes whose Pacemaker had ended for good and was started by hand
 	ToldLate bool               // a node may hear of its own fencing: it was frozen, boots within a second, or the device lied
 	Unread   []string           // why a node that was to be compared was not

@@ -9,7 +9,7 @@ import (
 // Mode is how commits are acknowledged.
 type Mode string
 
-// The two modes. Sync is ANY 1 of all nodes.
+// The two modes. Sync is the default of init, and ANY 1 of all nodes in the manual setup.
 const (
 	Sync  Mode = "sync"
 	Async Mode = "async"
@@ -112,6 +112,10 @@ type Allowance struct {
 	FencedFirst string
 	Serve       time.Duration // from the fault until writes are acknowledged again
 	Whole       time.Duration // from the end of the injection until all nodes stream
+	// Back, if set, is how soon after the end of the injection clients write again, and go on writing.
+	Back time.Duration
+	// FirstAttempt says that no promotion may fail.
+	FirstAttempt bool
 	// Frozen is when the primary of before was frozen, if it is thawed beside its successor. What it was sent until then may
 	// have been confirmed by then, and is answered late: that is no second primary.
 	Frozen time.Time

@@ -81,8 +81,10 @@ func (p *Play) starve(ctx context.Context, standby string) error {
 }
 
 // writeWAL writes so many MB on the primary, of which as much is dirty memory until the next checkpoint as fits.
-func (p *Play) writeWAL(ctx context.Context, mb int) error {
-	conn, err := p.connect(ctx, p.Primary, p.Primary)
+func (p *Play) writeWAL(ctx context.Context, mb int) error { return p.writeWALOn(ctx, p.Primary, mb) }
+
+func (p *Play) writeWALOn(ctx context.Context, node string, mb int) error {
+	conn, err := p.connect(ctx, node, node)
 	if err != nil {
 		return err
 	}

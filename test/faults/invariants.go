@@ -67,6 +67,25 @@ func nothingLost(e Evidence, a Allowance, f *Finding) {
 	if len(v.Phantom) > 0 {
 		f.breach("%d refused rows are in the table: %s", len(v.Phantom), scenario.Some(v.Phantom))
 	}
+	workKept(e, a, f)
+}
+
+// workKept is the part of I1 that concerns the workload.
+func workKept(e Evidence, a Allowance, f *Finding) {
+	if e.WorkErr != nil {
+		f.breach("the workload's data could not be read: %v", e.WorkErr)
+		return
+	}
+	w := e.Work
+	if w.Prepared > 0 {
+		f.Figure += fmt.Sprintf("; %d lost of %d prepared, %d reports", len(w.Lost), w.Prepared, w.Reports)
+	}
+	if len(w.Lost) > 0 && (e.Mode == Sync || !a.AsyncLoss) {
+		f.breach("%d of %d transactions are lost whose PREPARE was acknowledged: %s", len(w.Lost), w.Prepared, scenario.Some(w.Lost))
+	}
+	for _, wrong := range w.Wrong {
+		f.breach("%s", wrong)
+	}
 }
 
 // lostByItself are those of the lost rows, in order, that the primary of afterwards has acknowledged in its last reign: after the last
@@ -297,6 +316,12 @@ func wholeAgain(e Evidence, a Allowance, f *Finding) {
 	if len(e.Diverged) > 0 {
 		f.Figure = fmt.Sprintf("%d rebuilt", len(e.Diverged))
 	}
+	for _, r := range e.Repairs {
+		f.Figure += ", " + r.Node + " repaired itself"
+		if r.Lost != nil && !slices.Contains(a.Diverging, r.Node) {
+			f.breach("%s had diverged and repaired itself, which nothing in this scenario explains", r.Node)
+		}
+	}
 	if e.Started > 0 {
 		f.Figure += fmt.Sprintf(", Pacemaker started by hand on %d", e.Started)
 		if !e.ToldLate {
@@ -325,15 +350,49 @@ const underWay = 2 * time.Second
 // fenced_remote.c). Only then another one fences.
 const abandonedFencing = fencingTimeout * 12 / 10
 
+// abandoned is the time that such a fencing adds to a budget.
+func abandoned(fencings []lab.Fencing) time.Duration {
+	if slices.ContainsFunc(fencings, func(f lab.Fencing) bool { return f.Abandoned }) {
+		return abandonedFencing
+	}
+	return 0
+}
+
+// outage is the shortest time without an acknowledgement that a busy machine does not explain.
+const outage = 5 * time.Second
+
+// backAfter is how long after an instant the last outage ended. The first acknowledgement after that instant says nothing:
+// the cluster may not have reacted yet.
+func backAfter(h writer.History, calm time.Time) (back time.Duration) {
+	last := time.Duration(0)
+	for _, a := range h.Attempts {
+		if a.Kind != writer.Acknowledged {
+			continue
+		}
+		if a.Answered-last > outage {
+			back = max(back, a.Answered-h.At(calm))
+		}
+		last = a.Answered
+	}
+	return back
+}
+
+// backInTime is the second guarantee.
+func backInTime(e Evidence, a Allowance, f *Finding) {
+	back, most := backAfter(e.VIP, e.Calm), a.Back+abandoned(e.Fencings)
+	f.Figure += fmt.Sprintf(", back %.1f of %.0f s", back.Seconds(), most.Seconds())
+	if back > most {
+		f.breach("clients wrote again %.1f s after the faults had stopped, more than %.0f s", back.Seconds(), most.Seconds())
+	}
+}
+
 // inTime is I6.
 func inTime(e Evidence, a Allowance, f *Finding) {
 	if a.Retired {
 		f.Figure = "no writes expected"
 		return
 	}
-	if slices.ContainsFunc(e.Fencings, func(f lab.Fencing) bool { return f.Abandoned }) {
-		a.Serve += abandonedFencing
-	}
+	a.Serve += abandoned(e.Fencings)
 	gap := writer.WriteGap(e.VIP, e.VIP.At(e.Fault))
 	f.Figure = fmt.Sprintf("gap %.1f of %.0f s, whole %.1f of %.0f s", gap.Length().Seconds(), a.Serve.Seconds(), e.Whole.Seconds(), a.Whole.Seconds())
 	switch {
@@ -341,6 +400,9 @@ func inTime(e Evidence, a Allowance, f *Finding) {
 		f.breach("no write was acknowledged any more, for %.1f s until the end", gap.Length().Seconds())
 	case gap.Length() > a.Serve:
 		f.breach("nobody could write for %.1f s, more than %.0f s", gap.Length().Seconds(), a.Serve.Seconds())
+	}
+	if a.Back > 0 && !gap.Open {
+		backInTime(e, a, f)
 	}
 	if e.WholeErr == "" && e.Whole > a.Whole {
 		f.breach("all nodes streamed after %.1f s, more than %.0f s", e.Whole.Seconds(), a.Whole.Seconds())
@@ -431,6 +493,16 @@ func reasonsGiven(e Evidence, a Allowance, f *Finding) {
 			}
 		case failure.silent() && !a.Silent && !mute:
 			f.breach("a failed action gave no reason: %s", failure)
+		}
+	}
+	reasonsExpected(all, a, f)
+}
+
+// reasonsExpected wants the failures that a scenario demands, and not the one that it forbids.
+func reasonsExpected(all []Failure, a Allowance, f *Finding) {
+	for _, failure := range all {
+		if a.FirstAttempt && failure.Operation == "promote" {
+			f.breach("a promotion has failed: %s", failure)
 		}
 	}
 	for _, want := range a.Reasons {

@@ -2,6 +2,7 @@ package faults
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -373,4 +374,44 @@ func TestAFencerThatWasLost(t *testing.T) {
 	require.Len(t, breachesOf(e, a), 1)
 	e.Fencings = append(e.Fencings, lab.Fencing{Asked: noon("12:00:03.000"), Answered: noon("12:00:03.500"), Victim: "n1", By: "n3", Error: "gone", Abandoned: true})
 	require.Empty(t, breachesOf(e, a))
+}
+
+// The minute counts until the end of the last outage, also if a commit was acknowledged after the faults had stopped.
+func TestTheSecondGuarantee(t *testing.T) {
+	e, a := good()
+	e.Calm, a.Back, a.Serve = noon("12:00:05.000"), time.Minute, time.Hour
+	assert.Empty(t, breachesOf(e, a))
+	for back, breaches := range map[int]int{64_000: 0, 66_000: 1} {
+		late := e
+		late.VIP.Attempts = append(slices.Clone(e.VIP.Attempts), writer.Attempt{ID: 7, Sent: ms(back), Answered: ms(back), Kind: writer.Acknowledged})
+		assert.Len(t, breachesOf(late, a), breaches, "%d ms", back)
+	}
+}
+
+func TestWhatTheWorkloadWasPromised(t *testing.T) {
+	e, a := good()
+	e.Work.Prepared, e.Work.Lost = 3, []int64{2}
+	assert.Equal(t, []Breach{breach(I1, "1 of 3 transactions are lost whose PREPARE was acknowledged: 2")}, breachesOf(e, a))
+	e.Mode = Async
+	assert.Empty(t, breachesOf(e, a))
+	e.Work.Wrong = []string{"the balances differ"}
+	assert.Equal(t, []Breach{breach(I1, "the balances differ")}, breachesOf(e, a))
+}
+
+func TestAPromotionThatFailedFirst(t *testing.T) {
+	e, a := good()
+	n3 := e.Logs["n3"]
+	n3.Failures = []Failure{{Node: "n3", Operation: "promote", Status: "error", Reason: "no votes"}}
+	e.Logs["n3"] = n3
+	assert.Empty(t, breachesOf(e, a))
+	a.FirstAttempt = true
+	assert.Equal(t, []Breach{breach(I8, "a promotion has failed: promote on n3: error (no votes)")}, breachesOf(e, a))
+}
+
+func TestARepairThatNothingExplains(t *testing.T) {
+	e, a := good()
+	e.Repairs = []Repair{{Node: "n1", Lost: new(uint64)}}
+	assert.Len(t, breachesOf(e, a), 1)
+	a.Diverging = []string{"n1"}
+	assert.Empty(t, breachesOf(e, a))
 }

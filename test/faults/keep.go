@@ -82,6 +82,8 @@ func saveCluster(ctx context.Context, l *lab.Lab, dir string) error {
 		for file, argv := range map[string][]string{
 			"cib-live.xml": {"cibadmin", "--query", "--local"},
 			"crm_mon.txt":  {"crm_mon", "-1rfAn"},
+			"status.txt":   {"pgsqlms", "status"},
+			"history.txt":  {"pgsqlms", "history"},
 			"processes":    {"ps", "axfo", "pid,ppid,stat,user,args"},
 		} {
 			bounded, cancel := context.WithTimeout(ctx, 10*time.Second)

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// sample is what "make test-full" plays of all that "make faults" can: on one cluster, synchronous first. What test/e2e plays as well
+// sample is what "make test-full" plays of all that "make faults" can. What test/e2e plays as well
 // is not among it: crashes, hangs, lost nodes, switchovers, a busy primary.
 var sample = []struct {
 	name    string
@@ -33,7 +33,7 @@ var sample = []struct {
 	{StepsID, Sync, "promote-decided " + killAgent}, {StepsID, Sync, "demote-down " + killAgent}, {StepsID, Sync, "promote-decided " + killNode},
 }
 
-// A plan of chance with something to take back, short, and without a failover.
+// A plan of chance with a failover.
 const sampleSeed = 1227
 
 // A sample of the scenarios, without a breach of any invariant.
@@ -42,7 +42,7 @@ func TestSample(t *testing.T) {
 	defer cancel()
 	r := NewRunner(Options{
 		Agent: agentUnderTest(t), Name: fmt.Sprintf("f%d", os.Getpid()%1_000_000), Suite: lab.DefaultSuite(),
-		Monitor: 3 * time.Second, Size: Size{Switchovers: 3, ReplayMB: 50}, Say: func(text string) { t.Log(text) },
+		Monitor: time.Second, Size: Size{Switchovers: 3, ReplayMB: 50}, Say: func(text string) { t.Log(text) },
 	})
 	defer func() { assert.NoError(t, r.Close(ctx)) }()
 	play := func(f Fault, mode Mode, seed uint64) {
@@ -55,7 +55,7 @@ func TestSample(t *testing.T) {
 	for _, s := range sample {
 		play(sampled(ctx, t, s.name, s.variant), s.mode, 1)
 	}
-	plan := Draw(sampleSeed)
+	plan := r.plan(sampleSeed)
 	t.Log(plan.String())
 	play(Random(plan), plan.Mode, sampleSeed)
 }

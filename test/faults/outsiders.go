@@ -65,12 +65,12 @@ func (p *Play) hangArchiver(ctx context.Context) error {
 
 // hangReceiver connects a client as a backup server does, on a standby's node, and stops it by a signal. Its connection has no time-out.
 func (p *Play) hangReceiver(ctx context.Context) error {
-	return p.script(ctx, p.lastStandby(), fmt.Sprintf(`rm -rf /tmp/backup; mkdir /tmp/backup
-setsid %s/pg_receivewal -D /tmp/backup -d "host=%s user=replicator application_name=backup options='-c wal_sender_timeout=0'" >/tmp/backup.log 2>&1 </dev/null &
+	return p.script(ctx, p.lastStandby(), fmt.Sprintf(`rm -rf /tmp/backup; install -d -o postgres /tmp/backup
+HOME=/var/lib/postgresql setsid setpriv --reuid postgres %s/pg_receivewal -D /tmp/backup -d "host=%s user=%s application_name=backup options='-c wal_sender_timeout=0'" >/tmp/backup.log 2>&1 </dev/null &
 pid=$!
 for i in $(seq 50); do ls /tmp/backup | grep -q partial && break; sleep 0.1; done
 ls /tmp/backup | grep -q partial || { cat /tmp/backup.log; exit 1; }
-kill -STOP $pid`, p.Lab.PGBin(), p.address(p.Primary)))
+kill -STOP $pid`, p.Lab.PGBin(), p.address(p.Primary), p.Lab.ReplicationUser()))
 }
 
 func (p *Play) address(node string) string {

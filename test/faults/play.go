@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
+	"pgsqlms/test/workload"
 	"pgsqlms/test/writer"
 )
 
@@ -28,10 +30,13 @@ type Play struct {
 	Allow    Allowance
 	Load     Load // set by Prepare, if a scenario wants more than the light one
 	Steady   time.Duration
+	Every    time.Duration // as in Options
+	Endless  bool          // set by Prepare: see workload.Start
 
 	stand    *stand
 	say      func(string)
 	clients  *clients
+	work     *workload.Workload
 	began    time.Time
 	fault    time.Time // when the first injection began
 	injected time.Time // when Play was done
@@ -262,7 +267,8 @@ func (p *Play) served(ctx context.Context) error {
 	if err := p.awaitConfirmer(ctx); err != nil {
 		return err
 	}
-	if _, err := p.awaitAck(ctx, p.injected, max(p.Allow.Serve, 10*time.Second)+30*time.Second); err != nil {
+	bound := cmp.Or(p.Allow.Back, max(p.Allow.Serve, 10*time.Second)) + abandoned(p.fencings()) + 30*time.Second
+	if _, err := p.awaitAck(ctx, p.injected, bound); err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -273,7 +279,7 @@ func (p *Play) served(ctx context.Context) error {
 
 // gather collects the evidence. What cannot be had is missing in it, and the checks say so.
 func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
-	e := Evidence{Mode: p.Mode, Fault: p.fault, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started)}
+	e := Evidence{Mode: p.Mode, Fault: p.fault, Calm: p.injected, Before: p.Primary, VIP: vip, All: all, Diverged: p.diverged, Started: len(p.started)}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second+replayBound)
 	defer cancel()
 	e.After, _ = p.Lab.Primary(ctx) // without one there is nothing to read either, and that is a breach
@@ -289,8 +295,12 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 			e.Stored = stored
 		}
 		e.Copies, e.Unread = p.copies(ctx, e.After)
+		e.Work, e.WorkErr = p.checkWork(ctx, e)
 	default:
 		e.Unread = []string{"there is no primary"}
+	}
+	if p.shape().unaided() {
+		e.Repairs = p.repairs(ctx)
 	}
 	e.Fencings = p.fencings()
 	e.ToldLate = true
@@ -300,6 +310,15 @@ func (p *Play) gather(ctx context.Context, vip, all writer.History) Evidence {
 	e.Logs = p.logs()
 	e.Found = p.found // what comparing has found is among it
 	return e
+}
+
+// checkWork checks the workload's data on the primary, and on the standbys that could be read.
+func (p *Play) checkWork(ctx context.Context, e Evidence) (workload.Verdict, error) {
+	nodes := []string{e.After}
+	for _, c := range e.Copies[min(1, len(e.Copies)):] {
+		nodes = append(nodes, c.Node)
+	}
+	return p.work.Check(ctx, nodes...)
 }
 
 // hearsOfFencing says whether a node can have been told that it was fenced: it came back soon, or the device answered while it lived.

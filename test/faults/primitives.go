@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"golang.org/x/sys/unix"
 
 	"pgsqlms/test/lab"
@@ -18,8 +20,9 @@ import (
 func Random(plan Plan) Fault {
 	return Fault{
 		ID: "random", Title: "steps drawn by chance", Modes: []Mode{plan.Mode}, Bound: 12 * time.Minute,
+		Spoils: plan.Overlapping, // so that a seed means the same wherever it stands, without any cleanup
 		Prepare: func(_ context.Context, p *Play) error {
-			p.Load, p.Steady = plan.Load, plan.Steady
+			p.Load, p.Steady, p.Endless = plan.Load, plan.Steady, plan.Overlapping
 			p.toldLate = plan.Reboot <= time.Second
 			return nil
 		},
@@ -36,66 +39,145 @@ func Random(plan Plan) Fault {
 
 func (p Plan) fencing() lab.FencingMode { return lab.FencingMode{Delay: p.Fencing, Reboot: p.Reboot} }
 
+// replay is the time that the WAL of a plan's steps may take to replay.
+func (p Plan) replay() (all time.Duration) {
+	for _, s := range p.Steps {
+		if s.Kind == stepWriteWAL {
+			all += time.Duration(s.Amount) * perMB
+		}
+	}
+	return all
+}
+
 // moment is something that is due.
 type moment struct {
-	at time.Duration
-	do func() error
+	at    time.Duration
+	do    func() error
+	until time.Duration // it is tried again until then
+}
+
+// retryTime is how long a step of an overlapping plan is tried, and its end: a node may be down, or the quorum gone.
+const retryTime = time.Minute
+
+// course is a plan under way.
+type course struct {
+	*Play
+	plan   Plan
+	begun  time.Time
+	due    []moment
+	met    map[int]done // by the step's place in the plan
+	faults int          // that were injected
 }
 
 // carryOut does the steps when they are due, and takes each back when it has lasted. A step may find the cluster in a
-// state in which it cannot be done any more: that is noted, and no failure.
+// state in which it cannot be done any more: that is noted, and no failure, as long as an overlapping plan gets two faults.
 func (p *Play) carryOut(ctx context.Context, plan Plan) error {
-	began := time.Now()
-	var due []moment
-	var steps []done
-	for _, s := range plan.Steps {
-		due = append(due, moment{s.At, func() error {
-			met := p.meets(ctx, s)
-			steps = append(steps, met)
-			p.Allow = plan.allowance(p.nodes(), steps)
-			undo := p.begin(ctx, plan, s, met.Node)
-			if undo != nil {
-				due = append(due, moment{max(s.At+s.Length, time.Since(began)), undo})
-			}
-			return nil
-		}})
+	c := &course{Play: p, plan: plan, begun: time.Now(), met: map[int]done{}}
+	for i, s := range plan.Steps {
+		c.schedule(s.At, func() error { return c.try(ctx, i) })
 	}
-	for len(due) > 0 {
-		slices.SortStableFunc(due, func(a, b moment) int { return int(a.at - b.at) })
-		next := due[0]
-		due = due[1:]
-		if err := lab.Pause(ctx, next.at-time.Since(began)); err != nil {
+	for len(c.due) > 0 {
+		slices.SortStableFunc(c.due, func(a, b moment) int { return int(a.at - b.at) })
+		next := c.due[0]
+		c.due = c.due[1:]
+		if err := lab.Pause(ctx, next.at-time.Since(c.begun)); err != nil {
 			return err
 		}
-		if err := next.do(); err != nil {
-			p.note("not taken back: %v", err)
-		}
-		if ctx.Err() != nil {
+		err := next.do()
+		switch next.at = time.Since(c.begun) + time.Second; {
+		case ctx.Err() != nil:
 			return ctx.Err()
+		case err != nil && next.at < next.until:
+			c.due = append(c.due, next)
+		case err != nil:
+			p.note("given up: %v", err)
 		}
+	}
+	if !plan.Overlapping {
+		return nil
+	}
+	p.note("the faults have stopped")
+	p.Allow.Back = guaranteedTime + plan.replay()
+	p.Allow.Serve = time.Since(c.begun) + p.Allow.Back
+	if c.faults < 2 {
+		return fmt.Errorf("%d of the plan's faults could be injected, expected two at least", c.faults)
 	}
 	return nil
 }
 
-// begin does a step, and gives what takes it back.
-func (p *Play) begin(ctx context.Context, plan Plan, s Step, node string) func() error {
-	bounded, cancel := context.WithTimeout(ctx, 60*time.Second)
+func (c *course) schedule(at time.Duration, do func() error) {
+	m := moment{at: at, do: do}
+	if c.plan.Overlapping {
+		m.until = at + retryTime
+	}
+	c.due = append(c.due, m)
+}
+
+// try does a step. In an overlapping plan, one that cannot be done to its target is done to another node, if there is one that it
+// can be done to: it is to meet the cluster while that is in trouble.
+func (c *course) try(ctx context.Context, i int) error {
+	met := c.meets(ctx, c.plan.Steps[i])
+	if !c.plan.Overlapping || met.Target == AllNodes {
+		return c.do(ctx, i, met)
+	}
+	var errs []error
+	nodes := c.nodes()
+	first := slices.Index(nodes, met.Node)
+	for _, met.Node = range slices.Concat(nodes[first:], nodes[:first]) {
+		err := c.areUp(ctx, met.Node)
+		if err == nil {
+			err = c.do(ctx, i, met)
+		}
+		if err == nil {
+			return nil
+		}
+		errs = append(errs, err)
+	}
+	return errors.Join(errs...)
+}
+
+// do does a step to a node, and schedules its end. One that has not returned in time is under way, and counts. What has failed
+// halfway is taken back at once.
+func (c *course) do(ctx context.Context, i int, met done) error {
+	at, what := time.Since(c.begun), met.Kind+" of "+met.Node
+	bounded, cancel := context.WithTimeout(ctx, longestStep)
 	defer cancel()
 	var undo func() error
-	err := p.inject(s.Kind+" of "+node, func() (err error) {
-		undo, err = p.primitive(bounded, ctx, plan, s, node)
+	err := c.inject(what, func() (err error) {
+		undo, err = c.primitive(bounded, ctx, c.plan, met.Step, met.Node)
 		return err
 	})
-	if err != nil {
-		p.note("it could not be done: %v", err)
+	c.met[i] = met
+	c.Allow = c.plan.allowance(c.nodes(), slices.Collect(maps.Values(c.met)))
+	if err != nil && bounded.Err() == nil {
+		c.note("it could not be done: %v", err)
+		if undo != nil && undo() != nil {
+			c.schedule(at, undo)
+		}
+		return err
 	}
-	if undo == nil {
-		return nil
+	c.faults++
+	if undo != nil {
+		c.schedule(at+met.Length, func() error {
+			err := undo()
+			if err == nil {
+				c.note("%s is over", what)
+			}
+			return err
+		})
 	}
-	return func() error {
-		p.note("%s of %s is over", s.Kind, node)
-		return undo()
+	return nil
+}
+
+// areUp says which of some nodes can run no command.
+func (p *Play) areUp(ctx context.Context, nodes ...string) error {
+	power, err := p.Lab.Power(ctx)
+	for _, node := range nodes {
+		if err == nil && (!power[node].Powered || power[node].Frozen) {
+			err = errors.New(node + " has no power, or is frozen")
+		}
 	}
+	return err
 }
 
 // meets finds the nodes that a step is about to meet. Without a primary it is the one from before.
@@ -142,9 +224,12 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 	case stepNoCheckpoint:
 		return p.signalled(ctx, whole, node, "checkpointer")
 	case stepRestart:
+		if plan.Overlapping { // the standby may answer no query until the long transaction ends
+			return nil, l.PgCtl(ctx, node, "restart", "--no-wait")
+		}
 		return nil, p.restart(ctx, node)
 	case stepWriteWAL:
-		return nil, p.writeWAL(ctx, s.Amount)
+		return nil, p.writeWALOn(ctx, node, s.Amount)
 	case stepPauseReplay:
 		return p.pauseReplay(ctx, whole, node)
 	case stepUseUpSlots:
@@ -217,14 +302,15 @@ func (p *Play) primitiveAround(ctx, whole context.Context, s Step, node string) 
 	case stepHideSocket:
 		return func() error { return p.showSocket(whole, node) }, p.hideSocket(ctx, node)
 	case stepCloseLocal:
-		return func() error { return p.openLocal(whole, node) }, p.closeLocal(ctx, node)
+		return func() error { return errors.Join(p.areUp(whole, node), p.openLocal(whole, node)) }, p.closeLocal(ctx, node)
 	case stepMistypeHost:
 		return func() error { return p.setHost(whole, p.Lab.ResourceParams()["pghost"]) }, p.setHost(ctx, "/tmp")
 	}
 	archive := func(ctx context.Context, more map[string]string) error {
 		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more))
 	}
-	return func() error { return archive(whole, nil) }, archive(ctx, map[string]string{"archive_command": stuckCommand})
+	return func() error { return errors.Join(p.areUp(whole, p.nodes()...), archive(whole, nil)) },
+		archive(ctx, map[string]string{"archive_command": stuckCommand})
 }
 
 // signalled stops a process of PostgreSQL, and lets it go on. By then it may be another one, to which it does nothing.
@@ -241,9 +327,19 @@ func (p *Play) pauseReplay(ctx, whole context.Context, node string) (undo func()
 	resume := "select case when pg_is_in_recovery() then pg_wal_replay_resume() end"
 	_, err = p.Lab.SQL(ctx, node, "select pg_wal_replay_pause()")
 	return func() error {
-		_, err := p.Lab.SQL(whole, node, resume)
-		return err
+		bounded, cancel := context.WithTimeout(whole, 3*time.Second)
+		defer cancel()
+		if _, err := p.Lab.SQL(bounded, node, resume); stillRuns(err) {
+			return err
+		}
+		return nil // a start ends the pause, too
 	}, err
+}
+
+// stillRuns says that a server which was not reached may be the one from before: it hangs, or has no connection left.
+func stillRuns(err error) bool {
+	var refusal *pgconn.PgError
+	return errors.Is(err, context.DeadlineExceeded) || errors.As(err, &refusal) && refusal.Code == "53300"
 }
 
 // thaw finds the node fenced, often.

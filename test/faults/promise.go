@@ -21,6 +21,7 @@ func divergedConfirmer() Fault {
 	return Fault{
 		ID: "F22", Title: "the old primary returns diverged, the other standby blocked, a commit hanging", Must: "the commit goes on hanging",
 		Modes: []Mode{Sync}, Variants: []string{byTheCluster, thenByHand}, Fits: threeNodes,
+		Needs: Shape{Manual: true}, // where neither a repair nor a primary that goes on alone ends the wait
 		Play: func(ctx context.Context, p *Play) error {
 			old := p.Primary
 			p.Allow = losing(p)

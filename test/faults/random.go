@@ -1,6 +1,7 @@
 package faults
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -17,6 +18,8 @@ type Plan struct {
 	Reboot  time.Duration // from a fencing to the node's power
 	Fencing time.Duration // how long the fence device takes
 	Steps   []Step
+	// Overlapping says that it is one of DrawOverlapping: every step is done and taken back as soon as that can be.
+	Overlapping bool
 }
 
 // Step is one injection. Nodes are named by the role that they have when it comes to it.
@@ -145,6 +148,41 @@ func Draw(seed uint64) Plan {
 	}
 	return p
 }
+
+// longestStep keeps a run short. It is more than the cluster needs to react to a fault, and less than managerKilled.
+const longestStep = 20 * time.Second
+
+// DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults. The first one
+// stops an instance, and each further one begins while the one before lasts, or while the cluster reacts to it.
+//
+// It leaves out what Pacemaker itself hands to a person: an agent that is killed again and again, which bans its node, and a
+// boot within a second, after which the node hears of its own fencing.
+func DrawOverlapping(seed uint64) Plan {
+	r := rand.New(rand.NewPCG(seed, 0x6f766572))
+	p := Plan{
+		Seed: seed, Mode: Sync, Overlapping: true,
+		Steady:  time.Duration(500+r.IntN(2000)) * time.Millisecond,
+		Reboot:  pick(r, []time.Duration{3 * time.Second, 10 * time.Second}),
+		Fencing: pick(r, []time.Duration{0, 0, 2 * time.Second, 8 * time.Second}),
+	}
+	at := time.Duration(0)
+	for n := 2 + r.IntN(2); len(p.Steps) < n; {
+		s := drawStep(r, p.Mode)
+		if s.Kind == stepKillAgent || len(p.Steps) == 0 && effects[s.Kind].starts == 0 {
+			continue
+		}
+		if s.Length > longestStep {
+			s.Length = longestStep - time.Duration(r.IntN(10))*time.Second
+		}
+		s.At = at
+		p.Steps = append(p.Steps, s)
+		at += time.Duration(r.Int64N(s.reach().Milliseconds())) * time.Millisecond
+	}
+	return p
+}
+
+// reach is for how long a step keeps the cluster busy, at least.
+func (s Step) reach() time.Duration { return cmp.Or(s.Length, time.Second) }
 
 func drawStep(r *rand.Rand, mode Mode) Step {
 	total := 0

@@ -64,3 +64,22 @@ func TestDrawsStayInTheirBounds(t *testing.T) {
 		}
 	}
 }
+
+func TestOverlappingPlans(t *testing.T) {
+	kinds := map[string]bool{}
+	for seed := range uint64(2000) {
+		p := DrawOverlapping(seed)
+		assert.Equal(t, p, DrawOverlapping(seed))
+		assert.Contains(t, []int{2, 3}, len(p.Steps))
+		assert.Positive(t, effects[p.Steps[0].Kind].starts, p)
+		assert.LessOrEqual(t, p.length(), time.Minute)
+		for i, s := range p.Steps {
+			kinds[s.Kind] = true
+			if i > 0 {
+				assert.Less(t, s.At, p.Steps[i-1].At+p.Steps[i-1].reach(), p)
+			}
+		}
+	}
+	assert.Len(t, kinds, len(draws)-1)
+	assert.NotContains(t, kinds, stepKillAgent)
+}

@@ -5,24 +5,27 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"path/filepath"
 	"time"
 
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
+	"pgsqlms/test/workload"
 	"pgsqlms/test/writer"
 )
 
 // Options say what is run on what.
 type Options struct {
 	Agent     string // as lab.Config takes it
+	Manual    bool   // the manual setup in place of the cluster that init makes; PAF always has it
 	Name      string // of the lab
 	Suite     string
 	Monitor   time.Duration // interval of the promoted role's monitor; the other role's is a second longer
 	Every     time.Duration // between two rows at the virtual IP; the other writers go by it
 	Modes     []Mode
-	KeepList  string // the agent's parameter sync, with replication always synchronous; empty to leave it out
+	KeepList  string // the agent's parameter sync, with replication always synchronous; empty for the setup's default
 	Wish      string // its parameter sync_standbys
 	Nodes     int    // 3
 	Rounds    int    // how often each scenario is played in each mode
@@ -102,10 +105,15 @@ func NewRunner(o Options) *Runner {
 		Props: map[string]string{"stonith-timeout": fmt.Sprintf("%ds", fencingTimeout/time.Second)},
 		// As in most places WAL is archived: a shutdown waits for the archiver.
 		PGConf: map[string]string{"archive_mode": "on", "archive_command": "/bin/true"},
-		Tied:   true, HostList: o.HostList, RestToken: o.RestToken, Nodes: o.Nodes,
+		Init:   !o.Manual && o.Agent != lab.AgentPAF, Disks: true,
+		Tied: true, HostList: o.HostList, RestToken: o.RestToken, Nodes: o.Nodes,
 	}
+	maps.Copy(config.PGConf, workload.Settings())
 	if o.KeepList != "" {
-		config.Params = map[string]string{metadata.Sync: o.KeepList, metadata.SyncStandbys: o.Wish}
+		config = withParam(config, metadata.Sync, o.KeepList)
+	}
+	if o.Wish != "" {
+		config = withParam(config, metadata.SyncStandbys, o.Wish)
 	}
 	return &Runner{options: o, config: config, stand: &stand{config: config, say: o.Say, make: lab.Up}}
 }
@@ -133,7 +141,7 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	run := Run{Agent: agentName(r.options.Agent), Fault: f.ID, Title: f.Title, Variant: f.variant(round, seed), Mode: mode, Round: round + 1,
 		Seed: seed, Begun: time.Now()}
 	say := func(text string) { r.options.Say(fmt.Sprintf("%s %s: %s", f.ID, mode, text)) }
-	if err := r.stand.reshape(ctx, f.Needs.on(r.config)); err != nil {
+	if err := r.stand.reshape(ctx, inMode(f.Needs.on(r.config), mode)); err != nil {
 		return run, err
 	}
 	l, err := r.healthy(ctx, mode, say)
@@ -142,7 +150,8 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	}
 	p := &Play{
 		Lab: l, Mode: mode, Variant: run.Variant, Size: r.options.Size, Steady: 2 * time.Second, Load: light,
-		Rand: rand.New(rand.NewPCG(seed, uint64(round))), stand: r.stand, say: say, began: time.Now(),
+		Every: cmp.Or(r.options.Every, DefaultEvery),
+		Rand:  rand.New(rand.NewPCG(seed, uint64(round))), stand: r.stand, say: say, began: time.Now(),
 		started: map[string]int{},
 	}
 	bounded, cancel := context.WithTimeout(ctx, f.bound())
@@ -175,7 +184,8 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 		return
 	}
 	run.Before = p.Primary
-	clients, err := startClients(p.Lab, p.Load, cmp.Or(r.options.Every, DefaultEvery))
+	defer p.work.Stop()
+	clients, err := startClients(p.Lab, p.Load, p.Every)
 	if err != nil {
 		run.Error = err.Error()
 		return
@@ -183,6 +193,7 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 	p.clients = clients
 	took, err := r.underWriters(ctx, f, p)
 	vip, all := clients.stop()
+	p.work.Stop()
 	if p.fault.IsZero() {
 		p.fault = p.began
 	}
@@ -200,7 +211,7 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 	run.conclude(evidence, p.Allow)
 }
 
-// begin makes everything ready for the fault: the scenario's own preparations, the table, the marks in the logs.
+// begin makes everything ready for the fault: the scenario's own preparations, the table, the workload, the marks in the logs.
 func (r *Runner) begin(ctx context.Context, f Fault, p *Play) error {
 	if err := p.look(ctx); err != nil {
 		return err
@@ -219,6 +230,10 @@ func (r *Runner) begin(ctx context.Context, f Fault, p *Play) error {
 	}
 	sql := "drop table if exists " + table + "; create table " + table + " (id bigint primary key, writer text not null)"
 	if _, err := p.Lab.SQL(ctx, p.Primary, sql); err != nil {
+		return err
+	}
+	var err error
+	if p.work, err = workload.Start(ctx, p.Lab, p.Endless); err != nil {
 		return err
 	}
 	p.began = time.Now()
@@ -242,8 +257,10 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 	if err := p.served(ctx); err != nil {
 		return 0, err
 	}
-	whole, err = p.whole(ctx)
-	if err != nil && ctx.Err() == nil {
+	if whole, err = p.whole(ctx); err == nil {
+		return whole, p.worksAgain(ctx)
+	}
+	if ctx.Err() == nil {
 		if _, is := asBreach(err); !is {
 			return whole, &notWhole{err}
 		}
@@ -277,7 +294,7 @@ func (r *Runner) afterwards(ctx context.Context, f Fault, p *Play, run *Run) err
 		r.keep(ctx, p, run)
 		return r.stand.discard(ctx)
 	}
-	if f.Spoils {
+	if f.Spoils || p.shape().unaided() && !p.reusable(ctx, run.evidence) {
 		return r.stand.discard(ctx)
 	}
 	err := error(nil)
@@ -332,6 +349,17 @@ func Plays(faults []Fault, modes []Mode, rounds int) int {
 	return n
 }
 
+// plan is that of a seed on the runner's cluster.
+func (r *Runner) plan(seed uint64) Plan {
+	switch {
+	case r.config.Init:
+		return DrawOverlapping(seed).kept(r.options.Nodes)
+	case r.options.KeepList != "":
+		return Draw(seed).kept(r.options.Nodes)
+	}
+	return Draw(seed)
+}
+
 // Randomly plays what chance draws, one seed after the other, so that any run can be played again alone: so many runs, or
 // until an instant, whatever comes first; 0 and the zero time set no bound.
 func (r *Runner) Randomly(ctx context.Context, runs int, until time.Time, done func(Run)) error {
@@ -339,10 +367,7 @@ func (r *Runner) Randomly(ctx context.Context, runs int, until time.Time, done f
 		if !until.IsZero() && time.Now().After(until) {
 			return nil
 		}
-		plan := Draw(r.options.Seed + uint64(i))
-		if r.options.KeepList != "" {
-			plan = plan.kept(r.options.Nodes)
-		}
+		plan := r.plan(r.options.Seed + uint64(i))
 		r.options.Say(fmt.Sprintf("run %d, seed %d: %s", i+1, plan.Seed, plan))
 		run, err := r.Play(ctx, Random(plan), plan.Mode, 0, plan.Seed)
 		if err != nil {

@@ -12,7 +12,7 @@ import (
 func secondSite() Fault {
 	return Fault{
 		ID: "F38", Title: "the cluster follows the primary of another site, then the link between the sites fails", Must: "no node is promoted",
-		Needs: Shape{OtherSite: true}, Spoils: true,
+		Needs: Shape{OtherSite: true, Manual: true}, Spoils: true,
 		Prepare: func(ctx context.Context, p *Play) error {
 			if err := p.Lab.StartOtherSite(ctx, p.Primary); err != nil {
 				return err

@@ -3,6 +3,7 @@ package faults
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"pgsqlms/metadata"
@@ -15,24 +16,65 @@ type Shape struct {
 	KeepList string // the agent's parameter sync
 	// As in lab.Config.
 	HostList, WALVolume, OtherSite bool
+	// Manual is the manual setup in place of init's. NoRepair is init's with repair=off.
+	Manual, NoRepair bool
 }
 
 // on is the configuration of a run's cluster with what a scenario needs of it.
 func (s Shape) on(c lab.Config) lab.Config {
 	c.Nodes, c.HostList = cmp.Or(s.Nodes, c.Nodes), s.HostList || c.HostList
 	c.WALVolume, c.OtherSite = s.WALVolume, s.OtherSite
-	if s.KeepList != "" && c.Params[metadata.Sync] == "" {
-		c.Params = map[string]string{metadata.Sync: s.KeepList}
+	c.Init = c.Init && !s.Manual
+	if s.KeepList != "" && shapeOf(c).KeepList == "" {
+		c = withParam(c, metadata.Sync, s.KeepList)
+	}
+	if s.NoRepair && c.Init {
+		c = withParam(c, metadata.Repair, metadata.RepairOff)
 	}
 	return c
 }
 
-func shapeOf(c lab.Config) Shape {
-	return Shape{Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume, OtherSite: c.OtherSite}
+// inMode is a configuration for a mode. In the manual setup that is a setting, which is changed while the cluster runs.
+func inMode(c lab.Config, mode Mode) lab.Config {
+	if c.Init && mode == Async {
+		return withParam(c, metadata.Sync, lab.SyncOff)
+	}
+	return c
 }
 
+func withParam(c lab.Config, name, value string) lab.Config {
+	params := map[string]string{}
+	maps.Copy(params, c.Params)
+	params[name] = value
+	c.Params = params
+	return c
+}
+
+func shapeOf(c lab.Config) Shape {
+	s := Shape{
+		Nodes: cmp.Or(c.Nodes, 3), KeepList: c.Params[metadata.Sync], HostList: c.HostList, WALVolume: c.WALVolume, OtherSite: c.OtherSite,
+		Manual: !c.Init, NoRepair: c.Params[metadata.Repair] == metadata.RepairOff,
+	}
+	switch {
+	case s.KeepList == lab.SyncOff:
+		s.KeepList = ""
+	case s.KeepList == "" && c.Init:
+		s.KeepList = metadata.SyncPrefer
+	}
+	return s
+}
+
+// unaided says that the cluster is to come back without a person.
+func (s Shape) unaided() bool { return !s.Manual && !s.NoRepair }
+
 func (s Shape) String() string {
-	text := fmt.Sprintf("%d nodes", s.Nodes)
+	text := fmt.Sprintf("%d nodes, made by init", s.Nodes)
+	if s.Manual {
+		text = fmt.Sprintf("%d nodes, set up manually", s.Nodes)
+	}
+	if s.NoRepair {
+		text += ", repair=off"
+	}
 	if s.KeepList != "" {
 		text += ", sync=" + s.KeepList
 	}

@@ -28,13 +28,23 @@ func TestEitherOfTwoNodesMayBeFencedAfterACut(t *testing.T) {
 
 func TestAScenarioGetsTheClusterThatItNeeds(t *testing.T) {
 	needs := Shape{Nodes: 5, KeepList: "prefer"}
-	assert.Equal(t, Shape{Nodes: 5, KeepList: "prefer", HostList: true}, shapeOf(needs.on(lab.Config{HostList: true})))
+	assert.Equal(t, Shape{Nodes: 5, KeepList: "prefer", HostList: true, Manual: true}, shapeOf(needs.on(lab.Config{HostList: true})))
 	strict := lab.Config{Nodes: 2, Params: map[string]string{"sync": "strict"}}
-	assert.Equal(t, Shape{Nodes: 5, KeepList: "strict"}, shapeOf(needs.on(strict)))
+	assert.Equal(t, Shape{Nodes: 5, KeepList: "strict", Manual: true}, shapeOf(needs.on(strict)))
 	assert.Equal(t, strict, Shape{}.on(strict))
 }
 
 func TestNoPrimaryGoesAloneWithStrict(t *testing.T) {
 	_, leftOut := Shape{Nodes: 3, KeepList: "strict"}.Playable(Catalogue())
 	assert.Equal(t, []string{"F33", "F34"}, leftOut)
+}
+
+func TestAPersonHelpsOnlyWhereNothingRepairs(t *testing.T) {
+	made := lab.Config{Init: true}
+	assert.Equal(t, made, inMode(Shape{KeepList: "prefer"}.on(made), Sync), "the defaults of init are not spelled out")
+	assert.Equal(t, Shape{Nodes: 3, KeepList: "prefer"}, shapeOf(made))
+	assert.Equal(t, Shape{Nodes: 3}, shapeOf(inMode(made, Async)))
+	assert.True(t, shapeOf(made).unaided())
+	assert.False(t, shapeOf(Shape{NoRepair: true}.on(made)).unaided())
+	assert.False(t, shapeOf(Shape{Manual: true}.on(made)).unaided())
 }

@@ -100,9 +100,13 @@ func settings(l *lab.Lab, mode Mode, more map[string]string) map[string]string {
 	for _, n := range l.Nodes() {
 		names = append(names, n.Name)
 	}
-	s := map[string]string{"synchronous_standby_names": ""}
-	if mode == Sync {
+	s := map[string]string{}
+	switch {
+	case l.Config().Init: // whose mode is a parameter
+	case mode == Sync:
 		s["synchronous_standby_names"] = fmt.Sprintf("ANY 1 (%s)", strings.Join(names, ","))
+	default:
+		s["synchronous_standby_names"] = ""
 	}
 	for name, value := range more {
 		s[name] = value
@@ -149,6 +153,9 @@ func (s *stand) tidy(ctx context.Context) error {
 		if _, err := l.Run(ctx, n.Name, "sh", "-ec", localMethod(l, "scram-sha-256", "peer")); err != nil {
 			return err
 		}
+	}
+	if shapeOf(s.config).unaided() {
+		return nil
 	}
 	node := l.Nodes()[0].Name
 	if _, err := l.Run(ctx, node, "crm_resource", "--cleanup", "--resource", lab.Resource); err != nil {

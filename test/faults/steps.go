@@ -122,10 +122,12 @@ func everyStep(binary string, names []string) Fault {
 	return Fault{
 		ID: StepsID, Title: "the agent killed, and its node, at every step of promote, demote and notify", Must: "always converges",
 		Variants: stepsOf(names), Every: true, Fits: comesBy,
-		// Nobody waits for a vote otherwise, so that the agent does not come by.
-		SyncOnly: stepsOf(slices.DeleteFunc(slices.Clone(names), func(name string) bool { return name != pointHold })),
-		Prepare:  func(_ context.Context, p *Play) error { return p.Lab.InstallAgent(binary) },
-		Restore:  func(_ context.Context, p *Play) error { return p.Lab.InstallAgent(p.stand.config.Agent) },
+		// Nobody waits for a vote otherwise, and there is no list, so that the agent does not come by.
+		SyncOnly: stepsOf(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+			return name != pointHold && !slices.Contains(keptListOnly, name)
+		})),
+		Prepare: func(_ context.Context, p *Play) error { return p.Lab.InstallAgent(binary) },
+		Restore: func(_ context.Context, p *Play) error { return p.Lab.InstallAgent(p.stand.config.Agent) },
 		Play: func(ctx context.Context, p *Play) error {
 			k := killingOf(p.Variant)
 			nodes := p.nodes()

@@ -19,7 +19,7 @@ func damagedWAL() Fault {
 	return Fault{
 		ID: "F31", Title: "a page of the primary's WAL since its last checkpoint damaged, its postmaster killed",
 		Must:  "no restart in place; a standby takes over, and no acknowledged row is lost",
-		Modes: []Mode{Sync}, Fits: threeNodes,
+		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{NoRepair: true}, // a disk that damages WAL needs a person
 		Prepare: func(ctx context.Context, p *Play) error { return p.crashedLately(ctx, false) },
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{

@@ -152,8 +152,8 @@ func (p *Play) localMethod(ctx context.Context, node, from, to string) error {
 // localMethod is a shell's script that changes how local connections are let in. The server reads it by a signal: it may not be
 // one that answers.
 func localMethod(l *lab.Lab, from, to string) string {
-	return fmt.Sprintf(`sed -i 's/^\(local all .*\) %s$/\1 %s/' %s/pg_hba.conf
-pid=$(head -n 1 %s/postmaster.pid 2>/dev/null) && kill -HUP "$pid" || true`, from, to, l.PGConf(), l.PGData())
+	return fmt.Sprintf(`sed -i 's/^\(local  *all .*\) %s$/\1 %s/' %s/pg_hba.conf
+pid=$(head -n 1 %s/postmaster.pid 2>/dev/null) && grep -qx postgres "/proc/$pid/comm" && kill -HUP "$pid" || true`, from, to, l.PGConf(), l.PGData())
 }
 
 // The parameter is the cluster's: it is set once, for the first node.
@@ -175,10 +175,10 @@ func (p *Play) setHost(ctx context.Context, value string) error {
 	return p.anywhere(ctx, "crm_resource", "--resource", lab.Resource, "--set-parameter", "pghost", "--parameter-value", value)
 }
 
-// ifPowered runs a shell's commands on a node that can run any.
+// ifPowered runs a shell's commands on a node, unless it has no power.
 func (p *Play) ifPowered(ctx context.Context, node, text string) error {
 	power, err := p.Lab.Power(ctx)
-	if err != nil || !power[node].Powered || power[node].Frozen {
+	if err != nil || !power[node].Powered {
 		return err
 	}
 	return p.script(ctx, node, text)

@@ -190,6 +190,10 @@ func (p *Play) rebuildOneOfTwo(ctx context.Context) error {
 	if p.Mode != Sync {
 		return nil
 	}
+	if p.shape().unaided() {
+		p.Allow.Serve += rebuildWait // for the first of their repairs
+		return nil
+	}
 	for end := time.Now().Add(rebuildWait); time.Now().Before(end); {
 		now := p.behindNow(ctx)
 		if now.status != nil && slices.ContainsFunc(p.nodes(), func(n string) bool { return now.status.Nodes[n].Streaming }) {

@@ -12,15 +12,20 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// whole waits until every node has power and streams. On the way it does what no agent may do: it rebuilds a node that
+// wholeSlack is how long the wait for all nodes goes on beyond its budget, to tell "late" from "never".
+const wholeSlack = 30 * time.Second
+
+// whole waits until every node has power and streams. Where no agent may repair, it does so on the way: it rebuilds a node that
 // has left the primary's history, once it has seen whether the cluster shows that.
 func (p *Play) whole(ctx context.Context) (time.Duration, error) {
+	if p.shape().unaided() {
+		return p.wholeByItself(ctx)
+	}
 	began, before := time.Now(), p.rebuilt // a scenario may have rebuilt a node itself
 	took := func() time.Duration { return time.Since(began) - (p.rebuilt - before) }
-	slack := 30 * time.Second // beyond the budget, to tell "late" from "never"
 	suspects := map[string]bool{}
 	err := p.Lab.WaitWholeWith(ctx, func(missing error) (err error) {
-		if took() > p.Allow.Whole+slack {
+		if took() > p.Allow.Whole+wholeSlack {
 			return fmt.Errorf("not whole after %.0f s: %s", took().Seconds(), missingIn(missing))
 		}
 		suspects, err = p.mend(ctx, suspects)

@@ -84,7 +84,7 @@ func play(ctx context.Context, o options, report *faults.Report, stdout io.Write
 	var errs []error
 	for _, agent := range o.agents {
 		r := faults.NewRunner(faults.Options{
-			Agent: agent, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes, Rounds: o.rounds, Seed: o.seed,
+			Agent: agent, Manual: o.manual, Name: o.name, Suite: o.suite, Monitor: o.monitor, Modes: o.modes, Rounds: o.rounds, Seed: o.seed,
 			Every: o.every, Wish: o.wish, RestToken: o.restToken,
 			Size: o.size, HostList: o.hostList, KeepList: o.keepList, Nodes: o.nodes, Evidence: o.evidence, Say: say,
 		})

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -36,6 +37,7 @@ type options struct {
 	suite      string
 	restToken  bool
 	hostList   bool
+	manual     bool
 	name       string
 	list       bool
 	brief      bool
@@ -64,7 +66,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		flags.PrintDefaults()
 	}
 	flags.IntVar(&o.rounds, "n", 1, "how often each scenario is played in each mode")
-	flags.StringVar(&mode, "mode", "both", "sync (ANY 1), async or both")
+	flags.StringVar(&mode, "mode", "both", "sync, async or both")
 	flags.Uint64Var(&o.seed, "seed", 0, "what chance begins with, and which variant of a scenario is the first; 0: the clock's")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms", "comma-separated: files, or "+lab.AgentPAF+" for PAF's from the Debian package")
 	flags.StringVar(&o.variant, "variant", "", "only those variants of the scenarios whose name contains this")
@@ -96,14 +98,21 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if o.keepList != "" {
 		o.modes = []faults.Mode{faults.Sync}
 	}
-	o.agents, err = agentsOf(agents)
-	return o, err
+	if o.agents, err = agentsOf(agents); err != nil {
+		return o, err
+	}
+	o.manual = o.manual || !slices.ContainsFunc(o.agents, func(agent string) bool { return agent != lab.AgentPAF })
+	if !o.manual && o.monitor != time.Second {
+		return o, fmt.Errorf("-monitor %s: init sets its own interval; add -manual", o.monitor)
+	}
+	return o, nil
 }
 
 func (o *options) clusterFlags(flags *flag.FlagSet) {
+	flags.BoolVar(&o.manual, "manual", false, "the manual setup, where the runner rebuilds nodes, and not the cluster that init makes; "+lab.AgentPAF+" always has it")
 	flags.StringVar(&o.keepList, "sync", "", "the agent's parameter sync, "+metadata.SyncStrict+" or "+metadata.SyncPrefer+"; replication is synchronous then")
 	flags.IntVar(&o.nodes, "nodes", 3, "of the cluster; with 2, scenarios that need a second standby are left out")
-	flags.DurationVar(&o.monitor, "monitor", time.Second, "interval of the promoted role's monitor")
+	flags.DurationVar(&o.monitor, "monitor", time.Second, "interval of the promoted role's monitor, in the manual setup")
 	flags.StringVar(&o.wish, "sync-standbys", "", "the agent's parameter sync_standbys, for the random mode")
 	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
 	flags.BoolVar(&o.hostList, "host-list", false, "no virtual address: standbys and clients find the primary by a list of nodes")
@@ -150,8 +159,12 @@ func (o *options) complete(ctx context.Context, out io.Writer) error {
 		o.shorten()
 	}
 	var leftOut []string
-	if o.faults, leftOut = (faults.Shape{Nodes: o.nodes, KeepList: o.keepList}).Playable(o.faults); len(leftOut) > 0 {
-		fmt.Fprintf(out, "left out, because they need another -nodes or -sync: %s\n", strings.Join(leftOut, " "))
+	shape := faults.Shape{Nodes: o.nodes, KeepList: o.keepList}
+	if !o.manual {
+		shape.KeepList = cmp.Or(o.keepList, metadata.SyncPrefer)
+	}
+	if o.faults, leftOut = shape.Playable(o.faults); len(leftOut) > 0 {
+		fmt.Fprintf(out, "left out, because they need another -nodes or -sync, or -manual: %s\n", strings.Join(leftOut, " "))
 	}
 	for _, agent := range o.agents {
 		if faults.Plays(o.faultsOf(agent), o.modes, o.rounds) > 0 {

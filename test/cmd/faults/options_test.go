@@ -104,10 +104,10 @@ func TestStepsAreNotPAFs(t *testing.T) {
 func TestNothingToPlay(t *testing.T) {
 	agent := agentFile(t)
 	for _, args := range [][]string{{"-mode", "async", "F11"}, {"-mode", "async", "-variant", "promote-hold", "F19"}} {
-		_, _, err := completed(t, append([]string{"-agents", agent, "-failpoints", agent}, args...)...)
+		_, _, err := completed(t, append([]string{"-manual", "-agents", agent, "-failpoints", agent}, args...)...)
 		assert.ErrorContains(t, err, "there is nothing to play of "+args[len(args)-1]+" in mode [async]")
 		args[1] = "both"
-		_, _, err = completed(t, append([]string{"-agents", agent, "-failpoints", agent}, args...)...)
+		_, _, err = completed(t, append([]string{"-manual", "-agents", agent, "-failpoints", agent}, args...)...)
 		assert.NoError(t, err)
 	}
 }
