@@ -98,11 +98,14 @@ func (l *Lab) runInit(ctx context.Context) error {
 		commands[0] = append(commands[0], "--virtual-ip", l.VIP())
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Params)) {
-		if name == metadata.Sync || name == metadata.Repair {
-			commands[0] = append(commands[0], "--"+name, c.Params[name])
-			continue
+		switch value := c.Params[name]; {
+		case name == metadata.Sync || name == metadata.Repair:
+			commands[0] = append(commands[0], "--"+name, value)
+		case (name == metadata.Slots || name == metadata.RepairInPlace) && value == "false":
+			commands[0] = append(commands[0], "--no-"+strings.ReplaceAll(name, "_", "-"))
+		default:
+			commands = append(commands, []string{"crm_resource", "--resource", Resource, "--set-parameter", name, "--parameter-value", value})
 		}
-		commands = append(commands, []string{"crm_resource", "--resource", Resource, "--set-parameter", name, "--parameter-value", c.Params[name]})
 	}
 	for name, value := range c.CloneMeta {
 		commands = append(commands, []string{"crm_resource", "--resource", CloneResource, "--meta", "--set-parameter", name, "--parameter-value", value})

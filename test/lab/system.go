@@ -151,7 +151,9 @@ func readDatabaseSettings(rows string) map[string]string {
 func (l *Lab) Fences() bool { return fences(l.plan.Config.Agent) }
 
 // Rejoins says whether a node that has diverged mends itself.
-func (l *Lab) Rejoins() bool { return l.plan.Config.Agent == AgentPatroni }
+func (l *Lab) Rejoins() bool {
+	return l.plan.Config.Agent == AgentPatroni || l.plan.InitParams[metadata.Repair] != ""
+}
 
 // LeaveReplay keeps the system from resuming a replay that somebody has paused,
 // or lets it do so again: then it may have, when this returns. Meanwhile it may

@@ -13,7 +13,7 @@ import (
 )
 
 // WithLoad gives a scenario a primary that is busy: so many MB of its buffers are dirty, and pgbench writes through the
-// clients' address, from a node that is neither the primary nor to become it. pgbench ends when it loses its connections.
+// clients' address. pgbench ends when it loses its connections.
 func WithLoad(s Scenario, mb int) Scenario {
 	s.Name += fmt.Sprintf(", pgbench and %d MB dirty", mb)
 	s.Prepare = func(ctx context.Context, p *Play) error {
@@ -214,37 +214,19 @@ const pgbenchSize = "20"
 
 // startPgbench begins the load, which goes on until the play is over at the latest.
 func (p *Play) startPgbench(ctx context.Context) error {
-	from := bystander(p.standbys(), p.Target)
-	pgbench := func(args ...string) []string {
-		return append([]string{p.Lab.PGBin() + "/pgbench", "--host", p.Lab.VIP(), "--username", "postgres"}, append(args, "postgres")...)
-	}
-	asPostgres := lab.ExecOptions{User: "postgres"}
-	res, err := p.Lab.Exec(ctx, from, asPostgres, pgbench("--initialize", "--quiet", "--scale", pgbenchSize)...)
-	if err == nil && res.Code != 0 {
-		err = errors.New(res.Stderr)
-	}
-	if err != nil {
-		return fmt.Errorf("pgbench: %w", err)
+	database := p.Lab.DSN(p.Lab.VIP())
+	if err := p.Lab.RunOnClient(ctx, "pgbench", "--initialize", "--quiet", "--scale", pgbenchSize, database); err != nil {
+		return err
 	}
 	running, stop := context.WithTimeout(context.WithoutCancel(ctx), 5*time.Minute)
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		// How it ends does not matter: the fault takes its connections.
-		_, _ = p.Lab.Exec(running, from, asPostgres, pgbench("--client", "8", "--jobs", "2", "--time", "300")...)
+		_ = p.Lab.RunOnClient(running, "pgbench", "--client", "8", "--jobs", "2", "--time", "300", database)
 	}()
 	p.stops = append(p.stops, func() { stop(); <-ended })
 	return lab.Pause(ctx, 5*time.Second) // let it write
-}
-
-// bystander is a standby that is not the target; the target where there is no other.
-func bystander(standbys []string, target string) string {
-	for _, name := range standbys {
-		if name != target {
-			return name
-		}
-	}
-	return target
 }
 
 // stop ends what Prepare has left running.

@@ -23,13 +23,6 @@ func TestInParallel(t *testing.T) {
 	assert.NoError(t, inParallel(0, nil))
 }
 
-// pgbench on the node that is to be promoted would take from what is measured.
-func TestBystander(t *testing.T) {
-	assert.Equal(t, "n2", bystander([]string{"n2", "n3"}, "n3"))
-	assert.Equal(t, "n3", bystander([]string{"n2", "n3"}, "n2"))
-	assert.Equal(t, "n2", bystander([]string{"n2"}, "n2"))
-}
-
 func TestTheLengthOfTheWriting(t *testing.T) {
 	assert.Equal(t, 2*time.Second, Runner{}.withDefaults().writing(t.Context()))
 	asked := 0

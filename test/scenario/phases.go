@@ -41,7 +41,7 @@ func (p *Phases) of(e pacemakerlog.Event, victim string) *time.Time {
 		return &p.FenceTaken
 	case ended && e.Operation == "promote" && e.Resource == lab.Resource:
 		return &p.PromoteDone
-	case ended && e.Operation == "start" && e.Resource == lab.VIPResource:
+	case ended && e.Operation == "start" && lab.IsVIPResource(e.Resource):
 		return &p.VIPDone
 	}
 	return nil

@@ -200,9 +200,9 @@ func partOf(op, resource string) string {
 	switch {
 	case op == "monitor" || op == "probe":
 		return ""
-	case resource == lab.VIPResource && op == "stop":
+	case lab.IsVIPResource(resource) && op == "stop":
 		return vipStop
-	case resource == lab.VIPResource:
+	case lab.IsVIPResource(resource):
 		return "VIP"
 	case resource != lab.Resource:
 		return ""

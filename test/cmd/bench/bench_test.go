@@ -237,6 +237,9 @@ func TestEqualSettings(t *testing.T) {
 	}
 	assert.Equal(t, map[time.Duration]bool{time.Second: true, 1100 * time.Millisecond: true}, intervals)
 	assert.Nil(t, o.configOf(agent{Name: "x", Path: "/x", Settings: recommended}).Ops, "its own")
+	assert.False(t, c.Init)
+	assert.True(t, o.configOf(agent{Path: "/x", Settings: recommended}).Init)
+	assert.False(t, o.configOf(agent{Path: lab.AgentPAF, Settings: recommended}).Init)
 }
 
 // Nothing but the intervals is made equal.
@@ -300,8 +303,8 @@ func TestAnAgentWithAParameter(t *testing.T) {
 	agents, err := agentsOf(program+","+program+":after_crash=recover", recommended, lab.DefaultSuite(), []int{100})
 	require.NoError(t, err)
 	assert.Equal(t, agents[0].Name+" after_crash=recover", agents[1].Name)
-	assert.Empty(t, options{}.configOf(agents[0]).Params)
-	assert.Equal(t, map[string]string{"after_crash": "recover"}, options{}.configOf(agents[1]).Params)
+	assert.Empty(t, options{sync: true}.configOf(agents[0]).Params)
+	assert.Equal(t, map[string]string{"after_crash": "recover"}, options{sync: true}.configOf(agents[1]).Params)
 	for _, wrong := range []string{program + ":after_crash", program + ":=x", "patroni:ttl=5"} {
 		_, err := agentsOf(wrong, recommended, lab.DefaultSuite(), []int{100})
 		assert.ErrorContains(t, err, "want FILE:NAME=VALUE", wrong)

@@ -2,15 +2,26 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"strings"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
-// configOf is the lab that an agent is measured in.
+// configOf is the lab that an agent is measured in. This agent's recommended settings are those of init.
 func (o options) configOf(a agent) lab.Config {
+	c := o.manualConfigOf(a)
+	if c.Init = a.ours() && a.Settings == recommended; !o.sync {
+		return asynchronous(c)
+	}
+	return c
+}
+
+// manualConfigOf is the same with the lab's own setup, which is alike for all systems.
+func (o options) manualConfigOf(a agent) lab.Config {
 	c := lab.Config{Name: o.name, Suite: o.suite, Agent: a.Path, Sync: o.sync,
 		ReadyTimeout: 3 * time.Minute} // how long it takes is no figure
 	if name, value, set := strings.Cut(a.Param, "="); set {
@@ -21,7 +32,6 @@ func (o options) configOf(a agent) lab.Config {
 		return c
 	}
 	if a.Settings != equal {
-		c.Patient = a.ours()
 		return c
 	}
 	c.ExactToken = true
@@ -31,6 +41,16 @@ func (o options) configOf(a agent) lab.Config {
 	// Patroni wants loop_wait + 2 * retry_timeout to be at most the ttl.
 	c.Patroni = lab.PatroniConfig{TTL: o.detection, LoopWait: time.Second,
 		RetryTimeout: ((o.detection - time.Second) / 2).Truncate(time.Second)}
+	return c
+}
+
+// asynchronous is a lab whose commits wait for no standby.
+func asynchronous(c lab.Config) lab.Config {
+	if c.Sync = false; c.Init {
+		params := map[string]string{metadata.Sync: lab.SyncOff}
+		maps.Copy(params, c.Params)
+		c.Params = params
+	}
 	return c
 }
 

@@ -81,15 +81,17 @@
 // beside the figures: the cluster's, corosync's token and consensus as in effect, and what a standby's PostgreSQL has,
 // whoever wrote its configuration. Where clusters differ, as with the heavy ones' shared_buffers, all values are.
 //
-//   - This agent: its meta-data's operations, monitors every second on the primary and every two on standbys. PAF:
+//   - This agent: the cluster that pgsqlms init and join make, with their defaults: monitors every second on the primary
+//     and every two on standbys, sync=prefer, slots and the automatic repair. PAF has the lab's manual setup, and as operations
 //     those of its documentation, monitors every 15 and 16 s. Corosync's token is 1 s, as in the manual setup, for all
-//     that run under Pacemaker. With this agent, PostgreSQL's connections have the manual setup's time-outs, too.
+//     that run under Pacemaker.
 //   - ocf:heartbeat:pgsql: monitors every 3 and 4 s, the first failure moves the primary. restart_on_promote, which
 //     the wiki page sets, is left at its default: the meta-data says that it makes a failover slower.
 //   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. With synchronous
 //     replication primary_start_timeout is 0: it fails over instead of waiting for a crash recovery.
 //
-// With -settings equal all notice a failure at the same time: monitors run every second (loop_wait 1), with each
+// With -settings equal this agent has the manual setup too.
+// All then notice a failure at the same time: monitors run every second (loop_wait 1), with each
 // agent's own operations and time-outs besides, and a lost node is waited for as long as -detection says, 5 s by
 // default. That is the leader key's ttl for Patroni, with retry_timeout as large as its rule (loop_wait + 2
 // retry_timeout at most ttl) allows; under Pacemaker it is corosync's token together with its consensus. Patroni's
@@ -139,8 +141,8 @@
 //     again. Where nobody fences, the lab gives the power back once somebody else writes
 //   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is noted
 //     whether that node was the DC
-//   - switchover-load: a switchover while pgbench writes with 8 clients from the node that is neither the primary nor
-//     the target, 400 MB of the primary's buffers being dirty (-load-mb)
+//   - switchover-load: a switchover while pgbench writes with 8 clients beside the nodes,
+//     400 MB of the primary's buffers being dirty (-load-mb)
 //   - kill-pg-dirty: kill-pg with 3 GB of WAL to replay (-replay-mb)
 //   - kill-node-clean: kill-node in the same cluster as the next, with the same data in its buffers, all of it written
 //     to disk: what the next is compared with

@@ -13,8 +13,8 @@ import (
 func (s *series) growthTurn(ctx context.Context, turn int, a agent, _ []string) []error {
 	var failed []error
 	for _, nodes := range s.options.nodes {
-		config := s.options.configOf(a)
-		config.Nodes, config.Sync = nodes, false
+		config := asynchronous(s.options.configOf(a))
+		config.Nodes = nodes
 		for _, err := range s.onClusters(ctx, turn, a, config, []string{whatSwitchover, whatKillNode}) {
 			failed = append(failed, fmt.Errorf("%d nodes: %w", nodes, err))
 		}

@@ -30,7 +30,7 @@ func (s *series) instancesTurn(ctx context.Context, turn int, a agent, _ []strin
 	if turn > 0 || a.Settings == equal {
 		return nil
 	}
-	config := s.options.configOf(a)
+	config := s.options.manualConfigOf(a)
 	config.Nodes, config.NoResources, config.Sync = 1, true, false
 	counts := slices.Sorted(slices.Values(s.options.instances))
 	err := s.withLab(ctx, turn, a, config, func(c *cluster) error {

@@ -195,7 +195,7 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if _, err := c.SQL(ctx, d.primary, "checkpoint"); err != nil {
 		return err
 	}
-	rewind := []string{c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server", c.DSN(c.VIP())}
+	rewind := []string{c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server", c.DSN(c.VIP()) + " user=" + c.ReplicationUser()}
 	if c.PGVersion() >= configFileMajor {
 		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -60,7 +61,8 @@ func (d *demo) makeTree(ctx context.Context) (err error) {
 // play runs the scenarios one after another, and stops at the first that cannot be played to its end. The lab is nil if
 // it did not come up.
 func (d *demo) play(ctx context.Context) (*lab.Lab, error) {
-	config := lab.Config{Name: d.options.name, Suite: d.options.suite, Agent: d.options.agent, Sync: true, Keep: d.keep}
+	config := lab.Config{Name: d.options.name, Suite: d.options.suite, Agent: d.options.agent, Sync: true, Disks: true, Keep: d.keep}
+	config.Init = !slices.Contains(lab.PackagedAgents(), config.Agent)
 	l, result, err := scenario.FirstStart(ctx, config, d.progress.within("first start"))
 	d.add(result, err)
 	if err != nil {
@@ -77,29 +79,10 @@ func (d *demo) play(ctx context.Context) (*lab.Lab, error) {
 }
 
 func (d *demo) one(ctx context.Context, l *lab.Lab, s scenario.Scenario) error {
-	runner := scenario.Runner{Lab: l, Progress: d.progress.within(s.Name), Repair: d.repair(l)}
+	runner := scenario.Runner{Lab: l, Progress: d.progress.within(s.Name), Repair: l.Rebuild}
 	result, err := runner.Run(ctx, s)
 	d.add(result, err)
 	return err
-}
-
-// repair is what an administrator does with a node that has diverged. A checkpoint of the new primary, which pg_rewind needs,
-// is asked for and not waited for.
-func (d *demo) repair(l *lab.Lab) func(ctx context.Context, node string) error {
-	if d.options.agent == lab.AgentPAF {
-		return l.Rebuild
-	}
-	return func(ctx context.Context, node string) error {
-		// PostgreSQL says that it has diverged before Pacemaker knows, and the command refuses while a transition is under way.
-		if _, err := l.Run(ctx, node, "crm_resource", "--wait", "--timeout", "60s"); err != nil {
-			return err
-		}
-		result, err := l.Exec(ctx, node, lab.ExecOptions{}, "pgsqlms", "rejoin", "--yes", "--checkpoint")
-		if err == nil && result.Code != 0 {
-			err = fmt.Errorf("pgsqlms rejoin on %s ended with exit code %d: %s%s", node, result.Code, result.Stdout, result.Stderr)
-		}
-		return err
-	}
 }
 
 func (d *demo) add(result scenario.Result, err error) {
@@ -145,21 +128,18 @@ func (d *demo) legend() {
 	d.print("Write gap: the longest time without an acknowledged row; at the first start, the time until the first one.\n" +
 		"In doubt: the row was sent, and the connection broke before the answer.\n")
 	if d.options.agent != lab.AgentPAF {
-		d.print("The agent starts a killed PostgreSQL again at once, where it was.\n")
+		d.print("The cluster was made by \"pgsqlms init\" and \"join\". The agent starts a killed PostgreSQL again at once, where it was,\n" +
+			"and rewinds an old primary that comes back with WAL of its own.\n")
 	}
 	d.print("A lost node is noticed after Corosync's timeouts, then fenced. Then a standby is promoted.\n\n")
 }
 
-// notes tells what a person had to do.
+// notes tells what a person had to do, where the agent repairs nothing.
 func (d *demo) notes() {
-	with := `"pgsqlms rejoin"`
-	if d.options.agent == lab.AgentPAF {
-		with = "pg_basebackup"
-	}
 	for _, r := range d.results {
 		for _, node := range r.Repaired {
 			d.print("%s: %s died with WAL on its disk that no standby had received (no row in it was acknowledged). PostgreSQL\n"+
-				"cannot follow a primary that lacks it: the demo repaired it with %s, as an administrator would.\n", r.Scenario, node, with)
+				"cannot follow a primary that lacks it: the demo repaired it with pg_basebackup, as an administrator would.\n", r.Scenario, node)
 		}
 	}
 }
