@@ -70,7 +70,7 @@ func (c *cluster) assertNoticedAfter(node string) {
 
 // Each trap is found in a running cluster, and what the check says to do about it mends it.
 func TestCheckMends(t *testing.T) {
-	c := begin(t)
+	c := beginManual(t)
 	primary, standby := c.before.primary, c.before.standbys[0]
 	on := c.any()
 	require.Empty(t, c.findings(on))
@@ -152,9 +152,9 @@ func TestStatusOfTroubles(t *testing.T) {
 		return todo
 	}
 	t.Log("the address is stopped")
-	c.run(other, "crm_resource", "--meta", "-r", lab.VIPResource, "-p", "target-role", "-v", "Stopped")
-	problem(other, primary, lab.VIPResource+" runs nowhere")
-	c.run(other, "crm_resource", "--meta", "-r", lab.VIPResource, "-d", "target-role")
+	c.run(other, "crm_resource", "--meta", "-r", c.VIPResource(), "-p", "target-role", "-v", "Stopped")
+	problem(other, primary, c.VIPResource()+" runs nowhere")
+	c.run(other, "crm_resource", "--meta", "-r", c.VIPResource(), "-d", "target-role")
 	require.NoError(t, c.WaitWhole(c.ctx))
 
 	t.Log("the fence device is stopped")

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -27,12 +28,33 @@ type cluster struct {
 	logs   map[string]int64 // how long each log was when the test began
 }
 
-// begin gives a test the shared cluster, ready.
+// parameters are those of the resource that differ from what init sets.
+type parameters = map[string]string
+
+// begin gives a test the shared cluster, ready, as init and join make it. Its tests together repair a node more often than the
+// default allows in a day.
 func begin(t *testing.T) *cluster {
+	t.Helper()
+	return beginWith(t, parameters{metadata.RepairAttempts: "100"})
+}
+
+// beginWith is begin with other parameters.
+func beginWith(t *testing.T, params parameters) *cluster {
+	t.Helper()
+	return beginOn(t, lab.Config{Init: true, Params: params})
+}
+
+// beginManual is begin with the manual setup: a list of standbys written by hand, a superuser for replication, no slots, no repair.
+func beginManual(t *testing.T) *cluster {
+	t.Helper()
+	return beginOn(t, lab.Config{Sync: true})
+}
+
+func beginOn(t *testing.T, config lab.Config) *cluster {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
-	c := &cluster{Lab: sharedLab(ctx, t), t: t, ctx: ctx, began: time.Now(), logs: map[string]int64{}}
+	c := &cluster{Lab: sharedLab(ctx, t, config), t: t, ctx: ctx, began: time.Now(), logs: map[string]int64{}}
 	t.Cleanup(c.afterFailure)
 	require.NoError(t, c.WaitWhole(ctx))
 	c.markLogs()

@@ -17,7 +17,7 @@ import (
 // A new cluster finds its primary by itself: the only node whose PostgreSQL was shut down as a primary. The lab makes that
 // n1, on timeline 1.
 func TestFirstStartFindsThePrimary(t *testing.T) {
-	c := begin(t)
+	c := beginManual(t)
 	require.NotZero(t, shared.first, "this needs a new cluster, and one was up already")
 	assert.Equal(t, firstStart{primary: "n1", timeline: 2}, shared.first)
 	c.end(outcome{})

@@ -128,7 +128,7 @@ func TestExplainFailover(t *testing.T) {
 		assert.Contains(t, change.Reason, old+" was fenced")
 		assert.True(t, change.did(old+" is fenced"))
 		assert.True(t, change.did("promote"))
-		assert.True(t, change.did("start of "+lab.VIPResource))
+		assert.True(t, change.did("start of "+c.VIPResource()))
 		fencing, all := change.spent("fencing")
 		assert.GreaterOrEqual(t, fencing, fencingDelay.Seconds())
 		require.NotNil(t, change.Ended)

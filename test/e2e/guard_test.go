@@ -20,7 +20,7 @@ import (
 // the primary's node dies. What the primary acknowledged may be on the stopped one alone, so the other is not promoted, and
 // says for whom it waits. The dead node's return settles it, and the promotion goes on by itself.
 func TestPromotionWaitsForTheVoteThatSettlesIt(t *testing.T) {
-	c := begin(t)
+	c := beginManual(t)
 	old, left, stopped := c.before.primary, c.before.standbys[0], c.before.standbys[1]
 	either := strings.Join(c.sorted([]string{old, stopped}), " or ")
 	c.fencingTakes(fencingDelay)

@@ -13,8 +13,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-
-	"pgsqlms/test/lab"
 )
 
 // The logs that tests read, by their paths in a node.
@@ -103,7 +101,7 @@ func (c *cluster) transitions() int {
 // addressStops returns how often Pacemaker has stopped the virtual IP.
 func (c *cluster) addressStops() int {
 	c.t.Helper()
-	return c.countEverywhere(logPacemaker, "Result of stop operation for "+lab.VIPResource+" on ")
+	return c.countEverywhere(logPacemaker, "Result of stop operation for "+c.VIPResource()+" on ")
 }
 
 // collectLogs saves the logs of all nodes, and names the directory.

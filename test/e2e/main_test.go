@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -96,17 +97,21 @@ func labName() string {
 // promotedInterval is the recommended interval of the primary's monitor.
 var promotedInterval = lab.MonitorInterval(lab.RecommendedOps(""), "Promoted")
 
-// sharedLab brings the shared cluster up, or finds it up.
-func sharedLab(ctx context.Context, t *testing.T) *lab.Lab {
+// sharedLab brings the shared cluster up, or finds it up. One with another setup or other parameters is replaced.
+func sharedLab(ctx context.Context, t *testing.T, config lab.Config) *lab.Lab {
 	t.Helper()
-	if shared.lab != nil {
-		return shared.lab
+	if shared.lab == nil {
+		shared.lab = keptLab(t)
 	}
-	if l := keptLab(t); l != nil {
-		shared.lab = l
-		return l
+	if l := shared.lab; l != nil {
+		if has := l.Config(); has.Init == config.Init && maps.Equal(has.Params, config.Params) {
+			return l
+		}
+		shared.lab = nil
+		require.NoError(t, l.Down(ctx))
 	}
-	l, err := lab.Up(ctx, lab.Config{Name: labName(), Agent: agentUnderTest(t), Sync: true, Tied: !keep(), RestToken: true}, nil)
+	config.Name, config.Agent, config.Tied, config.RestToken, config.Disks = labName(), agentUnderTest(t), !keep(), true, true
+	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
 	shared.lab = l
 	primary, err := l.Primary(ctx)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -21,7 +22,7 @@ import (
 // is promoted at once, and the cluster does not wait for the dead node. That one has to be rebuilt: what it wrote as a
 // primary nobody has.
 func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff})
 	old, target, other := c.before.primary, c.before.standbys[0], c.before.standbys[1]
 	// The dead node stays off until a write is acknowledged again, so a cluster that waited for it would never get there.
 	require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: -1}))

@@ -138,7 +138,7 @@ func TestSwitchoverTargetDies(t *testing.T) {
 	c.forgetFailures()
 }
 
-// A cluster that is set up as the manual setup says passes the check on every node, each of which connects to all others for
+// A cluster that init has made passes the check on every node, each of which connects to all others for
 // replication.
 func TestCheckCommand(t *testing.T) {
 	c := begin(t)

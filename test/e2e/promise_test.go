@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -19,7 +20,7 @@ import (
 // The old primary comes back with WAL that nobody else has, while a commit on the new one waits for a standby that is blocked.
 // It is not started, and so confirms nothing: PostgreSQL itself would have the commit acknowledged at once.
 func TestDivergedNodeConfirmsNothing(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff, metadata.Sync: metadata.SyncStrict})
 	old := c.before.primary
 	require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: -1}))
 	defer func() { require.NoError(t, c.SetFencing(c.ctx, lab.FencingMode{Reboot: 3 * time.Second})) }()
@@ -95,7 +96,7 @@ func TestFencingThatLies(t *testing.T) {
 			})
 		},
 		Mend: func(ctx context.Context, p *scenario.Play) error {
-			return errors.Join(c.SetFencing(ctx, honest), c.AwaitLateFencings(ctx, early), c.Heal(ctx, old), c.Rebuild(ctx, old))
+			return errors.Join(c.SetFencing(ctx, honest), c.AwaitLateFencings(ctx, early), c.Heal(ctx, old))
 		},
 	})
 	require.NotEqual(t, old, result.After)

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sys/unix"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -44,7 +45,7 @@ func (c *cluster) rejoin(on string, code int, flags ...string) (s shownRejoin) {
 // start is refused. The command waits for the new primary's checkpoint, which is held up here,
 // and rewinds it, with a copy of the old data kept.
 func TestRejoinRewindsAnOldPrimary(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff})
 	c.fencingTakes(fencingDelay)
 	cut := scenario.CutNetwork()
 	var kept string
@@ -152,7 +153,7 @@ func (c *cluster) streamsWith(node string) {
 // A standby that somebody promoted by hand: Ctrl-C leaves all as it was; killed in the middle of a rewind in place, the
 // data are not started, and the next rejoin makes a new copy.
 func TestRejoinBrokenOff(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff})
 	node := c.before.standbys[0]
 	c.promoteByHand(node)
 	inode := c.run(node, "stat", "-c", "%i", c.PGData())
@@ -195,7 +196,7 @@ func (c *cluster) cutWriting(ctx context.Context, p *scenario.Play) error {
 
 // A standby whose WAL the primary has removed runs, and does not stream. Pacemaker stops it for the repair.
 func TestRejoinOfALostStandby(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff, metadata.Slots: "false"})
 	node, other := c.before.standbys[0], c.before.standbys[1]
 	c.takenOutAndLost(node, other)
 	c.run(other, "crm_standby", "-N", node, "-D")

@@ -29,12 +29,11 @@ type shownRepair struct {
 	Kept    string `json:"old_data_kept"`
 }
 
-// With repair=rewind an old primary that was cut off, and comes back diverged, streams again without a person. What only it
-// had is kept, and named in the history and to the hook. TestRejoinRewindsAnOldPrimary shows that without the parameter it
+// With repair=rewind, but not in place, an old primary that was cut off, and comes back diverged, streams again without a person. What only it
+// had is kept, and named in the history and to the hook. TestRejoinRewindsAnOldPrimary shows that with repair=off it
 // stays as it is.
 func TestRepairWithoutAPerson(t *testing.T) {
-	c := begin(t)
-	c.setParameter(metadata.Repair, metadata.RepairRewind)
+	c := beginWith(t, parameters{metadata.RepairInPlace: "false"})
 	on := c.any()
 	for _, n := range c.Nodes() {
 		require.NoError(t, c.WriteFile(n.Name, hookPath, []byte(repairHookText), 0o755, ""))
@@ -81,15 +80,13 @@ func TestRepairWithoutAPerson(t *testing.T) {
 	})
 	c.keptDataOf(result.Before, last.Kept, "(in production|shut down)")
 	c.streamsWith(result.Before)
-	c.mendParameter(metadata.Repair)
 	c.end(outcome{primary: result.After, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before}})
 }
 
 // With repair=copy a standby that lacks WAL which the primary has removed gets a new copy without a person.
 func TestRepairOfALostStandby(t *testing.T) {
-	c := begin(t)
+	c := beginWith(t, parameters{metadata.Repair: metadata.RepairCopy, metadata.RepairInPlace: "false", metadata.Slots: "false"})
 	node, other := c.before.standbys[0], c.before.standbys[1]
-	c.setParameter(metadata.Repair, metadata.RepairCopy)
 	c.takenOutAndLost(node, other)
 	c.sql(c.before.primary, "alter system reset wal_keep_size") // a backup begins with a checkpoint, which could lose the other one
 	c.sql(c.before.primary, "select pg_reload_conf()")
@@ -109,7 +106,6 @@ func TestRepairOfALostStandby(t *testing.T) {
 	assert.Zero(t, last.Lost)
 	c.keptDataOf(node, last.Kept, "shut down in recovery")
 	c.streamsWith(node)
-	c.mendParameter(metadata.Repair)
 	c.end(outcome{restarted: []string{node}})
 }
 

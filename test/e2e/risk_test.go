@@ -25,8 +25,7 @@ psql -p 5433 -Atc 'table only_here'; %[2]s/pg_ctl -s -D $copy stop`
 // A primary acknowledges a commit alone and is lost, and a person forces the promotion of the other node. The old primary is not
 // repaired, both nodes say why, and its row can be saved.
 func TestAcknowledgedCommitsAreNotRepairedAway(t *testing.T) {
-	params := map[string]string{metadata.Sync: metadata.SyncPrefer, metadata.Repair: metadata.RepairRewind}
-	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Params: params})
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Init: true})
 	await := func(what string, missing func() error) {
 		t.Helper()
 		require.NoError(t, awaitErr(ctx, what, missing))

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/metadata"
+	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -24,12 +25,11 @@ const removedSegment = "has already been removed"
 func TestAStandbyThatWasAwayFollowsTheNextPrimary(t *testing.T) {
 	for _, slots := range []bool{false, true} {
 		t.Run(fmt.Sprintf("slots=%t", slots), func(t *testing.T) {
-			c := begin(t)
+			c := beginWith(t, parameters{metadata.Repair: metadata.RepairOff, metadata.Slots: fmt.Sprint(slots)})
 			next, away := c.before.standbys[0], c.before.standbys[1]
 			require.NoError(t, c.ConfigurePostgres(c.ctx, map[string]string{"wal_keep_size": "0", "max_slot_wal_keep_size": "2GB"}))
 			c.setParameter(metadata.SyncGuard, "false") // the vote of the node that is away is not waited for
 			if slots {
-				c.setParameter(metadata.Slots, "true")
 				c.await("each node has a slot for each other one", c.slotsEverywhere)
 			}
 			result := c.play(scenario.Scenario{
@@ -105,7 +105,7 @@ func (c *cluster) slotsEverywhere() error {
 // withoutSlots ends the use of slots as docs/operations.md says.
 func (c *cluster) withoutSlots() {
 	c.t.Helper()
-	c.mendParameter(metadata.Slots)
+	c.run(c.any(), "crm_resource", "--resource", lab.Resource, "--delete-parameter", metadata.Slots)
 	c.settled()
 	for _, n := range c.Nodes() {
 		c.sql(n.Name, "alter system reset primary_slot_name")

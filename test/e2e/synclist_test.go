@@ -24,8 +24,6 @@ import (
 func TestStoppedStandbyIsNotWaitedFor(t *testing.T) {
 	c := begin(t)
 	away, left := c.before.standbys[1], c.before.standbys[0]
-	c.setParameter("sync", "prefer")
-	t.Cleanup(c.unkeepLists)
 	result := c.play(scenario.Scenario{
 		Name: "kill of the primary's node while a standby is stopped",
 		Inject: func(ctx context.Context, p *scenario.Play) error {
@@ -46,20 +44,6 @@ func TestStoppedStandbyIsNotWaitedFor(t *testing.T) {
 	})
 	assert.Equal(t, left, result.After)
 	c.end(outcome{primary: left, promotions: 1, fenced: []string{result.Before}, restarted: []string{result.Before, away}})
-}
-
-// unkeepLists gives the next test the lists that stand in postgresql.conf.
-func (c *cluster) unkeepLists() {
-	if c.t.Failed() {
-		return
-	}
-	c.ctx = context.WithoutCancel(c.ctx)
-	c.mendParameter("sync")
-	c.settled()
-	for _, node := range c.Nodes() {
-		c.sql(node.Name, "alter system reset synchronous_standby_names")
-		c.sql(node.Name, "select pg_reload_conf()")
-	}
 }
 
 // listIs says whether a node's commits wait for these standbys; for nobody while it is alone.
@@ -87,7 +71,7 @@ func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...strin
 // Two nodes: the standby is lost, and writes go on. The primary is lost as well, and the other one is not promoted without it. When both are
 // back, the loss of the primary costs nothing again.
 func TestTwoNodesWithoutOne(t *testing.T) {
-	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Params: map[string]string{"sync": "prefer"}})
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "b", Nodes: 2, Init: true})
 	await := func(what string, missing func() error) {
 		t.Helper()
 		require.NoError(t, awaitErr(ctx, what, missing))
@@ -151,7 +135,7 @@ func labWithoutReboots(t *testing.T, config lab.Config) (context.Context, *lab.L
 	t.Helper()
 	ctx, cancel := context.WithTimeout(interrupted, testBound)
 	t.Cleanup(cancel)
-	config.Agent, config.Sync, config.Tied, config.FenceReboot = agentUnderTest(t), true, true, -1
+	config.Agent, config.Sync, config.Tied, config.Disks, config.FenceReboot = agentUnderTest(t), true, true, true, -1
 	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, l.Down(context.WithoutCancel(ctx))) })

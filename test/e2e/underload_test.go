@@ -22,7 +22,7 @@ import (
 // something elsewhere, the directories for temporary files are full, and the environment is made for other programs. Then
 // while every connection slot is taken, those reserved for superusers and for WAL senders as well; and while attrd hangs.
 func TestHealthyPrimaryUnderLoad(t *testing.T) {
-	c := begin(t)
+	c := beginManual(t)
 	primary := c.before.primary
 	ask := c.session(primary)
 	strangers := c.replicateAs(primary, "(", ".*", "n1", "n2", "n3")
