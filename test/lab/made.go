@@ -110,6 +110,7 @@ func (l *Lab) runInit(ctx context.Context) error {
 	for name, value := range c.CloneMeta {
 		commands = append(commands, []string{"crm_resource", "--resource", CloneResource, "--meta", "--set-parameter", name, "--parameter-value", value})
 	}
+	commands = append(commands, []string{"crm_resource", "--wait", "--timeout", "120s"}) // join finds no primary during a reload
 	for _, argv := range commands {
 		if _, err := l.Run(ctx, first, argv...); err != nil {
 			return err
