@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -31,11 +30,10 @@ type cluster struct {
 // parameters are those of the resource that differ from what init sets.
 type parameters = map[string]string
 
-// begin gives a test the shared cluster, ready, as init and join make it. Its tests together repair a node more often than the
-// default allows in a day.
+// begin gives a test the shared cluster, ready, as init and join make it.
 func begin(t *testing.T) *cluster {
 	t.Helper()
-	return beginWith(t, parameters{metadata.RepairAttempts: "100"})
+	return beginWith(t, nil)
 }
 
 // beginWith is begin with other parameters.

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
@@ -97,14 +98,15 @@ func labName() string {
 // promotedInterval is the recommended interval of the primary's monitor.
 var promotedInterval = lab.MonitorInterval(lab.RecommendedOps(""), "Promoted")
 
-// sharedLab brings the shared cluster up, or finds it up. One with another setup or other parameters is replaced.
+// sharedLab brings the shared cluster up, or finds it up. One with another setup or other parameters is replaced, and
+// so is one whose earlier tests may have used up the repairs of a day.
 func sharedLab(ctx context.Context, t *testing.T, config lab.Config) *lab.Lab {
 	t.Helper()
 	if shared.lab == nil {
 		shared.lab = keptLab(t)
 	}
 	if l := shared.lab; l != nil {
-		if has := l.Config(); has.Init == config.Init && maps.Equal(has.Params, config.Params) {
+		if has := l.Config(); has.Init == config.Init && maps.Equal(has.Params, config.Params) && hasRepairsLeft(ctx, t, l) {
 			return l
 		}
 		shared.lab = nil
@@ -118,6 +120,16 @@ func sharedLab(ctx context.Context, t *testing.T, config lab.Config) *lab.Lab {
 	require.NoError(t, err)
 	shared.first = firstStart{primary: primary, timeline: timeline(ctx, t, l, primary)}
 	return l
+}
+
+func hasRepairsLeft(ctx context.Context, t *testing.T, l *lab.Lab) bool {
+	t.Helper()
+	const attempts = 3 // the default of repair_attempts
+	text, err := l.Run(ctx, l.Nodes()[0].Name, l.Agent(), "history", "--output", "json")
+	require.NoError(t, err)
+	var history struct{ Repairs []shownRepair }
+	require.NoError(t, json.Unmarshal([]byte(text), &history))
+	return len(history.Repairs) < attempts
 }
 
 // keptLab is the cluster that an earlier run has left up, with the agent under test put in.
