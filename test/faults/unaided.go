@@ -28,7 +28,14 @@ func (p *Play) wholeByItself(ctx context.Context) (time.Duration, error) {
 	defer cancel()
 	err := p.endLongTransaction(bounded)
 	if err == nil {
-		err = p.Lab.WaitWhole(bounded)
+		noted := ""
+		err = p.Lab.WaitWholeWith(bounded, func(missing error) error {
+			if text := missingIn(missing); text != noted {
+				noted = text
+				p.note("missing: %s", text)
+			}
+			return nil
+		})
 	}
 	switch took := time.Since(began); {
 	case ctx.Err() != nil:
