@@ -256,68 +256,15 @@ func (i *Instance) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Up
 	return c.startReplication(ctx, f.slot, from, end)
 }
 
-// divergence compares the replay position with the primary's history, then the receive position, and last the amount of WAL.
-// compared reports whether that was possible.
+// divergence compares the local WAL with that of the server at c, which has this history and end.
 func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
-	for _, held := range []wal.Position{f.replayed, f.end} {
-		ours, err := i.knownHistory(held.Timeline)
-		if err != nil {
-			return nil, false, err
-		}
-		switch left := theirs.Shared(ours, held); left {
-		case held:
-		case wal.Position{}:
-			return nil, false, nil // it cannot be determined
-		default:
-			d := &Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.replayed}
-			if !d.Pending {
-				return d, true, nil
-			}
-			// A primary sends WAL up to a page boundary, even in the middle of a record, and a promoted standby starts its
-			// timeline where that record began. Such a partial record was never replayed anywhere and is harmless.
-			if whole, known := i.endAfter(ctx, left, theirs, f.segment); whole != left || !known {
-				d.Unread = !known
-				return d, true, nil
-			}
-		}
+	local := LocalWAL{
+		Replayed: f.replayed, End: f.end, Unread: f.offline && !f.complete, MayHaveMore: f.mayHaveMore, History: i.knownHistory,
+		EndAfter: func(fork wal.Position, theirs wal.History) (wal.Position, bool) {
+			return i.endAfter(ctx, fork, theirs, f.segment)
+		},
 	}
-	if f.offline && !f.complete {
-		if d := i.divergenceAtFork(ctx, f, theirs); d != nil {
-			return d, true, nil
-		}
-	}
-	if f.replayed.LSN > end {
-		d, err = c.checkLostWAL(ctx, f.replayed, end)
-	}
-	return d, err == nil && (d != nil || !f.mayHaveMore), err
-}
-
-// divergenceAtFork checks whether the local WAL continues past the point where the primary's next timeline starts. It is for
-// WAL too long to be read to its end.
-func (i *Instance) divergenceAtFork(ctx context.Context, f standbyState, theirs wal.History) *Divergence {
-	ours, err := i.knownHistory(f.end.Timeline)
-	if err != nil {
-		return nil
-	}
-	left, found := wal.Fork(theirs, ours)
-	if !found || left.Timeline == theirs.Timeline || left.LSN < f.end.LSN {
-		return nil
-	}
-	end, _ := i.endAfter(ctx, left, theirs, f.segment)
-	if end == left {
-		return nil
-	}
-	return &Divergence{Left: left, Bytes: uint64(end.LSN - left.LSN)}
-}
-
-// checkLostWAL handles a server whose WAL ends before the local replay position. A primary has lost WAL that it had sent, which
-// is a divergence; a standby is only lagging.
-func (c *Conn) checkLostWAL(ctx context.Context, replayed wal.Position, end wal.LSN) (*Divergence, error) {
-	standby, err := c.isStandby(ctx)
-	if err != nil || standby {
-		return nil, err
-	}
-	return &Divergence{Left: wal.Position{Timeline: replayed.Timeline, LSN: end}, Bytes: uint64(replayed.LSN - end)}, nil
+	return local.Compare(ServerWAL{History: theirs, End: end, IsStandby: func() (bool, error) { return c.isStandby(ctx) }})
 }
 
 // history fetches a timeline's history with TIMELINE_HISTORY. Timeline 1 has none.

@@ -74,7 +74,7 @@ func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position
 		System: s.data.system, Major: majorVersion, Standby: s.inRecovery(),
 		End: wal.Position{Timeline: s.timeline, LSN: s.sendable()}, History: s.data.history(s.timeline),
 	}
-	found.Divergence, found.Compared = i.data.divergence(offline(pg.WALPosition{End: end}), found.History)
+	found.Divergence, found.Compared = i.data.divergence(offline(pg.WALPosition{End: end, Read: true}), s)
 	if found.Divergence == nil {
 		found.Refusal, found.Cause = s.refuseStreaming(values[slotName], found.History.Onward(end))
 	}

@@ -248,10 +248,7 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 		Address: address, Timeline: s.timeline, End: s.sendable(), History: s.data.history(s.timeline),
 		Replaying: !f.Complete, Behind: s.timeline < f.Replayed.Timeline,
 	}
-	u.Divergence, u.Compared = i.data.divergence(f, u.History)
-	if u.Compared && u.Divergence == nil && f.Replayed.LSN > u.End && !s.inRecovery() { // it has lost WAL that it had sent
-		u.Divergence = &pg.Divergence{Left: wal.Position{Timeline: f.Replayed.Timeline, LSN: u.End}, Bytes: uint64(f.Replayed.LSN - u.End)}
-	}
+	u.Divergence, u.Compared = i.data.divergence(f, s)
 	switch {
 	case f.started.IsZero():
 	case u.Behind:
@@ -281,25 +278,14 @@ func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
 	return pg.StaleTargetTimeline(files, f.Replayed.Timeline, f.started, theirs)
 }
 
-// divergence compares what was replayed, and then what was received, with a primary's history. Like package pg it goes by
-// timelines and LSNs, and does not see the identity of the records.
-func (d *dataDir) divergence(f follower, theirs wal.History) (found *pg.Divergence, compared bool) {
-	for _, held := range []wal.Position{f.Replayed, f.End} {
-		left := theirs.Shared(d.history(held.Timeline), held)
-		if left == held {
-			continue
-		}
-		if left.IsZero() {
-			return nil, false
-		}
-		found = &pg.Divergence{Left: left, Bytes: uint64(held.LSN - left.LSN), Pending: held != f.Replayed}
-		if !found.Pending {
-			return found, true
-		}
-		if end, known := d.endAfter(left, theirs); end != left || !known {
-			found.Unread = !known
-			return found, true
-		}
+// divergence applies the product's own comparison to the WAL of the model.
+func (d *dataDir) divergence(f follower, with *server) (found *pg.Divergence, compared bool) {
+	local := pg.LocalWAL{
+		Replayed: f.Replayed, End: f.End, Unread: f.started.IsZero() && !f.Complete, EndAfter: d.endAfter,
+		History: func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
 	}
-	return nil, true
+	found, compared, _ = local.Compare(pg.ServerWAL{ // none of the functions fails
+		History: with.data.history(with.timeline), End: with.sendable(), IsStandby: func() (bool, error) { return with.inRecovery(), nil },
+	})
+	return found, compared
 }
