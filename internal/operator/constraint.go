@@ -45,13 +45,13 @@ func (c *call) removeConstraint(ctx context.Context) (trouble string, gone bool)
 }
 
 // removeOnce makes one attempt to remove a constraint, and verifies in the CIB that it is gone.
-func removeOnce(ctx context.Context, cluster *crm.Cluster, remove func(context.Context) error, ours func(crm.Location) bool) error {
+func removeOnce(ctx context.Context, readCIB func(context.Context) (crm.CIB, error), remove func(context.Context) error, ours func(crm.Location) bool) error {
 	ctx, cancel := context.WithTimeout(ctx, constraintWait/2)
 	defer cancel()
 	if err := remove(ctx); err != nil {
 		return err
 	}
-	cib, err := cluster.CIB(ctx)
+	cib, err := readCIB(ctx)
 	if err != nil {
 		return err
 	}

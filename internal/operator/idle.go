@@ -16,9 +16,14 @@ import (
 // is always busy for some seconds.
 const minIdleWait = 30 * time.Second
 
+// stateReader is what an idleWait needs of Pacemaker.
+type stateReader interface {
+	State(ctx context.Context) (crm.State, error)
+}
+
 // idleWait is one command's wait for Pacemaker's pending actions. A nil idleWait does not wait.
 type idleWait struct {
-	cluster      *crm.Cluster
+	cluster      stateReader
 	allResources bool // wait for the actions of all resources, not only of this one
 	say          func(string)
 	until        time.Time // the deadline; zero until the first wait

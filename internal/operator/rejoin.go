@@ -44,7 +44,7 @@ func rejoin(ctx context.Context, c *call, a consent, o rejoinOptions) (ExitCode,
 }
 
 func rejoinBy(ctx context.Context, c *call, a consent, o rejoinOptions, s survey.Surveyor) (ExitCode, error) {
-	p := newRejoinProcedure(c, a, o, s)
+	p := newRejoinProcedure(c, a, o, localSystem(s))
 	defer func() { p.found.lock.release() }()
 	return runProcedure(ctx, c, a, p)
 }
@@ -52,7 +52,7 @@ func rejoinBy(ctx context.Context, c *call, a consent, o rejoinOptions, s survey
 // rejoinProcedure is the procedure of pgsqlms rejoin.
 type rejoinProcedure struct {
 	c      *call
-	s      survey.Surveyor
+	s      RejoinSystem
 	o      rejoinOptions
 	dryRun bool
 
@@ -60,7 +60,7 @@ type rejoinProcedure struct {
 	v     rejoinView
 }
 
-func newRejoinProcedure(c *call, a consent, o rejoinOptions, s survey.Surveyor) *rejoinProcedure {
+func newRejoinProcedure(c *call, a consent, o rejoinOptions, s RejoinSystem) *rejoinProcedure {
 	o.lockFirst = a.yes && !a.dryRun
 	return &rejoinProcedure{c: c, s: s, o: o, dryRun: a.dryRun}
 }
@@ -113,7 +113,7 @@ type plannedRejoin struct {
 
 // planForRejoin surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish, because there
 // always are some right after a failure. It keeps the lock only for a plan that can be executed.
-func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now func() time.Time, idle *idleWait) (p plannedRejoin, err error) {
+func planForRejoin(ctx context.Context, s RejoinSystem, o rejoinOptions, now func() time.Time, idle *idleWait) (p plannedRejoin, err error) {
 	idle.retry(ctx, func() (survey.Survey, bool) {
 		if p, err = planOnce(ctx, s, o, now()); err != nil || p.plan.Refused || p.plan.Nothing {
 			p.lock.release()
@@ -124,31 +124,26 @@ func planForRejoin(ctx context.Context, s survey.Surveyor, o rejoinOptions, now 
 }
 
 // planOnce surveys and plans once. It asks the primary what is slow only if the plan depends on it: its size, and a trial of its files.
-func planOnce(ctx context.Context, s survey.Surveyor, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
-	if o.lockFirst {
-		p.lock = &planLock{}
-		p.facts.Survey, p.lock.held, err = s.LookLocked(ctx, now)
-	} else {
-		p.facts.Survey, err = s.Look(ctx, now)
-	}
-	if err == nil {
-		p.facts, err = surveyForRejoin(ctx, p.facts.Survey)
+func planOnce(ctx context.Context, s RejoinSystem, o rejoinOptions, now time.Time) (p plannedRejoin, err error) {
+	var held RejoinWork
+	if p.facts, held, err = s.Node.Survey(ctx, now, o.lockFirst); o.lockFirst {
+		p.lock = &planLock{held}
 	}
 	if err != nil {
 		return p, err
 	}
 	if p.plan = planRejoin(p.facts, o); p.plan.fetches() {
-		p.facts.SourceFiles = s.TrySource(ctx, &p.facts)
+		p.facts.SourceFiles = s.Node.TrySource(ctx, &p.facts)
 		p.plan = planRejoin(p.facts, o)
 	}
 	if o.automatic && p.plan.fetches() && p.plan.Way == diagnosis.ByClone { // a person's rejoin may free its own connection first
 		bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
-		p.facts.BackupErr = p.facts.Instance.TryBackup(bounded, p.facts.From)
+		p.facts.BackupErr = s.Node.Queries(p.facts.Instance).TryBackup(bounded, p.facts.From)
 		cancel()
 	}
 	if p.plan.BySize && p.facts.SQLErr == nil {
 		bounded, cancel := context.WithTimeout(ctx, survey.SizeWait)
-		p.facts.UpstreamSize, _ = p.facts.Instance.AskSize(bounded, p.facts.From)
+		p.facts.UpstreamSize, _ = s.Node.Queries(p.facts.Instance).AskSize(bounded, p.facts.From)
 		cancel()
 	}
 	if ctx.Err() != nil {

@@ -117,7 +117,7 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	})
 	v := rejoinView{rejoinPlan: planRejoin(f, rejoinOptions{clone: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.False(t, v.Refused)
-	w.r = newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), rejoinOptions{}, f, v)
+	w.r = newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.resource)), rejoinOptions{}, f, v)
 	w.r.every = 10 * time.Millisecond
 	w.r.askSource = func(context.Context) (pg.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
@@ -405,7 +405,7 @@ func TestRejoinLooksAgainAtAll(t *testing.T) {
 	c := &call{Process: Process{Environ: []string{"HA_SBIN_DIR=" + w.dir}}, output: outputText, now: time.Now}
 	w.tool("crm_node", "echo n1")
 	w.tool("cibadmin", `echo '<cib><configuration><resources/></configuration></cib>'`)
-	_, _, err := newRejoiner(c, survey.NewSurveyor(c.Environ, c.resource), rejoinOptions{}, w.r.found, w.r.v).replan(t.Context())
+	_, _, err := newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.resource)), rejoinOptions{}, w.r.found, w.r.v).replan(t.Context())
 	require.ErrorContains(t, err, "the cluster has no resource")
 }
 
@@ -567,7 +567,7 @@ func TestRejoinHalfDone(t *testing.T) {
 	w.tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
-	again := newRejoiner(w.r.c, survey.NewSurveyor(w.r.c.Environ, ""), rejoinOptions{}, w.r.found, w.r.v)
+	again := newRejoiner(w.r.c, localSystem(survey.NewSurveyor(w.r.c.Environ, "")), rejoinOptions{}, w.r.found, w.r.v)
 	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
 	_, err = again.execute(ctx)
 	require.NoError(t, err)

@@ -45,7 +45,7 @@ func (r *rejoiner) unban(ctx context.Context) {
 }
 
 func (r *rejoiner) unbanOnce(ctx context.Context) error {
-	return removeOnce(ctx, r.crm, func(ctx context.Context) error { return r.crm.UnbanAfterRejoin(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
+	return removeOnce(ctx, r.crm.CIB, func(ctx context.Context) error { return r.crm.UnbanAfterRejoin(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
 }
 
 func (r *rejoiner) isOurs(l crm.Location) bool { return l.ID == r.v.constraint() }
@@ -56,7 +56,7 @@ func (r *rejoiner) awaitStopped(ctx context.Context) error {
 	wait := timeoutOf(resource, metadata.Stop) + 2*timeoutOf(resource, metadata.Notify) + settleWait
 	missing, err := r.await(ctx, wait, func(ctx context.Context) (missing, fatal error) {
 		state, err := r.state(ctx)
-		processes, runErr := r.found.Instance.Processes(ctx)
+		processes, runErr := r.queries().Processes(ctx)
 		switch placed, runs := state.On(resource.Name, r.v.Node); {
 		case err != nil:
 			return err, nil

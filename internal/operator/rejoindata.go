@@ -33,7 +33,7 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 	switch r.v.Way {
 	case diagnosis.BySweep:
 		r.say("removes %s", r.work.Dir())
-		unfinished, err := r.work.Abandon()
+		unfinished, err := r.work.Beside().Abandon()
 		if err == nil && unfinished {
 			err = errors.New("the data are not whole, and what was put aside of them stays")
 		}
@@ -44,14 +44,14 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	if err := r.work.Begin(ctx); err != nil {
+	if err := r.work.Beside().Begin(ctx); err != nil {
 		return err
 	}
 	if err := r.makeData(ctx); err != nil {
 		return err
 	}
 	r.say("puts the new data in place, with this node's own files")
-	if r.v.Kept, err = r.work.Finish(r.v.Keep, r.c.now()); (err == nil || r.v.Kept != "") && r.found.Archives {
+	if r.v.Kept, err = r.work.Beside().Finish(r.v.Keep, r.c.now()); (err == nil || r.v.Kept != "") && r.found.Archives {
 		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
 	}
 	r.ready = err == nil
@@ -64,7 +64,7 @@ func (r *rejoiner) cleanUpAfterError(why error) error {
 	if why == nil {
 		return nil
 	}
-	unfinished, err := r.work.Abandon()
+	unfinished, err := r.work.Beside().Abandon()
 	r.v.Placed = r.work.Placed()
 	if unfinished || err != nil {
 		r.v.HalfDone = r.work.Dir()
@@ -86,7 +86,7 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 		if err := r.cloneInstead(ctx, err); err != nil {
 			return err
 		}
-		if err := r.work.Discard(); err != nil {
+		if err := r.work.Beside().Discard(); err != nil {
 			return err
 		}
 	}
@@ -99,7 +99,7 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 		}
 	}
 	return r.runBaseBackup(r.work.Dir(), func() error {
-		return r.work.BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update)
+		return r.work.Beside().BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update)
 	})
 }
 
@@ -127,7 +127,7 @@ func (r *rejoiner) restore(ctx context.Context) error {
 		return err
 	}
 	r.say("%s restores its last backup to %s", r.v.Backup, r.work.Dir())
-	if err := r.work.Restore(ctx, r.v.FromBackup, r.v.Node, stallWait); err != nil {
+	if err := r.work.Beside().Restore(ctx, r.v.FromBackup, r.v.Node, stallWait); err != nil {
 		return err
 	}
 	r.v.Used = diagnosis.ByClone
@@ -138,15 +138,15 @@ func (r *rejoiner) restore(ctx context.Context) error {
 func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	switch {
 	case r.v.DeltaRestore:
-		return r.work.Take()
+		return r.work.Beside().Take()
 	case !r.v.NoRoom:
 		return nil
 	}
-	if err := r.work.FindBackup(ctx, r.v.FromBackup); err != nil {
+	if err := r.work.Beside().FindBackup(ctx, r.v.FromBackup); err != nil {
 		return err
 	}
 	r.say("removes the old data")
-	return r.work.Drop()
+	return r.work.Beside().Drop()
 }
 
 // drop removes the old data to make room.
@@ -155,7 +155,7 @@ func (r *rejoiner) drop(ctx context.Context) error {
 		return err
 	}
 	r.say("removes the old data")
-	return r.work.Drop()
+	return r.work.Beside().Drop()
 }
 
 // verifyBackup checks, as far as possible, that pg_basebackup would succeed.

@@ -41,7 +41,7 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 }
 
 // changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.
-func (r *rejoiner) changeInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 	if r.v.Way == diagnosis.BySweep {
 		return nil
 	}
@@ -82,7 +82,7 @@ func (r *rejoiner) walToSave() pgrejoin.WALSelection {
 
 // rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
 // says nothing of the data, so they are not removed for it.
-func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	r.clean = r.found.Stopped() && r.found.Disk.Clean()
 	if !r.clean {
 		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
@@ -112,7 +112,7 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work *pgrejoin.InPlace) er
 	return nil
 }
 
-func (r *rejoiner) cloneInPlace(ctx context.Context, work *pgrejoin.InPlace) error {
+func (r *rejoiner) cloneInPlace(ctx context.Context, work InPlaceWork) error {
 	if err := r.keepWayBack(ctx, work); err != nil {
 		return err
 	}

@@ -12,12 +12,12 @@ import (
 const planValidity = 3 * time.Second
 
 // planLock passes the lock of the data directory from a plan to its execution. A nil planLock holds none.
-type planLock struct{ held *pgrejoin.Rejoin }
+type planLock struct{ held RejoinWork }
 
 func (l *planLock) isHeld() bool { return l != nil && l.held != nil }
 
 // take returns the lock, which the caller must close; nil if it is not held.
-func (l *planLock) take() (lock *pgrejoin.Rejoin) {
+func (l *planLock) take() (lock RejoinWork) {
 	if l != nil {
 		lock, l.held = l.held, nil
 	}
@@ -35,7 +35,7 @@ func (l *planLock) release() {
 // does not: Pacemaker was asked before the lock was taken, and the constraint may be that of a rejoin which has just ended.
 func (r *rejoiner) lock(ctx context.Context) (current bool, err error) {
 	if r.work = r.planLock.take(); r.work == nil {
-		r.work, err = r.found.Instance.LockRejoin()
+		r.work, err = r.node.Lock(r.found.Instance)
 		return false, err
 	}
 	return r.c.now().Sub(r.found.Taken) < planValidity && !r.v.OnlyRelease && ctx.Err() == nil, nil
@@ -47,7 +47,7 @@ func (p *rejoinProcedure) yieldToOtherRejoin() outcome {
 	if p.dryRun || p.found.lock.isHeld() {
 		return proceed
 	}
-	lock, err := p.found.facts.Instance.LockRejoin()
+	lock, err := p.s.Node.Lock(p.found.facts.Instance)
 	if err == nil {
 		lock.Close()
 	}

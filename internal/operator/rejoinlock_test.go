@@ -53,7 +53,7 @@ func lockOf(t *testing.T, i survey.Instance) *planLock {
 	t.Helper()
 	lock, err := i.LockRejoin()
 	require.NoError(t, err)
-	return &planLock{lock}
+	return &planLock{localWork{lock}}
 }
 
 func requireUnlocked(t *testing.T, i survey.Instance) {
@@ -63,7 +63,7 @@ func requireUnlocked(t *testing.T, i survey.Instance) {
 
 func TestALockedPlanThatIsNotExecuted(t *testing.T) {
 	w, r, found := newRepairFixture(t)
-	found.lock, r.journal = lockOf(t, found.Instance), w.dir
+	found.lock, r.journal = lockOf(t, found.Instance), journalFiles{stored: w.dir}
 	require.Contains(t, r.attempt(t.Context(), found).Reason, "the journal cannot be written")
 	requireUnlocked(t, found.Instance)
 
@@ -90,7 +90,7 @@ func TestTheRepairProcessKeepsTheLockOnlyForARepair(t *testing.T) {
 
 func TestTheCommandExecutesUnderTheLockOfItsPlan(t *testing.T) {
 	w := newRejoinFixture(t)
-	p := newRejoinProcedure(w.r.c, consent{yes: true}, rejoinOptions{}, survey.NewSurveyor(w.r.c.Environ, ""))
+	p := newRejoinProcedure(w.r.c, consent{yes: true}, rejoinOptions{}, localSystem(survey.NewSurveyor(w.r.c.Environ, "")))
 	p.found, p.v = plannedRejoin{facts: w.r.found, lock: lockOf(t, w.r.found.Instance)}, w.r.v
 	p.found.facts.Taken = time.Now()
 	w.write("mon", w.promoted("n2"))
@@ -100,7 +100,7 @@ func TestTheCommandExecutesUnderTheLockOfItsPlan(t *testing.T) {
 }
 
 func TestWhoPlansUnderTheLock(t *testing.T) {
-	s := surveyorWithoutData(t)
+	s := localSystem(surveyorWithoutData(t))
 	_, r, _ := newRepairFixture(t)
 	r.s = s
 	for _, first := range []bool{true, false} {
@@ -167,7 +167,7 @@ func surveyorWithoutData(t *testing.T) survey.Surveyor {
 }
 
 func TestOnlyAPlanThatCanBeExecutedKeepsTheLock(t *testing.T) {
-	s := surveyorWithoutData(t)
+	s := localSystem(surveyorWithoutData(t))
 	p, err := planOnce(t.Context(), s, rejoinOptions{lockFirst: true}, time.Now())
 	require.NoError(t, err)
 	require.NotNil(t, p.lock.held)

@@ -16,7 +16,7 @@ func (r *rejoiner) beforeRewind(ctx context.Context) error {
 	if err := r.awaitCheckpoint(ctx); err != nil {
 		return err
 	}
-	control, err := r.found.Instance.RejoinControl(ctx)
+	control, err := r.queries().RejoinControl(ctx)
 	if r.clean = err == nil && control.Clean(); !r.clean {
 		return err
 	}
@@ -57,7 +57,7 @@ func (r *rejoiner) rewind(ctx context.Context) error {
 	if err := prepare(ctx); err != nil {
 		return err
 	}
-	return r.runRewind(func() error { return r.work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) })
+	return r.runRewind(func() error { return r.work.Beside().Rewind(ctx, r.found.From, stallWait, r.meter.Update) })
 }
 
 // runRewind shows the progress of pg_rewind, and notes what it has fetched.
@@ -76,12 +76,12 @@ func (r *rejoiner) copyToRewind(ctx context.Context) error {
 	r.say("copies the data to %s", r.work.Dir())
 	r.meter.Start("copied")
 	total := r.found.DataDirState.Size
-	if err := r.work.Copy(ctx, func(done uint64) { r.meter.Update(done, total) }); err != nil {
+	if err := r.work.Beside().Copy(ctx, func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return err
 	}
 	r.v.Copied += r.meter.Done
 	r.meter.End()
-	return r.recover(ctx, r.work.Recover)
+	return r.recover(ctx, r.work.Beside().Recover)
 }
 
 // takeToRewind prepares a rewind in place. It renames the data directory last, so that earlier failures leave it where it
@@ -101,7 +101,7 @@ func (r *rejoiner) takeToRewind(ctx context.Context) error {
 	if err := r.verifyFiles(ctx); err != nil {
 		return err
 	}
-	return r.work.Take()
+	return r.work.Beside().Take()
 }
 
 func (r *rejoiner) recover(ctx context.Context, work func(context.Context) error) error {

@@ -30,7 +30,8 @@ const checkpointHint = "--checkpoint asks for it at once"
 // rejoiner executes the plan of a rejoin.
 type rejoiner struct {
 	runner
-	crm   *crm.Cluster
+	crm   RejoinCluster
+	node  RejoinNode
 	found survey.RejoinFacts
 	v     rejoinView
 
@@ -40,7 +41,7 @@ type rejoiner struct {
 	automatic  bool // the repair process runs it
 
 	meter console.Meter
-	work  *pgrejoin.Rejoin
+	work  RejoinWork
 	clean bool          // the data were shut down cleanly
 	ready bool          // the new data are in place
 	last  survey.Answer // the last answer of the instance with the new data
@@ -64,23 +65,23 @@ type rejoiner struct {
 	replan func(context.Context) (survey.RejoinFacts, rejoinPlan, error)
 }
 
-func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.RejoinFacts, v rejoinView) *rejoiner {
-	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
+func newRejoiner(c *call, s RejoinSystem, o rejoinOptions, found survey.RejoinFacts, v rejoinView) *rejoiner {
+	r := &rejoiner{runner: newRunner(c), crm: s.Cluster, node: s.Node, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
 	r.askSource = func(ctx context.Context) (pg.Source, error) {
-		return r.found.Instance.AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
+		return r.queries().AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
 	}
 	r.askRewind = func(ctx context.Context) (pg.RewindSource, error) {
-		return r.found.Instance.AskRewindSource(ctx, r.found.From)
+		return r.queries().AskRewindSource(ctx, r.found.From)
 	}
-	r.askPrimary = func(ctx context.Context, now survey.RejoinFacts) survey.Answer { return now.Ask(ctx, now.From) }
-	r.tryBackup = func(ctx context.Context) error { return r.found.Instance.TryBackup(ctx, r.found.From) }
-	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.TrySource(ctx, &r.found).Get() }
+	r.askPrimary = s.Node.AskSourceReport
+	r.tryBackup = func(ctx context.Context) error { return r.queries().TryBackup(ctx, r.found.From) }
+	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
 	r.readBackup = func(ctx context.Context) error {
-		return r.found.Instance.RunBackupTrial(ctx, pg.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
+		return r.queries().RunBackupTrial(ctx, pg.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
 	}
-	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Look(ctx, c.now()) }
-	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.found.Instance.Report(ctx) }
-	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.found.Instance.AskPrimary(ctx) }
+	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Node.Look(ctx, c.now()) }
+	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.queries().Report(ctx) }
+	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.queries().AskPrimary(ctx) }
 	r.replan = func(ctx context.Context) (survey.RejoinFacts, rejoinPlan, error) {
 		o.lockFirst = false // it is held by now
 		p, err := planForRejoin(ctx, s, o, c.now, &idleWait{cluster: s.Cluster, say: func(line string) { r.say("%s", line) }})
@@ -96,8 +97,10 @@ func newRejoiner(c *call, s survey.Surveyor, o rejoinOptions, found survey.Rejoi
 // execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource from this
 // node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended.
 func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
-	stop := r.begin()
-	defer stop()
+	if r.began = r.c.now(); !r.automatic { // the repair process has neither a terminal nor a pipe
+		stop := ignorePipeAndSuspend()
+		defer stop()
+	}
 	current, err := r.lock(ctx)
 	if err != nil {
 		return r.v.endUnchanged(r.c, outcomeFailed, err.Error())
@@ -173,6 +176,8 @@ func (r *rejoiner) recheckLocked(ctx context.Context) outcome {
 	}
 	return proceed
 }
+
+func (r *rejoiner) queries() RejoinQueries { return r.node.Queries(r.found.Instance) }
 
 func (r *rejoiner) state(ctx context.Context) (crm.State, error) {
 	return survey.Bounded(ctx, survey.ToolWait, r.crm.State)

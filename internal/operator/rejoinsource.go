@@ -130,7 +130,7 @@ func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (c
 	switch {
 	case r.checkpoint && source.MayCheckpoint:
 		r.say("asks %s for a checkpoint", r.v.Primary)
-		return true, r.found.Instance.CheckpointAt(ctx, r.found.From)
+		return true, r.queries().CheckpointAt(ctx, r.found.From)
 	case r.checkpoint && r.found.Site.Host != "":
 		hint = "the role in primary_conninfo may not ask for it"
 	case r.checkpoint:

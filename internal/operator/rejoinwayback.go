@@ -16,7 +16,7 @@ var errPrevented = errors.New("nothing was changed")
 
 // keepWayBack copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
 // anew, because the plan may be hours old, and a standby may have come or gone.
-func (r *rejoiner) keepWayBack(ctx context.Context, work *pgrejoin.InPlace) error {
+func (r *rejoiner) keepWayBack(ctx context.Context, work InPlaceWork) error {
 	if !r.automatic || !r.v.Destroys || work.WayBack() != "" || work.Changed() {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (r *rejoiner) keepWayBack(ctx context.Context, work *pgrejoin.InPlace) erro
 }
 
 // putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does that.
-func (r *rejoiner) putBack(ctx context.Context, work *pgrejoin.InPlace) error {
+func (r *rejoiner) putBack(ctx context.Context, work InPlaceWork) error {
 	back := work.WayBack()
 	if ctx.Err() != nil || back == "" {
 		return nil

@@ -19,7 +19,6 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
-	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -69,15 +68,35 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	defer log.Close()
 	s := survey.NewSurveyor(c.Environ, resource)
 	s.Patient, s.Certain = true, true
+	journal := journalFiles{past.Path(journals.Dir, resource), past.RecentPath(journals.Recent, resource)}
+	return c.repair(ctx, localSystem(s), journal, log), nil
+}
+
+// RepairOn is the repair process in the simulator. The caller holds past.RepairLock.
+func RepairOn(ctx context.Context, s RejoinSystem, journal RepairJournal, log *ocf.Logger) ExitCode {
+	return (&call{output: outputText, now: time.Now}).repair(ctx, s, journal, log)
+}
+
+func (c *call) repair(ctx context.Context, s RejoinSystem, journal RepairJournal, log *ocf.Logger) ExitCode {
 	c.Stdout = logLines{log}
-	r := &repairer{
-		c: c, s: s, log: log, journal: past.Path(journals.Dir, resource), recent: past.RecentPath(journals.Recent, resource), began: c.now(),
-	}
+	r := &repairer{c: c, s: s, log: log, journal: journal, began: c.now()}
 	r.rejoin = func(found repairSurvey, v rejoinView) *rejoiner {
 		return newRejoiner(c, s, found.options, found.RejoinFacts, v)
 	}
-	return r.run(ctx), nil
+	return r.run(ctx)
 }
+
+// RepairJournal is this node's journal, which counts the attempts. past.Read and past.Append document the methods.
+type RepairJournal interface {
+	Read() ([]past.Entry, error)
+	Append(e past.Entry) error
+}
+
+// journalFiles implements RepairJournal for this machine.
+type journalFiles struct{ stored, recent string }
+
+func (j journalFiles) Read() ([]past.Entry, error) { return past.Read(j.stored, j.recent) }
+func (j journalFiles) Append(e past.Entry) error   { return past.Append(j.stored, e) }
 
 // logLines writes a command's output to the log.
 type logLines struct{ log *ocf.Logger }
@@ -94,12 +113,12 @@ func (l logLines) Write(text []byte) (int, error) {
 
 // repairer is the state of the repair process.
 type repairer struct {
-	c               *call
-	s               survey.Surveyor
-	log             *ocf.Logger
-	journal, recent string // files, see past.Read
-	began           time.Time
-	shown           string // the status that it last set for the node
+	c       *call
+	s       RejoinSystem
+	log     *ocf.Logger
+	journal RepairJournal
+	began   time.Time
+	shown   string // the status that it last set for the node
 
 	rejoin func(repairSurvey, rejoinView) *rejoiner // tests replace it
 }
@@ -155,10 +174,10 @@ func (r *repairer) withoutAttempt(ctx context.Context, found repairSurvey, now r
 // removeStaleBan removes the constraint of an interrupted repair that cannot be resumed now, as each repair does at its end,
 // and reports whether it did. This is safe because the agent starts no incomplete or diverged data.
 func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool {
-	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum || found.Instance.Instance == nil { // noteInCIB says why a quorum is needed
+	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum { // noteInCIB says why a quorum is needed
 		return false
 	}
-	work, err := found.Instance.LockRejoin()
+	work, err := r.s.Node.Lock(found.Instance)
 	if err != nil {
 		return false // a manual rejoin has taken over
 	}
@@ -207,7 +226,7 @@ func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Ver
 		found.options.onlyRewind = true
 		found.plan = planRejoin(found.RejoinFacts, found.options)
 	}
-	if found.Journal, err = past.Read(r.journal, r.recent); err != nil {
+	if found.Journal, err = r.journal.Read(); err != nil {
 		return found, repair.Verdict{Reason: "the journal, which tells how often it was tried, cannot be read: " + console.FirstLine(err)}
 	}
 	found.Elapsed = r.c.now().Sub(r.began)
@@ -220,7 +239,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
 	}
 	defer found.lock.release()
-	if err := past.Append(r.journal, entry); err != nil { // the journal counts the attempts
+	if err := r.journal.Append(entry); err != nil { // the journal counts the attempts
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
 	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
@@ -255,7 +274,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 
 // record writes the end of an attempt to the journal, and notes a repair in the CIB.
 func (r *repairer) record(ctx context.Context, found repairSurvey, entry past.Entry) {
-	if err := past.Append(r.journal, entry); err != nil {
+	if err := r.journal.Append(entry); err != nil {
 		r.log.Infof("repair: the journal cannot be written: %v", err)
 	}
 	if entry.Repair == nil {
@@ -348,10 +367,10 @@ func (r *repairer) removeOld(found repairSurvey, last past.Entry) {
 		r.log.Infof("repair: old data stays: the parameter %s cannot be read", metadata.RepairKeep)
 		return
 	}
-	there, err := pgrejoin.Of(found.Instance.Instance).OldData()
+	there, err := r.s.Node.OldData(found.Instance).OldData()
 	for _, path := range repair.Superfluous(there, append(found.Journal, last), p.RepairKeep, found.Upstream.History) {
 		r.log.Infof("repair: removes %s, which an earlier repair has kept", path)
-		if err = pgrejoin.Of(found.Instance.Instance).RemoveOldData(path); err != nil {
+		if err = r.s.Node.OldData(found.Instance).RemoveOldData(path); err != nil {
 			break
 		}
 	}

@@ -130,8 +130,8 @@ func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repair
 	}
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal") // whose directory is locked, as that of the data is
 	r = &repairer{
-		c: w.r.c, s: survey.NewSurveyor(w.r.c.Environ, "pgsqld"), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
-		journal: journal, recent: journal + ".recent", rejoin: func(repairSurvey, rejoinView) *rejoiner { return w.r },
+		c: w.r.c, s: localSystem(survey.NewSurveyor(w.r.c.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
+		journal: journalFiles{journal, journal + ".recent"}, rejoin: func(repairSurvey, rejoinView) *rejoiner { return w.r },
 	}
 	return w, r, repairSurvey{Facts: repair.Facts{RejoinFacts: w.r.found}, plan: w.r.v.rejoinPlan}
 }
@@ -141,7 +141,7 @@ func TestRepairMakesNewData(t *testing.T) {
 	require.Equal(t, repair.Verdict{Final: true}, r.attempt(t.Context(), found), w.out.String())
 	w.requireBanRemoved()
 	require.Contains(t, w.calls(), "under repair since ")
-	journal, err := past.Read(r.journal, r.recent)
+	journal, err := r.journal.Read()
 	require.NoError(t, err)
 	all := past.Repairs(journal)
 	require.Len(t, all, 1)
@@ -214,7 +214,7 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 	require.Equal(t, repairView{At: v.Repairs[1].At, Node: "n1", Way: "clone", Streams: true, Left: "0/1742228", LostBytes: &lost, Kept: w.r.v.Kept}, v.Repairs[1])
 	require.Regexp(t, `n1: 2020-01-0.*, rewind: failed: no room`, v.text(console.Style{Columns: console.LeastColumns}))
 
-	f.Journal, err = past.Read(r.journal, r.recent)
+	f.Journal, err = r.journal.Read()
 	require.NoError(t, err)
 	require.Len(t, historyOf(f).Repairs, 2, "the repaired node has it from both, and shows it once")
 }
@@ -243,7 +243,7 @@ func TestRepairCountsItsAttempts(t *testing.T) {
 		require.False(t, now.Final)
 		require.NotEmpty(t, now.Reason)
 		w.requireDataUnchanged()
-		journal, err := past.Read(r.journal, r.recent)
+		journal, err := r.journal.Read()
 		require.NoError(t, err)
 		return past.RepairsSince(journal, time.Time{})
 	}

@@ -21,7 +21,7 @@ func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 		return false
 	}
 	found.lock.release()
-	lock, err := found.Instance.LockRejoin()
+	lock, err := r.s.Node.Lock(found.Instance)
 	if err != nil {
 		return false // a manual rejoin has taken over
 	}
@@ -68,7 +68,7 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 		return ""
 	}
 	found.lock.release()
-	lock, err := found.Instance.LockRejoin()
+	lock, err := r.s.Node.Lock(found.Instance)
 	if err != nil {
 		return ""
 	}
@@ -83,7 +83,7 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 // releaseWayBacks cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
 // Call it only when this node is consistent: it holds the WAL up to the fork itself then.
 func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corrected bool) {
-	hasWAL, err := pgrejoin.Of(found.Instance.Instance).ReleaseWayBacks(found.Upstream.History)
+	hasWAL, err := r.s.Node.OldData(found.Instance).ReleaseWayBacks(found.Upstream.History)
 	if err != nil {
 		r.log.Infof("repair: a copy of the old data stays: %s", console.FirstLine(err))
 	}

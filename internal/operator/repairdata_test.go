@@ -135,8 +135,8 @@ func newSoleCopy(t *testing.T, mode string) soleCopy {
 	require.NoError(t, os.Mkdir(filepath.Join(w.data, "pg_tblspc"), 0o700))
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal")
 	return soleCopy{w, &repairer{
-		c: w.r.c, s: survey.NewSurveyor(w.r.c.Environ, "pgsqld"), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
-		journal: journal, recent: journal + ".recent",
+		c: w.r.c, s: localSystem(survey.NewSurveyor(w.r.c.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
+		journal: journalFiles{journal, journal + ".recent"},
 		rejoin: func(found repairSurvey, v rejoinView) *rejoiner {
 			w.r.found, w.r.v, w.r.ready = found.RejoinFacts, v, false
 			return w.r
@@ -153,7 +153,7 @@ func (w soleCopy) survey() (found repairSurvey) {
 	require.NoError(w.t, err)
 	found.DataDirState.Free, found.DataDirState.FreeInside = 20*gigabyte, 20*gigabyte
 	found.plan = planRejoin(found.RejoinFacts, rejoinOptions{automatic: true, onlyRewind: w.mode == metadata.RepairRewind})
-	found.Journal, err = past.Read(w.repairer.journal, w.repairer.recent)
+	found.Journal, err = w.repairer.journal.Read()
 	require.NoError(w.t, err)
 	return found
 }
@@ -258,12 +258,12 @@ func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var journal []byte
 	w.r.askSelf = func(context.Context) (pg.Report, error) {
-		journal, _ = os.ReadFile(w.repairer.journal)
+		journal, _ = os.ReadFile(w.repairer.journal.(journalFiles).stored)
 		cancel()
 		return pg.Report{}, errSlow
 	}
 	w.attempt(ctx)
-	require.NoError(t, os.WriteFile(w.repairer.journal, journal, 0o600))
+	require.NoError(t, os.WriteFile(w.repairer.journal.(journalFiles).stored, journal, 0o600))
 	dir, waits := pgrejoin.Of(w.r.found.Instance.Instance), repair.Verdict{Reason: "no disk space"}
 
 	w.write("data/backup_label", "")

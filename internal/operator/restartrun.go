@@ -148,7 +148,7 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 		return err
 	}
 	r.c.constraint.Store(&activeConstraint{constraint: crm.RestartBanID(clone, node), byHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), remove: func(ctx context.Context) error {
-		return removeOnce(ctx, r.s.Cluster, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
+		return removeOnce(ctx, r.s.Cluster.CIB, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
 			func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
 	}})
 	ahead := found.DCClockAhead(ctx)

@@ -174,7 +174,7 @@ func (m *mover) removeConstraint(ctx context.Context) {
 
 func (m *mover) removeOnce(ctx context.Context) error {
 	clone := m.found.Resource.Clone
-	return removeOnce(ctx, m.crm,
+	return removeOnce(ctx, m.crm.CIB,
 		func(ctx context.Context) error { return m.crm.Unmove(ctx, clone, m.v.Target) },
 		func(l crm.Location) bool { return l.ID == crm.MoveID(clone) && l.Node == m.v.Target })
 }
