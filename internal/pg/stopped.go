@@ -112,13 +112,17 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	return c, nil
 }
 
-// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance. After a crash it will replay
-// all of that WAL before anything else, so that counts as replayed.
+// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance.
 func (i *Instance) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
-	replayed = c.Replayed()
-	end, _ = i.localEnd(ctx, WALPosition{Replayed: replayed, End: replayed}, c.Segment)
-	if !c.Clean() || c.State == StateShutDown {
-		replayed = end
+	end, _ = i.localEnd(ctx, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
+	return c.ReplayedBeforeStreaming(end), end
+}
+
+// ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it will replay all
+// of that WAL before anything else, so that counts as replayed.
+func (c RejoinControl) ReplayedBeforeStreaming(end wal.Position) wal.Position {
+	if c.State == StateShutDownRecovery {
+		return c.Replayed()
 	}
-	return replayed, end
+	return end
 }

@@ -117,13 +117,14 @@ func (c *cluster) needsRejoin(n, primary *node) bool {
 	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
 }
 
-// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, or no history shows its divergence.
+// needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
+// or it has another database.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary)
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.postgres.IsOtherSystem(n.Node)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {
-	return n.rejoinBegun || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
+	return c.postgres.IsRejoining(n.Node) || c.hasConstraint(crm.RejoinID(c.clone, n.Name))
 }
 
 func (c *cluster) hasConstraint(id string) bool {

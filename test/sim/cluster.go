@@ -71,7 +71,6 @@ type node struct {
 	startedBeside *node            // an old primary that it could reach during its last start, until it streams
 	startedFor    *node            // its successor
 	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
-	rejoinBegun   bool             // and has left its directory
 	lostData      bool             // with a disk, and has not caught up since
 	wasHealthy    bool             // at the beginning of the monitor that runs
 }

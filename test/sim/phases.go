@@ -117,7 +117,7 @@ func (c *cluster) awaitsAbsentNode() bool {
 // other nodes that may be the primary have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
-		return c.failsForDamage(n) || c.staysInconsistent(n) || n.rejoinBegun && !n.rejoins()
+		return c.failsForDamage(n) || c.staysInconsistent(n) || c.postgres.IsRejoining(n.Node) && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {

@@ -3,173 +3,117 @@ package sim
 import (
 	"context"
 	"errors"
-	"slices"
+	"io"
 	"time"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/crm"
-	"pgsqlms/internal/election"
-	"pgsqlms/internal/operator/repair"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/operator"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/postgres"
 )
 
-// The process repair-standby is a command of package operator, which does not reach its surroundings through interfaces. So its
-// loop and the steps of a rejoin are modelled here. Whether a node may be repaired is decided by the real repair.Judge.
+// The process repair-standby is the real one. This file gives it the models, and repairfacts.go its surveys.
 
-// rejoinProcess is the name of the administrator's command.
-const rejoinProcess = "pgsqlms rejoin"
+// RepairCorrupts is the check that a repair runs no program on data that this would corrupt.
+const RepairCorrupts Check = "a repair corrupts the data"
 
 // rejoinLock is held while the data are being replaced.
 const rejoinLock = "rejoin"
 
-// repairer is that process or that command.
-type repairer struct {
+// repairNode implements operator.RejoinNode and operator.RepairJournal.
+type repairNode struct {
 	*cluster
 	system.System
 	process *machine.Process
 	node    *node
+	db      system.Postgres
 }
 
-func (c *cluster) newRepairer(p *machine.Process) *repairer {
-	return &repairer{cluster: c, System: c.system(p), process: p, node: c.of(p.Node)}
-}
-
-// repairStandby follows operator's repairer.run.
 func (c *cluster) repairStandby(p *machine.Process) {
-	r, began := c.newRepairer(p), c.world.Elapsed()
+	r := &repairNode{cluster: c, System: c.system(p), process: p, node: c.of(p.Node)}
+	r.db = r.Open(pg.Config{})
 	lock, err := r.Host.TryLock(past.RepairLock(past.DefaultRecentDir, c.resource))
 	if err != nil {
 		return
 	}
 	defer lock.Close()
-	for pause := 5 * time.Second; ; pause = min(2*pause, 5*time.Minute) {
-		if facts, err := r.survey(); err == nil && r.attempt(repair.Facts{RejoinFacts: facts, Elapsed: c.world.Elapsed() - began}) {
-			return
-		}
-		if p.Sleep(p.Context(), pause) != nil {
-			return
-		}
-	}
+	log := ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false)
+	operator.RepairOn(p.Context(), operator.RejoinSystem{Cluster: c.pacemaker.ForRejoin(p), Node: r}, r, log)
 }
 
-// attempt repairs the node if that is allowed now, and reports whether the process ends.
-func (r *repairer) attempt(f repair.Facts) (final bool) {
-	f.Journal = r.node.host.Journal()
-	v := repair.Judge(r.plan.Setup.Repair, f, r.node.Now())
-	if !v.Repair {
-		r.node.Debugf("no repair: %s", v.Reason)
-		if repair.OwnsConstraint(f) && f.CIB.Quorum {
-			r.pacemaker.Unban(r.node.Node, crm.RejoinID(r.clone, r.node.Name))
-			return false
-		}
-		return v.Final
+func (r *repairNode) Read() ([]past.Entry, error) {
+	if err := r.process.Call(r.process.Context(), machine.SystemIO, "ReadJournal", ""); err != nil {
+		return nil, err
 	}
-	entry := past.Entry{Time: r.node.Now(), Node: r.node.Name, Action: past.RepairAction, Repair: &past.Repair{}}
-	if d := f.Upstream.Divergence; d != nil {
-		entry.Diverged = &past.Divergence{Left: d.Left, Bytes: d.Bytes}
-	}
-	r.node.host.StoreEntry(entry)
-	_ = r.Cluster.SetStatus(r.process.Context(), r.node.Name, r.resource, election.StatusRepair.Text(""))
-	err := r.rejoin(r.of(r.world.Node(f.Source)))
-	if errors.Is(err, machine.ErrKilled) {
-		return true
-	}
-	entry.Repair = &past.Repair{Ended: true, Streams: err == nil}
-	r.node.host.StoreEntry(entry)
-	return err == nil
+	return r.node.host.Journal(), nil
 }
 
-// rejoinByHand is an administrator who repairs a node whatever it may hold.
-func (c *cluster) rejoinByHand(p *machine.Process) int {
-	r := c.newRepairer(p)
-	if p.Sleep(p.Context(), time.Second) != nil {
-		return 0
+func (r *repairNode) Append(e past.Entry) error {
+	err := r.process.Call(r.process.Context(), machine.SystemIO, "AppendJournal", "")
+	if err == nil {
+		r.node.host.StoreEntry(e)
 	}
-	if source := c.primary(); source != nil && source != r.node && r.isOnRecord(source) {
-		_ = r.rejoin(source)
-	}
-	return 0
+	return err
 }
 
-// isOnRecord reports whether the record, if there is one, has a node's history. The command refuses any other source
-// (source-off-record in package diagnosis).
-func (r *repairer) isOnRecord(source *node) bool {
-	text := r.pacemaker.Record(r.node.Node)
-	record, err := election.ParseRecord(text)
-	return text == "" || err == nil && record.HasHistory(r.postgres.History(source.Node))
+func (r *repairNode) data() *postgres.Rejoin {
+	data := r.postgres.Rejoin(r.process)
+	data.BeforeChange = func(source *machine.Node) { r.expectCommitsOn(r.of(source), r.world.Elapsed()) }
+	data.Corrupts = func(how string) { r.violate(RepairCorrupts, "on %s: %s", r.node.Name, how) }
+	return data
 }
 
-// rejoin follows operator's rejoiner.carryOut.
-func (r *repairer) rejoin(source *node) error {
-	n, id := r.node, crm.RejoinID(r.clone, r.node.Name)
+func (r *repairNode) OldData(survey.Instance) operator.OldData { return r.data() }
+
+func (r *repairNode) Queries(survey.Instance) operator.RejoinQueries {
+	return repairQueries{r.data(), r.db}
+}
+
+func (r *repairNode) Lock(survey.Instance) (operator.RejoinWork, error) {
 	lock, err := r.Host.TryLock(rejoinLock)
 	if err != nil {
-		return err
+		return nil, errors.Join(rejoin.ErrRejoining, err)
 	}
-	defer lock.Close()
-	if err := r.await(0, func() bool { return r.isSource(source) && r.pacemaker.Ban(n.Node, id, n.Node, time.Time{}) }); err != nil {
-		return err
-	}
-	failed := r.rewind(source)
-	if err := r.await(time.Minute, func() bool { return r.pacemaker.Unban(n.Node, id) }); err != nil || failed != nil {
-		return errors.Join(failed, err)
-	}
-	r.pacemaker.Cleanup(n.Node, n.Node)
-	if err := r.await(2*time.Minute, func() bool { return r.postgres.StreamsFrom(n.Node) != nil }); err != nil {
-		return err
-	}
-	_ = r.Cluster.SetStatus(r.process.Context(), n.Name, r.resource, "")
-	return nil
+	return repairWork{r.data(), r.node, lock}, nil
 }
 
-// isSource reports whether a node is the primary, also in this node's partition. A rejoin accepts no other.
-func (r *repairer) isSource(source *node) bool {
-	return r.primary() == source && slices.Equal(r.pacemaker.State(r.node.Node).Promoted(r.resource), []string{source.Name})
+// repairQueries implements operator.RejoinQueries. The primary always has room for a base backup.
+type repairQueries struct {
+	*postgres.Rejoin
+	db system.Postgres
 }
 
-func (r *repairer) rewind(source *node) error {
-	n, ctx := r.node, r.process.Context()
-	err := r.await(3*time.Minute, func() bool {
-		instance, found := r.pacemaker.State(n.Node).On(r.resource, n.Name)
-		return !r.postgres.Running(n.Node) && (!found || instance.Role == crm.RoleStopped)
-	})
-	if err != nil {
-		return err
-	}
-	r.setRejoining(true)
-	if err := errors.Join(r.process.Sleep(ctx, 2*time.Second), r.process.Call(ctx, machine.DataExec, "pg_rewind", "")); err != nil {
-		return err
-	}
-	r.setRejoining(false)
-	if !r.isSource(source) {
-		return errors.New("the primary is another one")
-	}
-	r.expectCommitsOn(source, r.world.Elapsed())
-	if err := r.postgres.Rewind(n.Node, source.Node); err != nil {
-		return err
-	}
-	n.lostData = n.lostData || r.postgres.IsBaseBackup(n.Node) // the agent cannot tell a clone from a restored backup
-	n.Notef("%s has rewound the data to those of %s", r.process.Name, source.Name)
-	return nil
+func (q repairQueries) Processes(context.Context) (pg.Processes, error) { return q.db.Processes() }
+
+func (repairQueries) AskSize(context.Context, pg.Conninfo) (uint64, error)              { return 0, nil }
+func (repairQueries) TryBackup(context.Context, pg.Conninfo) error                      { return nil }
+func (repairQueries) RunBackupTrial(context.Context, pg.BackupTrial, pg.Conninfo) error { return nil }
+
+func (repairQueries) CheckpointAt(context.Context, pg.Conninfo) error {
+	return errors.New("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
 }
 
-func (r *repairer) setRejoining(begun bool) {
-	r.node.rejoinBegun = begun
-	r.postgres.SetRejoining(r.node.Node, begun)
+// repairWork implements operator.RejoinWork and operator.InPlaceWork.
+type repairWork struct {
+	*postgres.Rejoin
+	node *node
+	lock io.Closer
 }
 
-// await looks now and then until done returns true, at least once.
-func (r *repairer) await(limit time.Duration, done func() bool) error {
-	for end := r.world.Elapsed() + limit; ; {
-		if err := r.process.Sleep(r.process.Context(), 250*time.Millisecond); err != nil {
-			return err
-		}
-		if done() {
-			return nil
-		}
-		if r.world.Elapsed() > end {
-			return context.DeadlineExceeded
-		}
+func (w repairWork) Close()                        { _ = w.lock.Close() }
+func (w repairWork) InPlace() operator.InPlaceWork { return w }
+func (repairWork) Beside() *rejoin.Rejoin          { panic("the simulated repair works in place") }
+
+func (w repairWork) Clone(ctx context.Context, c pg.Conninfo, spaces rejoin.Tablespaces, fast bool, stall time.Duration, told rejoin.Progress) error {
+	err := w.Rejoin.Clone(ctx, c, spaces, fast, stall, told)
+	if err == nil {
+		w.node.lostData = true // the agent cannot tell a clone from a restored backup
 	}
+	return err
 }

@@ -5,53 +5,27 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
 
-// survey collects from the models what survey.ForRejoin finds on a real node. Programs, rights and room are always in order.
-func (r *repairer) survey() (survey.RejoinFacts, error) {
-	ctx, cancel := context.WithTimeout(r.process.Context(), 4*survey.SourceWait)
+// Look collects from the models what survey.Surveyor.Look finds on a real node.
+func (r *repairNode) Look(ctx context.Context, now time.Time) (s survey.Survey, err error) {
+	ctx, cancel := context.WithTimeout(ctx, survey.SurveyWait)
 	defer cancel()
-	const version, system = 15, "1"
-	f := survey.RejoinFacts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked}
-	dir := &f.DataDirState
-	dir.DataDir, dir.Exists, dir.Writable, dir.Size, dir.Sized, dir.Free = "/data", true, true, 1<<30, true, 1<<40
-	f.Disk.System, f.Disk.Hints = system, true
-	db := r.Open(pg.Config{})
-	if err := errors.Join(r.surveyCluster(ctx, &f.Survey), r.surveyInstance(ctx, db, &f)); err != nil {
-		return f, err
-	}
-	f.Source, f.Local.Report.System = f.SourceNode(), system
-	up, err := db.AskPrimaryOrUseFiles(ctx)
-	if err != nil && f.Source != "" && !f.Local.OK() {
-		up, err = r.postgres.AskByName(ctx, r.process, f.Source)
-	}
-	f.FromErr, f.Upstream = err, pg.Source{
-		System: system, Major: version, End: wal.Position{Timeline: up.Timeline, LSN: up.End}, History: up.History,
-		Divergence: up.Divergence, Compared: up.Compared, Refusal: up.Refusal, Cause: up.Cause,
-	}
-	if f.Local.OK() {
-		f.Asked, f.AskedErr = up, err
-	} else if source := r.world.Node(f.Source); err == nil && source != nil && up.Divergence == nil && r.postgres.LacksWAL(r.node.Node, source) {
-		f.Upstream.Refusal, f.Upstream.Cause = "requested WAL segment has already been removed", pg.CauseRemoved // see pg.AskSource
-	}
-	f.UpstreamSQL = pg.RewindSource{Allowed: true, MayCheckpoint: true, FullPageWrites: true, Timeline: up.Timeline, Checkpoint: up.Timeline}
-	return f, r.process.Sleep(r.process.Context(), 0)
-}
-
-func (r *repairer) surveyCluster(ctx context.Context, s *survey.Survey) (err error) {
-	s.Node, s.Taken, s.ByAddress.Err = r.node.Name, r.node.Now(), survey.ErrNotAsked
+	s.Node, s.Taken, s.ByAddress.Err = r.node.Name, now, survey.ErrNotAsked
 	if s.CIB, err = r.Cluster.CIB(ctx); err != nil {
-		return err
+		return s, err
 	}
 	if s.State, err = r.Cluster.State(ctx); err != nil {
-		return err
+		return s, err
 	}
 	s.Resource, _ = s.CIB.Resource(r.resource)
 	s.Diverged, s.Others = map[string]past.Divergence{}, map[string]survey.Answer{}
@@ -61,43 +35,97 @@ func (r *repairer) surveyCluster(ctx context.Context, s *survey.Survey) (err err
 			s.Diverged[n.Name] = d.WithAlone(told(crm.AloneAttribute(r.resource)))
 		}
 	}
-	for _, n := range r.others(r.node) {
-		if s.Others[n.Name] = r.ask(n); !r.process.Alive() {
-			return machine.ErrKilled
-		}
+	if s.Local.Report, s.Local.Err = survey.Bounded(ctx, survey.InstanceWait, r.db.Report); s.Local.Err != nil {
+		s.Processes, s.ProcessesErr = r.db.Processes()
+		s.Control, s.ControlErr = survey.Bounded(ctx, survey.InstanceWait, r.db.Control)
 	}
-	return nil
+	for _, n := range r.others(r.node) {
+		s.Others[n.Name] = r.ask(ctx, n)
+	}
+	return s, r.process.Sleep(r.process.Context(), 0)
 }
 
-func (r *repairer) surveyInstance(ctx context.Context, db system.Postgres, f *survey.RejoinFacts) error {
-	if f.Local.Report, f.Local.Err = db.Report(ctx); f.Local.Err != nil {
-		f.Processes, f.ProcessesErr = db.Processes()
+// Survey adds what survey.ForRejoin finds. The programs are always in order.
+func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f survey.RejoinFacts, work operator.RejoinWork, err error) {
+	const version, list = 15, "synchronous_standby_names"
+	f = survey.RejoinFacts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}
+	if locked {
+		work, _ = r.Lock(f.Instance) // a later attempt reports why
 	}
-	const list = "synchronous_standby_names"
-	if settings, err := db.Settings(ctx, list); r.plan.Setup.Sync != "" {
+	if f.Survey, err = r.Look(ctx, now); err != nil {
+		return f, work, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, 4*survey.SourceWait)
+	defer cancel()
+	data := r.data()
+	if f.DataDirState, err = data.State(ctx); err != nil {
+		return f, work, errors.Join(survey.ErrHangs, err)
+	}
+	f.Disk, f.DiskErr = data.RejoinControl(ctx)
+	if settings, err := r.db.Settings(ctx, list); r.plan.Setup.Sync != "" {
 		f.Alone = past.AloneBy(settings[list], err)
 	}
-	f.Control, f.ControlErr = db.Control(ctx)
-	f.Disk.ControlData, f.DiskErr = f.Control, f.ControlErr
-	unfinished, err := db.UnfinishedRejoin()
-	f.DataDirState.Unfinished = unfinished != ""
-	return err
+	if f.Source = f.SourceNode(); f.Source != "" && f.Source != f.Node {
+		r.askSource(ctx, &f)
+	}
+	return f, work, r.process.Sleep(r.process.Context(), 0)
+}
+
+func (r *repairNode) askSource(ctx context.Context, f *survey.RejoinFacts) {
+	data := r.data()
+	var replayed wal.Position
+	if f.Stopped() && f.DiskErr == nil && !f.DataDirState.Changed {
+		replayed, f.End = data.StoppedEnd(f.Disk)
+	}
+	conninfo, err := r.db.ConfiguredConninfo(ctx)
+	if f.FromErr = err; err != nil {
+		return
+	}
+	f.From = conninfo.At(f.Source)
+	f.Upstream, f.FromErr = survey.Bounded(ctx, survey.SourceWait, func(ctx context.Context) (pg.Source, error) {
+		return data.AskSource(ctx, f.From, replayed, f.End)
+	})
+	if f.FromErr == nil && f.Upstream.Standby {
+		f.Upstream, f.FromErr = pg.Source{}, errors.New("what answers there is a standby")
+	}
+	if f.FromErr == nil {
+		f.UpstreamSQL, f.SQLErr = data.AskRewindSource(ctx, f.From)
+	}
+	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
+		f.Asked, f.AskedErr = survey.Bounded(ctx, survey.SourceWait, r.db.AskPrimary)
+	}
+}
+
+// TrySource finds no obstacle.
+func (*repairNode) TrySource(context.Context, *survey.RejoinFacts) probe.Result[[]rejoin.Obstacle] {
+	return probe.Answered([]rejoin.Obstacle(nil))
+}
+
+func (r *repairNode) AskSourceReport(ctx context.Context, f survey.RejoinFacts) survey.Answer {
+	return r.ask(ctx, r.of(r.world.Node(f.Source)))
 }
 
 // ask returns another node's report, for which a backend is started there.
-func (r *repairer) ask(n *node) survey.Answer {
-	answer := survey.Answer{Err: context.DeadlineExceeded}
-	if r.process.Sleep(r.process.Context(), time.Millisecond) != nil || !r.world.Data.Reaches(r.node.Node, n.Node) {
-		return answer
+func (r *repairNode) ask(ctx context.Context, n *node) survey.Answer {
+	ctx, cancel := context.WithTimeout(ctx, survey.NeighbourWait)
+	defer cancel()
+	if err := r.process.Call(ctx, machine.Query, "ReportAt", n.Name); err != nil {
+		return survey.Answer{Err: err}
 	}
-	backend := n.Start("backend", func(p *machine.Process) int {
+	if !n.On() || !r.world.Data.Reaches(r.node.Node, n.Node) {
+		return survey.Answer{Err: context.DeadlineExceeded}
+	}
+	var answer *survey.Answer
+	var answered machine.Signal
+	n.Start("backend", func(p *machine.Process) int {
 		if report, err := r.postgres.Open(p)(pg.Config{}).Report(p.Context()); p.Alive() {
-			answer = survey.Answer{Report: report, Err: err}
+			answer = &survey.Answer{Report: report, Err: err}
+			answered.Notify()
 		}
 		return 0
 	})
-	if r.await(survey.NeighbourWait, func() bool { return !backend.Alive() }) != nil {
-		return survey.Answer{Err: context.DeadlineExceeded}
+	if err := r.process.Await(ctx, &answered, func() bool { return answer != nil }); err != nil {
+		return survey.Answer{Err: err}
 	}
-	return answer
+	return *answer
 }

@@ -105,6 +105,9 @@ func (s Setup) parameters() (set [][2]string) {
 			set = append(set, p)
 		}
 	}
+	if s.Repair != "" {
+		set = append(set, [2]string{metadata.RepairInPlace, "true"})
+	}
 	if s.LogicalFailover || s.Init {
 		set = append(set, [2]string{metadata.Slots, "true"})
 	}

@@ -119,7 +119,7 @@ func (c *cluster) majorityHasProof() bool {
 		return true
 	case len(up) < len(c.nodes)-1: // a commit may be on the primary and one standby alone
 		return false
-	case slices.ContainsFunc(up, func(n *node) bool { return c.postgres.Replays(n.Node) || n.rejoinBegun }):
+	case slices.ContainsFunc(up, func(n *node) bool { return c.postgres.Replays(n.Node) || c.postgres.IsRejoining(n.Node) }):
 		return false
 	case slices.ContainsFunc(up, func(n *node) bool { return n.heldStandby > 0 && !c.hasSpareCopy(n, up) }):
 		return false

@@ -101,7 +101,7 @@ func (d *DataDir) runWatched(ctx context.Context, path string, args, env []strin
 		return said, context.Cause(ctx)
 	case err == nil && out.Code != 0:
 		said.failed = true
-		err = &ToolError{name: name, code: out.Code, tail: said.tail}
+		err = Failed(name, out.Code, said.tail...)
 	}
 	return said, err
 }
@@ -111,6 +111,11 @@ type ToolError struct {
 	name string
 	code int
 	tail []string
+}
+
+// Failed returns the error of a program that has ended with this exit code and these last lines.
+func Failed(name string, code int, tail ...string) *ToolError {
+	return &ToolError{name: name, code: code, tail: tail}
 }
 
 func (e *ToolError) Error() string {

@@ -19,11 +19,12 @@ type cib struct {
 	nodes   []nodeState
 }
 
-// configuration is the part of the CIB that is saved. Its slices are replaced, never changed, so copies may share them.
+// configuration is the part of the CIB that is saved. Its slices and maps are replaced, never changed, so copies may share them.
 type configuration struct {
 	adminEpoch, epoch int
 	record            string
-	parameters        int // how often one of the clone was changed
+	properties        map[string]string // of the cluster, other than the record
+	parameters        int               // how often one of the clone was changed
 	remotePrimary     string
 	maintenance       bool
 	standby           []bool // by node
@@ -59,6 +60,19 @@ type change func(*configuration) bool
 
 func setRecord(value string) change {
 	return func(c *configuration) bool { return set(&c.record, value) }
+}
+
+// setClusterProperty sets a property, or deletes it if its value is empty.
+func setClusterProperty(name, value string) change {
+	return func(c *configuration) bool {
+		before := c.properties
+		c.properties = map[string]string{}
+		maps.Copy(c.properties, before)
+		if c.properties[name] = value; value == "" {
+			delete(c.properties, name)
+		}
+		return before[name] != value
+	}
 }
 
 func setLocation(l scheduler.Location) change {

@@ -151,6 +151,7 @@ func (d *daemons) queryCIB() (crm.CIB, error) {
 	}
 	parsed.Quorum, parsed.NodeNames = d.cib.quorum, d.cluster.names()
 	parsed.Properties = map[string]string{crm.NoQuorumProperty: c.NoQuorumPolicy}
+	maps.Copy(parsed.Properties, d.cib.properties)
 	if d.cib.record != "" {
 		parsed.Properties[crm.PropertyName(c.Resource)] = d.cib.record
 	}

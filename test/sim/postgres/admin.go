@@ -2,8 +2,6 @@ package postgres
 
 import (
 	"errors"
-	"maps"
-	"slices"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/test/sim/machine"
@@ -34,11 +32,14 @@ func (c *Cluster) AlterSystem(m *machine.Node, name, value string) {
 	}
 }
 
-// SetRejoining creates or removes the directory in which a rejoin works. While it is there, the agent refuses a start.
-func (c *Cluster) SetRejoining(m *machine.Node, rejoining bool) { c.on(m).data.rejoining = rejoining }
+// SetRejoining creates the directory in which a rejoin works, or removes it unless the data are half changed. While it is there, the
+// agent refuses a start.
+func (c *Cluster) SetRejoining(m *machine.Node, rejoining bool) {
+	d := c.on(m).data
+	d.rejoining = rejoining || d.changed
+}
 
-// Rewind makes a node's data a standby's of a primary again, as a rejoin does: by pg_rewind, or by a base backup if the WAL since
-// the last common checkpoint is gone. The node keeps its own settings, and loses its slots.
+// Rewind makes a node's data a standby's of a primary again, in one step: by pg_rewind, or by a base backup if that cannot help.
 func (c *Cluster) Rewind(m, from *machine.Node) error {
 	n, source := c.on(m), c.on(from).data
 	switch {
@@ -46,24 +47,11 @@ func (c *Cluster) Rewind(m, from *machine.Node) error {
 		return errors.New("PostgreSQL runs on the data directory")
 	case !c.AcceptsWrites(from) || !c.world.Data.Reaches(m, from):
 		return errors.New("the source is no primary that can be reached")
+	case n.data.changed || n.data.system != source.system || n.data.commonCheckpoint(source).begin < source.wal.oldest:
+		n.cloneOf(source)
+	default:
+		n.rewindTo(source)
 	}
-	d := n.data
-	start := source.checkpoint
-	for start.prev != nil && (!start.isCheckpoint() || !d.wal.holds(start)) {
-		start = start.prev
-	}
-	if d.rewound = start.begin >= source.wal.oldest && d.system == source.system; !d.rewound {
-		start, d.system = source.checkpoint, source.system
-	}
-	d.wal = walLog{records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed, oldest: source.wal.oldest}
-	d.histories, d.files, d.slots = maps.Clone(source.histories), maps.Clone(source.files), map[string]*slot{}
-	for name := range d.files {
-		d.files[name] = pg.ArchiveDone
-	}
-	d.state, d.checkpoint, d.minRecovery = pg.StateArchiveRecovery, start, d.wal.last().position()
-	d.pidFile, d.standbySignal, d.promoteFile, d.backupLabel = 0, true, false, true
-	if d.rewound && c.config.BusyRewinds {
-		n.leaveOutLatestWAL(source)
-	}
+	n.data.rejoinFiles = rejoinFiles{}
 	return nil
 }

@@ -36,8 +36,10 @@ type dataDir struct {
 	conf, autoConf settings
 	pidFile        int // the process ID in postmaster.pid; 0 without the file
 
-	standbySignal, promoteFile, backupLabel, rejoining bool
-	rewound                                            bool // pg_rewind has written the last backup_label
+	standbySignal, promoteFile, backupLabel bool
+	rewound                                 bool // pg_rewind has written the last backup_label
+
+	rejoinFiles
 }
 
 // historyFile has no ancestors if the agent has written it, to skip a timeline.

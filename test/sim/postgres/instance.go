@@ -19,7 +19,6 @@ import (
 
 // instance is a process's view of PostgreSQL on its node. pg.Instance documents the methods.
 type instance struct {
-	source  string // asked in place of the hosts of primary_conninfo, if set
 	caller  *machine.Process
 	node    *node
 	data    *dataDir

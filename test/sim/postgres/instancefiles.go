@@ -32,8 +32,10 @@ func (i *instance) UnfinishedRejoin() (string, error) {
 	return i.dataDir + ".rejoin", nil
 }
 
-// HasWayBack is false: the simulated repair keeps no copy.
-func (*instance) HasWayBack() bool { return false }
+func (i *instance) HasWayBack() bool {
+	has, _ := look(i, "HasWayBack", func() bool { return len(i.data.forks) > 0 })
+	return has
+}
 
 func (i *instance) SetStandby(ctx context.Context) error {
 	err := i.caller.Call(ctx, machine.DataIO, "SetStandby", "")

@@ -70,13 +70,21 @@ func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position
 	if err != nil {
 		return pg.Source{}, err
 	}
+	return i.describe(s, values[slotName], end, end), nil
+}
+
+// describe is pg.Instance.AskSource for a server that has answered.
+func (i *instance) describe(s *server, slot string, replayed, end wal.Position) pg.Source {
 	found := pg.Source{
 		System: s.data.system, Major: majorVersion, Standby: s.inRecovery(),
 		End: wal.Position{Timeline: s.timeline, LSN: s.sendable()}, History: s.data.history(s.timeline),
 	}
-	found.Divergence, found.Compared = i.data.divergence(offline(pg.WALPosition{End: end, Read: true}), s)
-	if found.Divergence == nil {
-		found.Refusal, found.Cause = s.refuseStreaming(values[slotName], found.History.Onward(end))
+	if end.IsZero() {
+		return found
 	}
-	return found, nil
+	found.Divergence, found.Compared = i.data.divergence(follower{WALPosition: pg.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
+	if found.Divergence == nil {
+		found.Refusal, found.Cause = s.refuseStreaming(slot, found.History.Onward(end))
+	}
+	return found
 }

@@ -52,9 +52,6 @@ func (i *instance) dialShare(ctx context.Context, name, host string, left int) (
 func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, address string, err error) {
 	var errs []error
 	hosts := i.node.primaryHosts()
-	if i.source != "" {
-		hosts = []string{i.source}
-	}
 	for n, host := range hosts {
 		s, err := i.dialShare(ctx, name, host, len(hosts)-n)
 		if err == nil && i.node.rejectsItself(host) {
@@ -184,12 +181,6 @@ func (i *instance) AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error
 		return pg.Upstream{}, err
 	}
 	return i.ask(ctx, f)
-}
-
-// AskByName is AskPrimaryOrUseFiles for a rejoin, which also reaches its source by the node's name.
-func (c *Cluster) AskByName(ctx context.Context, p *machine.Process, source string) (pg.Upstream, error) {
-	i := &instance{caller: p, node: c.on(p.Node), data: c.on(p.Node).data, source: source}
-	return i.AskPrimaryOrUseFiles(ctx)
 }
 
 func (i *instance) AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error) {

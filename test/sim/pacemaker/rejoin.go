@@ -1,0 +1,36 @@
+package pacemaker
+
+import (
+	"context"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator"
+	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/pacemaker/scheduler"
+)
+
+// ForRejoin returns the cluster as the process of a rejoin sees it.
+func (c *Cluster) ForRejoin(p *machine.Process) operator.RejoinCluster {
+	return tools{c.nodes[p.Node.Index], p}
+}
+
+func (t tools) BanForRejoin(ctx context.Context, clone, node string) error {
+	l := scheduler.Location{ID: crm.RejoinID(clone, node), Node: node, Score: -crm.Infinity}
+	return t.configure(ctx, "BanForRejoin", node, setLocation(l))
+}
+
+func (t tools) UnbanAfterRejoin(ctx context.Context, clone, node string) error {
+	return t.configure(ctx, "UnbanAfterRejoin", node, deleteLocation(crm.RejoinID(clone, node)))
+}
+
+func (t tools) Cleanup(ctx context.Context, _, node string) error {
+	_, err := t.connect(ctx, "crm_resource", "Cleanup", node)
+	if err == nil {
+		t.node.cluster.Cleanup(t.node.Node, t.node.cluster.named(node).Node)
+	}
+	return err
+}
+
+func (t tools) SetRepairs(ctx context.Context, resource, node, value string) error {
+	return t.configure(ctx, "SetRepairs", node, setClusterProperty(crm.RepairsProperty(resource, node), value))
+}

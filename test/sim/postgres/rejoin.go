@@ -1,0 +1,342 @@
+package postgres
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
+)
+
+// This file models the files and programs of a rejoin in place. pgrejoin.Rejoin and pgrejoin.InPlace document the methods. Each takes
+// effect in steps, between which the node may lose its power, or its source.
+
+// rejoinFiles are what a rejoin keeps beside the data directory.
+type rejoinFiles struct {
+	rejoining       bool     // its work directory is there
+	changed, filled bool     // the note in that directory
+	wayBack         *dataDir // the complete copy that it names
+	forks           []wal.Position
+}
+
+const (
+	workDir    = "/data.pgsqlms-rejoin"
+	wayBackDir = "/data.before-rejoin"
+	copySteps  = 3
+)
+
+// Rejoin is a process's work on the data of its node.
+type Rejoin struct {
+	*instance
+	placed bool
+
+	// BeforeChange is called before the data become unusable, and Corrupts when a program leaves them wrong without an error.
+	BeforeChange func(source *machine.Node)
+	Corrupts     func(how string)
+}
+
+// Rejoin returns the work of a process. It takes no lock.
+func (c *Cluster) Rejoin(p *machine.Process) *Rejoin {
+	return &Rejoin{instance: &instance{caller: p, node: c.on(p.Node), data: c.on(p.Node).data}}
+}
+
+// IsRejoining reports whether a node has the work directory of a rejoin.
+func (c *Cluster) IsRejoining(m *machine.Node) bool { return c.on(m).data.rejoining }
+
+// State returns what rejoin.DataDir.State finds. Rights and disk space are always in order.
+func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
+	const size, free = 1 << 30, 1 << 40
+	if err := r.caller.Call(ctx, machine.DataIO, "DataDirState", ""); err != nil {
+		return rejoin.DataDirState{}, err
+	}
+	d := r.data
+	s := rejoin.DataDirState{
+		DataDir: "/data", Work: workDir, Exists: true, Writable: true, Size: size, Sized: true, Free: free, FreeInside: free,
+		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{Complete: true, Bytes: size},
+	}
+	if d.changed && d.wayBack != nil {
+		s.WayBack = wayBackDir
+	}
+	return s, nil
+}
+
+func (r *Rejoin) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
+	c, err := r.Control(ctx)
+	return pg.RejoinControl{ControlData: c, System: c.SystemIdentifier, Hints: true, Minimum: c.MinRecovery}, err
+}
+
+// StoppedEnd is pg.Instance.StoppedEnd.
+func (r *Rejoin) StoppedEnd(c pg.RejoinControl) (replayed, end wal.Position) {
+	end, _ = look(r.instance, "StoppedEnd", func() wal.Position { end, _ := r.data.readFrom(c.Replayed()); return end })
+	return c.ReplayedBeforeStreaming(end), end
+}
+
+func (r *Rejoin) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error) {
+	s, err := r.dialSource(ctx, "AskSource", c)
+	if err != nil {
+		return pg.Source{}, err
+	}
+	return r.describe(s, "", replayed, end), nil
+}
+
+func (r *Rejoin) dialSource(ctx context.Context, name string, c pg.Conninfo) (*server, error) {
+	s, err := r.dial(ctx, name, c.Host())
+	if err == nil && r.node.rejectsItself(c.Host()) {
+		return nil, errRejected
+	}
+	return s, err
+}
+
+// AskRewindSource answers for a role like that of pgsqlms init, which may not request a checkpoint.
+func (r *Rejoin) AskRewindSource(ctx context.Context, c pg.Conninfo) (pg.RewindSource, error) {
+	s, err := r.dialSource(ctx, "AskRewindSource", c)
+	switch {
+	case err != nil:
+		return pg.RewindSource{}, err
+	case s.inRecovery():
+		return pg.RewindSource{}, errInRecovery
+	}
+	return pg.RewindSource{Allowed: true, FullPageWrites: true, Timeline: s.timeline, Checkpoint: s.data.checkpoint.timeline}, nil
+}
+
+func (*Rejoin) Dir() string     { return workDir }
+func (*Rejoin) Left() string    { return "" }
+func (*Rejoin) TakeBack() error { return nil }
+func (r *Rejoin) Placed() bool  { return r.placed }
+
+// step lets the time of an access to the data pass. PostgreSQL must not run.
+func (r *Rejoin) step(ctx context.Context, name string) error {
+	if err := r.caller.Call(ctx, machine.DataIO, name, ""); err != nil {
+		return err
+	}
+	if r.node.processes().Running() {
+		return errors.New("PostgreSQL runs on the data directory")
+	}
+	return nil
+}
+
+// longStep is a step that takes about a second.
+func (r *Rejoin) longStep(ctx context.Context, name string) error {
+	if err := r.step(ctx, name); err != nil {
+		return err
+	}
+	return r.caller.Sleep(ctx, r.node.random.Between(100*time.Millisecond, 1500*time.Millisecond))
+}
+
+func (r *Rejoin) Begin(ctx context.Context, _ rejoin.WALSelection, _ rejoin.Tablespaces) error {
+	err := r.step(ctx, "BeginRejoin")
+	if err == nil {
+		if r.data.rejoining = true; !r.data.changed {
+			r.data.wayBack = nil
+		}
+	}
+	return err
+}
+
+// RecoverInPlace is a crash recovery in single-user mode. Like PostgreSQL, it does not notice that rewound data lack WAL.
+func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
+	if err := r.longStep(ctx, "RecoverInPlace"); err != nil {
+		return err
+	}
+	d := r.data
+	if d.state == pg.StateShutDown || d.state == pg.StateShutDownRecovery {
+		return nil
+	}
+	last := d.wal.readable(d.checkpoint, d.history(d.control().LatestTimeline()))
+	if last.end < d.minRecovery.LSN && d.wal.damaged == nil {
+		r.Corrupts(fmt.Sprintf("a crash recovery has ended at %s, before the minimum recovery point %s", last.position(), d.minRecovery))
+	}
+	d.wal.truncate(last.index + 1)
+	d.checkpoint = d.wal.insert(shutdownCheckpoint, last.timeline, checkpointSize)
+	d.flush(d.checkpoint, pg.Unmarked)
+	d.state, d.minRecovery, d.backupStart, d.backupLabel, d.pidFile = pg.StateShutDown, wal.Position{}, 0, false, 0
+	return nil
+}
+
+func (r *Rejoin) KeepWayBack(ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64)) error {
+	if err := r.longStep(ctx, "KeepWayBack"); err != nil {
+		return err
+	}
+	back := *r.data
+	back.wal.records, back.histories, back.files = slices.Clone(back.wal.records), maps.Clone(back.histories), maps.Clone(back.files)
+	back.forks = append(slices.Clone(back.forks), fork)
+	r.data.wayBack = &back
+	return nil
+}
+
+func (r *Rejoin) WayBack() string {
+	if has, _ := look(r.instance, "WayBack", func() bool { return r.data.wayBack != nil }); has {
+		return wayBackDir
+	}
+	return ""
+}
+
+func (r *Rejoin) Changed() bool {
+	changed, _ := look(r.instance, "Changed", func() bool { return r.data.changed })
+	return changed
+}
+
+// Rewindable is pg_rewind --dry-run of PostgreSQL 15, which takes both timelines from the last checkpoints.
+func (r *Rejoin) Rewindable(ctx context.Context, c pg.Conninfo, _ time.Duration) error {
+	_, err := r.tryRewind(ctx, c)
+	return err
+}
+
+func (r *Rejoin) tryRewind(ctx context.Context, c pg.Conninfo) (*server, error) {
+	if err := r.step(ctx, "pg_rewind"); err != nil {
+		return nil, err
+	}
+	s, err := r.dialSource(ctx, "pg_rewind connects", c)
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
+	}
+	fails := func(why string) (*server, error) { return nil, rejoin.Failed("pg_rewind", 1, why) }
+	switch d := r.data; {
+	case s.inRecovery():
+		return nil, fmt.Errorf("%w: the source is a standby", rejoin.ErrConnectionLost)
+	case d.state != pg.StateShutDown && d.state != pg.StateShutDownRecovery:
+		return fails("target server must be shut down cleanly")
+	case d.checkpoint.timeline == s.data.checkpoint.timeline:
+		return nil, rejoin.ErrRewindNotNeeded
+	case d.minRecovery.Timeline > d.checkpoint.timeline, d.commonCheckpoint(s.data).begin < d.wal.oldest:
+		return fails("could not find previous WAL record")
+	}
+	return s, nil
+}
+
+func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, _ time.Duration, _ rejoin.Progress) error {
+	s, err := r.tryRewind(ctx, c)
+	if err != nil {
+		return err
+	}
+	return r.fetch(ctx, "pg_rewind", s, r.node.rewindTo)
+}
+
+func (r *Rejoin) Clone(ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces, _ bool, _ time.Duration, _ rejoin.Progress) error {
+	if err := r.step(ctx, "pg_basebackup"); err != nil {
+		return err
+	}
+	s, err := r.dialSource(ctx, "pg_basebackup connects", c)
+	if err != nil {
+		return fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
+	}
+	s.checkpoint()
+	return r.fetch(ctx, "pg_basebackup", s, r.node.cloneOf)
+}
+
+// fetch makes the data unusable, copies for a while, and then fills them. It hangs as long as the source is out of reach.
+func (r *Rejoin) fetch(ctx context.Context, program string, s *server, fill func(source *dataDir)) error {
+	r.BeforeChange(s.node.Node)
+	r.data.changed, r.data.filled = true, false
+	for done := 0; done < copySteps; {
+		if err := r.longStep(ctx, program+" copies"); err != nil {
+			return err
+		}
+		switch {
+		case !s.node.Running() || !r.node.World.Data.Reaches(r.node.Node, s.node.Node):
+		case s.ended || s.closing:
+			return fmt.Errorf("%s: %w", program, rejoin.ErrConnectionLost)
+		default:
+			done++
+		}
+	}
+	fill(s.data)
+	r.data.filled = true
+	r.node.Notef("%s has replaced the data by those of %s", program, s.node.Name)
+	return nil
+}
+
+func (r *Rejoin) PutBack(ctx context.Context) (done bool, err error) {
+	if err := r.longStep(ctx, "PutBack"); err != nil {
+		return false, err
+	}
+	d := r.data
+	if d.wayBack == nil || !d.changed || d.filled {
+		return false, nil
+	}
+	back := *d.wayBack
+	back.forks, back.autoConf, back.standbySignal = d.forks, d.autoConf, true
+	*d = back
+	return true, nil
+}
+
+func (r *Rejoin) Finish(time.Time) (kept string, err error) {
+	if err := r.step(r.caller.Context(), "FinishRejoin"); err != nil {
+		return "", err
+	}
+	d := r.data
+	if !d.filled {
+		return "", errors.New("there are no new data")
+	}
+	if d.wayBack != nil {
+		d.forks, kept = d.wayBack.forks, wayBackDir
+	}
+	d.rejoinFiles, r.placed = rejoinFiles{forks: d.forks}, true
+	return kept, nil
+}
+
+func (r *Rejoin) Abandon() (unfinished bool, err error) {
+	if err := r.call(machine.DataIO, "AbandonRejoin", ""); err != nil || r.data.changed {
+		return true, err
+	}
+	r.data.rejoining, r.data.wayBack = false, nil
+	return false, nil
+}
+
+// ReleaseWayBacks forgets the copies whose forks the history contains. The model keeps nothing of them.
+func (r *Rejoin) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, err error) {
+	if err := r.call(machine.DataIO, "ReleaseWayBacks", ""); err != nil {
+		return nil, err
+	}
+	r.data.forks = slices.DeleteFunc(slices.Clone(r.data.forks), func(fork wal.Position) bool { return fork.IsZero() || history.Contains(fork) })
+	return map[string]bool{}, nil
+}
+
+func (*Rejoin) OldData() ([]string, error) { return nil, nil }
+func (*Rejoin) RemoveOldData(string) error { return nil }
+
+// commonCheckpoint returns the last checkpoint that the data share with a source.
+func (d *dataDir) commonCheckpoint(source *dataDir) *record {
+	start := source.checkpoint
+	for start.prev != nil && (!start.isCheckpoint() || !d.wal.holds(start)) {
+		start = start.prev
+	}
+	return start
+}
+
+// rewindTo is the effect of pg_rewind. The WAL that the source has removed since their common checkpoint is missing afterwards.
+func (n *node) rewindTo(source *dataDir) {
+	start := n.data.commonCheckpoint(source)
+	n.data.copyOf(source, start)
+	n.data.rewound = true
+	switch {
+	case start.begin < source.wal.oldest:
+		n.data.wal.truncate(start.index + 1)
+		n.data.wal.oldest = segmentStart(start.begin)
+	case n.cluster.config.BusyRewinds:
+		n.leaveOutLatestWAL(source)
+	}
+}
+
+// cloneOf is the effect of pg_basebackup.
+func (n *node) cloneOf(source *dataDir) {
+	n.data.copyOf(source, source.checkpoint)
+	n.data.rewound, n.data.system = false, source.system
+}
+
+// copyOf makes the data a standby's that recovers from start to the end of a source's WAL. It keeps its own settings, and loses its slots.
+func (d *dataDir) copyOf(source *dataDir, start *record) {
+	d.wal = walLog{records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed, oldest: source.wal.oldest}
+	d.histories, d.files, d.slots = maps.Clone(source.histories), maps.Clone(source.files), map[string]*slot{}
+	for name := range d.files {
+		d.files[name] = pg.ArchiveDone
+	}
+	d.state, d.checkpoint, d.minRecovery = pg.StateArchiveRecovery, start, d.wal.last().position()
+	d.pidFile, d.standbySignal, d.promoteFile, d.backupLabel = 0, true, false, true
+}
