@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -48,14 +49,11 @@ const initShare = 0.3
 // planForInit returns a plan for such a cluster, without the faults that the second guarantee rules out.
 func (g *generator) planForInit(r *machine.Rand) Plan {
 	g.plan.Setup = g.plan.Setup.asInitMakesIt(r)
+	g.plan.Setup.BusyRewinds = r.Chance(0.5)
 	g.chooseHabits()
 	g.chooseKinds()
 	for range 4 + g.IntN(8) {
-		if g.Chance(0.2) {
-			g.addDoubleLoss()
-		} else {
-			g.addEpisode()
-		}
+		machine.Pick(g.Rand, g.addDoubleLoss, g.addLossDuringRepair, g.addEpisode, g.addEpisode, g.addEpisode)()
 	}
 	return g.finish()
 }
@@ -70,6 +68,25 @@ func (g *generator) addDoubleLoss() {
 			g.outlast(f, NextPrimary)
 		}
 		g.next = machine.Pick(g.Rand, Trigger{}, Trigger{Delay: g.Between(0, 30*time.Second)})
+	}
+}
+
+// repairSteps are calls of the repair process, from before its first change to after its last.
+var repairSteps = []string{"BanForRejoin", "RecoverInPlace", "pg_rewind", "pg_rewind copies", "FinishRejoin", "UnbanAfterRejoin"}
+
+// addLossDuringRepair has the primary lost with WAL that it has not sent. Its repair then loses its source, its power or its process.
+func (g *generator) addLossDuringRepair() {
+	g.next = Trigger{Calm: true, Delay: g.Between(0, 15*time.Second)}
+	first := g.add(InterfaceDown)
+	first.Target, first.From, first.For = Primary, NextFault, time.Millisecond
+	g.next = Trigger{Calm: true}
+	g.add(AbortTransition)
+	for range machine.Pick(g.Rand, 1, 1, 1, 2, 4) {
+		g.next = Trigger{Process: metadata.RepairProcess, Call: machine.Pick(g.Rand, repairSteps...), Nth: 1}
+		f := g.add(machine.Pick(g.Rand, PowerLoss, PowerLoss, InterfaceDown, InterfaceDown, KillAgent))
+		if f.Target = machine.Pick(g.Rand, Primary, Primary, Caller); f.Kind == KillAgent {
+			f.Target = Caller
+		}
 	}
 }
 
