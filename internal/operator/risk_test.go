@@ -31,6 +31,7 @@ type fork struct {
 const (
 	settledRecord = " sync=n3:1:n1,n2 past=3:1795271000:n1:n3:fenced:%:?+"
 	forcedRecord  = " sync=n3:1:n1,n2 past=3:1795271000:n1:n3:fenced:%:?-"
+	silentRecord  = " sync=n3:1:n1,n2" // it has no entry for the promotion
 )
 
 var unacknowledged = past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
@@ -73,17 +74,18 @@ func TestCommitsAtRisk(t *testing.T) {
 		fork
 		risk string
 	}{
-		"settled":                {fork{record: settledRecord, n1: unacknowledged}, ""},
-		"asynchronous":           {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
-		"another, older fork":    {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
-		"alone":                  {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
-		"forced":                 {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
-		"most nodes":             {fork{record: settledRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
-		"the other was repaired": {fork{record: settledRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
-		"the other was rejoined": {fork{record: settledRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
-		"the present timeline":   {fork{record: settledRecord, n1: past.Divergence{Left: at(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
-		"before the fork":        {fork{record: settledRecord, n1: past.Divergence{Left: at(2, 0x1742200), Bytes: 8}}, "the primary has lost WAL"},
-		"recovered with less":    {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
+		"settled":                  {fork{record: settledRecord, n1: unacknowledged}, ""},
+		"asynchronous":             {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
+		"another, older fork":      {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
+		"alone":                    {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
+		"forced":                   {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
+		"most nodes, with a proof": {fork{record: settledRecord, n1: unacknowledged, n2: true, notes: repaired + unacknowledged.String()}, ""},
+		"most nodes":               {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
+		"the other was repaired":   {fork{record: silentRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
+		"the other was rejoined":   {fork{record: silentRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
+		"the present timeline":     {fork{record: settledRecord, n1: past.Divergence{Left: at(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
+		"before the fork":          {fork{record: settledRecord, n1: past.Divergence{Left: at(2, 0x1742200), Bytes: 8}}, "the primary has lost WAL"},
+		"recovered with less":      {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, atRisk := c.found(t), c.risk != ""
@@ -113,11 +115,17 @@ func TestCommitsAtRisk(t *testing.T) {
 	}
 }
 
-// The first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
+// Without a proof, the first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
 func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
-	found := fork{record: settledRecord, n1: unacknowledged}.found(t)
-	found.Others = map[string]survey.Answer{"n3": primaryAt(at(3, 0x1742340))}
-	found.plan = planRejoin(found.RejoinFacts, found.options)
+	withoutStandby := func(record string) repairSurvey {
+		found := fork{record: record, n1: unacknowledged}.found(t)
+		found.Others = map[string]survey.Answer{"n3": primaryAt(at(3, 0x1742340))}
+		found.plan = planRejoin(found.RejoinFacts, found.options)
+		return found
+	}
+	found := withoutStandby(settledRecord)
+	require.True(t, repair.Judge(metadata.RepairCopy, found.Facts, found.Taken).Repair)
+	found = withoutStandby(silentRecord)
 	is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
 	require.Equal(t, repair.Verdict{Reason: is.Reason}, is)
 	require.Contains(t, is.Reason, "no standby streams on n2")

@@ -74,35 +74,42 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 	default:
 		return "it may have run without a standby (its synchronous_standby_names cannot be read)"
 	}
-	if risk := s.riskByRecord(d); risk != "" {
+	if risk, proved := s.riskByRecord(d); risk != "" || proved {
 		return risk
 	}
 	return s.majorityRisk(node, diverged)
 }
 
+// IsProvedHarmless reports whether votes have proved that the WAL beyond a divergence has no acknowledged commit. It does not matter
+// then how many other nodes have diverged.
+func (s Sources) IsProvedHarmless(d Divergence) bool {
+	_, proved := s.riskByRecord(d)
+	return proved && d.Alone == NotAlone
+}
+
 // riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
-// acknowledged commit. It returns none if the record cannot tell.
-func (s Sources) riskByRecord(d Divergence) Risk {
+// acknowledged commit. It returns neither a risk nor a proof if the record cannot tell.
+func (s Sources) riskByRecord(d Divergence) (risk Risk, proved bool) {
 	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
 	if err != nil {
-		return ""
+		return "", false
 	}
 	unexplained := Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 	if d.Left.Timeline == r.History.Timeline && len(r.Next) == 0 { // a promotion that is under way may still explain it
-		return unexplained
+		return unexplained, false
 	}
 	p, fork, found := promotionFrom(r, d.Left.Timeline)
 	switch {
 	case !found:
-		return ""
+		return "", false
 	case p.Timeline != 0 && !p.Lost.Settled && r.Synchronous():
-		return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To, p.Timeline))
+		return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To, p.Timeline)), false
 	case fork != d.Left.LSN:
-		return unexplained
+		return unexplained, false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
-		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To))
+		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
-	return ""
+	return "", p.Lost.Settled
 }
 
 // promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero if
