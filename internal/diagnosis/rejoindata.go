@@ -63,6 +63,7 @@ type Rejoin struct {
 	LostSlotsText []string      `json:"-"` // the messages about the lost slots
 	BySize        bool          `json:"-"` // the plan depends on the size of the primary
 	Proved        bool          `json:"-"` // the primary confirmed that the data have diverged, or lack WAL that it has removed
+	Unreplayed    bool          `json:"-"` // the diverged WAL was only received, and pg_rewind sees it only after a recovery
 	OnlyRelease   bool          `json:"-"` // only the constraint of a killed rejoin is in the way
 
 	options RejoinOptions
@@ -108,7 +109,7 @@ func (j *rejoinChecker) findProblem() {
 		d := j.diverged
 		j.Problem = fmt.Sprintf("diverged: left timeline %d at %s; %s of WAL beyond it are not the primary's", d.Left.Timeline, d.Left.LSN, console.Bytes(d.Bytes))
 		j.Lost = fmt.Sprintf("%s of WAL (%d bytes from %s on), and with it every commit in it", console.Bytes(d.Bytes), d.Bytes, d.Left.LSN)
-		j.LostBytes, j.Proved = &d.Bytes, true
+		j.LostBytes, j.Proved, j.Unreplayed = &d.Bytes, true, d.Pending
 		j.WhyClone = j.notRewindable()
 	case removed && j.archiveMayHelp(refusal):
 		return
@@ -239,9 +240,9 @@ func (j *rejoinChecker) notRewindable() string {
 	switch {
 	case j.DiskErr != nil:
 		return console.FirstLine(j.DiskErr)
-	case j.diverged.Pending:
-		return "the WAL that only this node has was received and not replayed: pg_rewind would not see it"
-	case j.Disk.Timeline == s.End.Timeline:
+	case j.IsUnfinishedCopy():
+		return "the data are a copy that has never become consistent, and the primary lacks the WAL for that"
+	case j.Disk.LatestTimeline() == s.End.Timeline:
 		return fmt.Sprintf("both are on timeline %d, and pg_rewind needs two different timelines", s.End.Timeline)
 	case !j.Disk.Rewindable():
 		return "this node had neither wal_log_hints nor data checksums, without which pg_rewind misses changes"

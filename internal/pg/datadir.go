@@ -93,9 +93,13 @@ func (i *Instance) BackupLabel() (bool, error) {
 	return i.fileExists("backup_label")
 }
 
-// IsRewound reports whether pg_rewind has written backup_label, in the line that PostgreSQL reads too (read_backup_label).
-func (i *Instance) IsRewound() bool {
+// RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is stopped.
+const RejoinLabel = "pgsqlms rejoin"
+
+// IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have all that the
+// primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
+func (i *Instance) IsRejoined() bool {
 	const most = 1 << 16
 	label, err := i.readFile("backup_label", most)
-	return err == nil && bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n"))
+	return err == nil && (bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) || bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
 }

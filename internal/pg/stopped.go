@@ -27,6 +27,10 @@ func (c RejoinControl) Clean() bool {
 	return c.State == StateShutDown || c.State == StateShutDownRecovery
 }
 
+// NeedsRecovery reports whether pg_rewind needs a crash recovery of the data first. Until PostgreSQL 15 it takes their timeline from the
+// last checkpoint, and cannot read the WAL of a later one. The recovery ends with a checkpoint there.
+func (c RejoinControl) NeedsRecovery() bool { return !c.Clean() || c.Minimum.Timeline > c.Timeline }
+
 // Rewindable reports whether the WAL records every changed page, as pg_rewind requires.
 func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
 

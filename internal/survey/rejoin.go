@@ -175,6 +175,12 @@ func (f *RejoinFacts) Consistent() bool {
 	return f.Local.OK() || wasPrimary && !f.DataDirState.Labeled
 }
 
+// IsUnfinishedCopy reports whether pg_rewind or a base backup has made the data, and they are not known to have become consistent.
+// A crash recovery would take the end of their WAL for a consistent state, and pg_rewind would miss the pages that are ahead of it.
+func (f *RejoinFacts) IsUnfinishedCopy() bool {
+	return !f.Local.OK() && (f.DataDirState.Labeled || f.DiskErr == nil && f.Disk.BackupStart != 0)
+}
+
 // Stopped reports whether it is certain that no process runs in the data directory.
 func (f *RejoinFacts) Stopped() bool {
 	return !f.Local.OK() && !errors.Is(f.Local.Err, ErrNotAsked) && f.ProcessesErr == nil && !f.Processes.Running()
@@ -186,6 +192,9 @@ func (f *RejoinFacts) Stopped() bool {
 func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 	r := f.Local.Report
 	streams, again := r.Streams()
+	if !f.Local.OK() && f.ProcessesErr == nil && f.Processes.Postmaster != 0 && pg.IsStartingUp(f.Local.Err) {
+		return f.streamsClosed(), ""
+	}
 	if !f.Local.OK() || !r.InRecovery || !streams && !again {
 		return false, ""
 	}
@@ -197,6 +206,14 @@ func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 		return false, fmt.Sprintf("it streams timeline %d from %s; %s writes timeline %d", r.Receiver.Timeline, from, f.Source, f.Upstream.End.Timeline)
 	}
 	return f.sentTo(from)
+}
+
+// streamsClosed reports whether the primary streams to this node's standby, which accepts no connections. During a long transaction
+// it may not open for hours.
+func (f *RejoinFacts) streamsClosed() bool {
+	there := f.Others[f.Source]
+	row := RowOf(&there.Report, f.Node)
+	return there.OK() && !there.Report.InRecovery && row != nil && row.State == "streaming"
 }
 
 // sentTo checks in the primary's pg_stat_replication whether it sends to this node.
@@ -245,6 +262,9 @@ func RunsResources(n crm.Node) bool {
 // StreamsAgain checks that an instance with new data streams. Its timeline may be later than the primary's was, because
 // there may have been a failover since.
 func (f RejoinFacts) StreamsAgain() (doubt string, missing error) {
+	if pg.IsStartingUp(f.Local.Err) && f.streamsClosed() {
+		return "it accepts no connections yet", nil
+	}
 	if f.Local.Err != nil {
 		return "", fmt.Errorf("PostgreSQL does not answer: %w", f.Local.Err)
 	}

@@ -30,7 +30,7 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 	return unlogged.Kept{}, nil
 }
 
-func (f *FakeInstance) IsRewound() bool { return false }
+func (f *FakeInstance) IsRejoined() bool { return false }
 
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
 

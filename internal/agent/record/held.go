@@ -35,12 +35,12 @@ func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 			return // the file stays empty, so that the next read of the record decides
 		}
 	}
-	// pg_rewind removes only WAL after the fork, and the noted LSN may lie there.
-	rewound := rk.db.IsRewound()
-	if rewound && rk.Held() != election.HeldUnknown {
+	// A rejoin removes only WAL after the fork, and the noted LSN may lie there.
+	rejoined := rk.db.IsRejoined()
+	if rejoined && rk.Held() != election.HeldUnknown {
 		rk.lowerHeld(ctx, min(rk.Held(), control.Checkpoint))
 	}
-	replaced := !rewound && rk.server.MayBeBackup() || rk.isReplaced(ctx, control)
+	replaced := !rejoined && rk.server.MayBeBackup() || rk.isReplaced(ctx, control)
 	if replaced {
 		rk.state.Save(func(st *State) { st.Held = election.HeldUnknown })
 	}

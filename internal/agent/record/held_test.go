@@ -26,7 +26,7 @@ type data struct {
 
 func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
 
-func (d *data) IsRewound() bool { return d.rewound }
+func (d *data) IsRejoined() bool { return d.rewound }
 
 func (d *data) FirstServer(context.Context) (pg.Server, error) { return d.upstream, nil }
 

@@ -27,7 +27,7 @@ type Cluster interface {
 type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	FirstServer(ctx context.Context) (pg.Server, error)
-	IsRewound() bool
+	IsRejoined() bool
 	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
 }
 

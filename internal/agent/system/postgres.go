@@ -58,7 +58,7 @@ type DataDirectory interface {
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	History(t wal.Timeline) (wal.History, error)
-	IsRewound() bool
+	IsRejoined() bool
 	NewestTimeline() (newest wal.Timeline, err error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	SetStandby(ctx context.Context) error

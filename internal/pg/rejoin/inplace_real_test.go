@@ -126,8 +126,8 @@ func TestRealRewindInPlace(t *testing.T) {
 	require.NoError(t, os.Remove(older))
 	require.NoError(t, p.Rewind(t.Context(), old.conninfo(), stallTest, nil))
 	require.True(t, old.layout().Filled)
-	require.True(t, old.IsRewound())
-	require.False(t, primary.IsRewound())
+	require.True(t, old.IsRejoined())
+	require.False(t, primary.IsRejoined())
 	unfinished, err := p.Abandon()
 	require.True(t, unfinished && err == nil, "the data have the primary's configuration")
 
@@ -170,6 +170,7 @@ func TestRealCloneFinishesARewindInPlace(t *testing.T) {
 	require.NoError(t, os.Mkdir(old.file("a=space/lost+found"), 0o755))
 	p, spaces = old.beginInPlace(r, WALSelection{})
 	require.NoError(t, p.Clone(t.Context(), old.conninfo(), spaces, true, stallTest, nil))
+	require.True(t, old.IsRejoined())
 	old.finishedInPlace(p, primary)
 	require.DirExists(t, old.file("a=space/lost+found"))
 }

@@ -38,7 +38,7 @@ func (p *InPlace) Clone(ctx context.Context, c pg.Conninfo, primary Tablespaces,
 	if err != nil {
 		return err
 	}
-	args := []string{"--waldir=" + filepath.Join(r.dir, walDir, stagingDir)}
+	args := []string{rejoinLabelFlag, "--waldir=" + filepath.Join(r.dir, walDir, stagingDir)}
 	escape := strings.NewReplacer("=", `\=`).Replace
 	for _, oid := range slices.Sorted(maps.Keys(primary)) {
 		here, placed := p.tablespaces[oid]

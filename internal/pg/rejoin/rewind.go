@@ -28,8 +28,8 @@ const (
 var ErrRewindNotNeeded = errors.New("pg_rewind finds no write-ahead log here that the primary does not have")
 
 // Recover runs crash recovery on the new data, because pg_rewind needs a clean shutdown. It uses single-user mode, which
-// accepts no connections, with the node's own configuration, and does nothing if the data are already shut down. It does not
-// fsync: if the node fails, the copy is discarded.
+// accepts no connections, with the node's own configuration, and does nothing if the data were shut down as a primary. It
+// does not fsync: if the node fails, the copy is discarded.
 func (r *Rejoin) Recover(ctx context.Context) error { return r.recover(ctx, r.new(), false) }
 
 // RecoverInPlace runs crash recovery on the data directory itself, after Begin and before Take. Nothing is lost, and an
@@ -43,7 +43,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 
 func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) error {
 	control, err := fresh.db.Control(ctx)
-	if err != nil || control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery {
+	if err != nil || control.State == pg.StateShutDown {
 		return err
 	}
 	standby, err := fresh.db.StandbySignal()
@@ -220,10 +220,13 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 	return []string{"--restore-target-wal", "--config-file=" + settings[config]}
 }
 
+// rejoinLabelFlag tells the agent that the copy has every commit that the old data had acknowledged.
+const rejoinLabelFlag = "--label=" + pg.RejoinLabel
+
 // BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate
 // checkpoint instead of a spread one.
 func (r *Rejoin) BaseBackup(ctx context.Context, c pg.Conninfo, fast bool, stall time.Duration, told Progress) error {
-	return r.data.baseBackup(ctx, filepath.Join(r.work, newData), c, fast, stall, told, r.unmarkComplete)
+	return r.data.baseBackup(ctx, filepath.Join(r.work, newData), c, fast, stall, told, r.unmarkComplete, rejoinLabelFlag)
 }
 
 // Clone fills the data directory itself, which must be empty, with pg_basebackup. It requests an immediate checkpoint.

@@ -37,7 +37,7 @@ type dataDir struct {
 	pidFile        int // the process ID in postmaster.pid; 0 without the file
 
 	standbySignal, promoteFile, backupLabel bool
-	rewound                                 bool // pg_rewind has written the last backup_label
+	rewound                                 bool // the last backup_label is a rejoin's
 
 	rejoinFiles
 }

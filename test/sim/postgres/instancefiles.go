@@ -16,8 +16,8 @@ func (i *instance) BackupLabel() (bool, error) {
 	return look(i, "BackupLabel", func() bool { return i.data.backupLabel })
 }
 
-func (i *instance) IsRewound() bool {
-	rewound, _ := look(i, "IsRewound", func() bool { return i.data.backupLabel && i.data.rewound })
+func (i *instance) IsRejoined() bool {
+	rewound, _ := look(i, "IsRejoined", func() bool { return i.data.backupLabel && i.data.rewound })
 	return rewound
 }
 

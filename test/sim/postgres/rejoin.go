@@ -145,7 +145,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 		return err
 	}
 	d := r.data
-	if d.state == pg.StateShutDown || d.state == pg.StateShutDownRecovery {
+	if d.state == pg.StateShutDown {
 		return nil
 	}
 	last := d.wal.readable(d.checkpoint, d.history(d.control().LatestTimeline()))
@@ -227,7 +227,10 @@ func (r *Rejoin) Clone(ctx context.Context, c pg.Conninfo, _ rejoin.Tablespaces,
 		return fmt.Errorf("%w: %w", rejoin.ErrConnectionLost, err)
 	}
 	s.checkpoint()
-	return r.fetch(ctx, "pg_basebackup", s, r.node.cloneOf)
+	return r.fetch(ctx, "pg_basebackup", s, func(source *dataDir) {
+		r.node.cloneOf(source)
+		r.data.rewound = true
+	})
 }
 
 // fetch makes the data unusable, copies for a while, and then fills them. It hangs as long as the source is out of reach.
