@@ -2,7 +2,6 @@ package crm
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -50,11 +49,7 @@ func (c *Cluster) banUntil(ctx context.Context, kind banKind, clone, node string
 
 // unban removes a ban. A missing one is not an error.
 func (c *Cluster) unban(ctx context.Context, kind banKind, clone, node string) error {
-	id := kind.id(clone, node)
-	if err := checkXPathSafe(id); err != nil {
-		return err
-	}
-	return c.deleteConstraint(ctx, fmt.Sprintf("//constraints/rsc_location[@id='%s']", id))
+	return c.DeleteLocation(ctx, kind.id(clone, node))
 }
 
 // writeConstraint passes a constraint to cibadmin with the given command. It returns once the CIB has the constraint.

@@ -36,6 +36,14 @@ func (c *Cluster) setClusterProperty(ctx context.Context, name, value string) er
 	return err
 }
 
+func (c *Cluster) deleteClusterProperty(ctx context.Context, name string) error {
+	_, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet, "-n", name, "-D")
+	if isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
 // MayHavePermanentScores returns false only if the CIB shows that no node has a permanent promotion score. That takes one
 // process instead of one per node.
 func (c *Cluster) MayHavePermanentScores(ctx context.Context, resource string) bool {

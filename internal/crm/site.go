@@ -57,11 +57,7 @@ func TakeoverAttribute(resource string) string { return "takeover-" + resource }
 
 // DeleteRecord removes a resource's record. A missing one is not an error.
 func (c *Cluster) DeleteRecord(ctx context.Context, resource string) error {
-	_, err := c.run(ctx, "crm_attribute", "-t", "crm_config", "-s", propertySet, "-n", PropertyName(resource), "-D")
-	if isAbsent(err) {
-		return nil
-	}
-	return err
+	return c.deleteClusterProperty(ctx, PropertyName(resource))
 }
 
 // DeleteScore removes a node's promotion score. A missing one is not an error.

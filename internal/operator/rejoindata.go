@@ -16,6 +16,9 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 	if err := r.awaitStopped(ctx); err != nil {
 		return err
 	}
+	if r.v.Way != diagnosis.BySweep {
+		r.awaitOffList(ctx)
+	}
 	if r.v.Inside {
 		return r.rebuildInPlace(ctx)
 	}

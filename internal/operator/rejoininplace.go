@@ -83,11 +83,11 @@ func (r *rejoiner) walToSave() pgrejoin.WALSelection {
 // rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
 // says nothing of the data, so they are not removed for it.
 func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
-	r.clean = r.found.Stopped() && r.found.Disk.Clean()
-	if !r.clean {
-		if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
-			return r.cloneInstead(ctx, err)
-		}
+	if err := r.readClean(ctx); err != nil {
+		return err
+	}
+	if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
+		return r.cloneInstead(ctx, err)
 	}
 	if err := r.keepWayBack(ctx, work); err != nil {
 		return err

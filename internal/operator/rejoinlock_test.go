@@ -116,7 +116,7 @@ func TestWhoPlansUnderTheLock(t *testing.T) {
 
 func TestNoPlanIsShownBesideAnotherRejoin(t *testing.T) {
 	w := newRejoinFixture(t)
-	p := &rejoinProcedure{found: plannedRejoin{facts: w.r.found}}
+	p := &rejoinProcedure{s: RejoinSystem{Node: localNode{}}, found: plannedRejoin{facts: w.r.found}}
 	require.Equal(t, proceed, p.yieldToOtherRejoin())
 
 	lock := lockOf(t, w.r.found.Instance)

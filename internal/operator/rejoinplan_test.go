@@ -466,7 +466,8 @@ func TestRejoinWays(t *testing.T) {
 	require.Contains(t, planRejoin(same, rejoinOptions{}).WhyClone, "pg_rewind needs two different timelines")
 	pending := divergedFacts(t)
 	pending.Upstream.Divergence.Pending = true
-	require.Equal(t, diagnosis.ByClone, planRejoin(pending, rejoinOptions{}).Way)
+	p := planRejoin(pending, rejoinOptions{})
+	require.True(t, p.Way == diagnosis.ByRewind && p.Unreplayed)
 }
 
 // Pacemaker shows a lost node as promoted until it is fenced, and also one whose promotion failed. Neither is a source.

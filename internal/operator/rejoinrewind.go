@@ -16,14 +16,20 @@ func (r *rejoiner) beforeRewind(ctx context.Context) error {
 	if err := r.awaitCheckpoint(ctx); err != nil {
 		return err
 	}
-	control, err := r.queries().RejoinControl(ctx)
-	if r.clean = err == nil && control.Clean(); !r.clean {
+	if err := r.readClean(ctx); err != nil || !r.clean {
 		return err
 	}
 	if err := r.rewindable(ctx); err != nil {
 		return r.cloneInstead(ctx, err)
 	}
 	return nil
+}
+
+// readClean finds out whether pg_rewind can take the stopped data as they are.
+func (r *rejoiner) readClean(ctx context.Context) error {
+	control, err := r.queries().RejoinControl(ctx)
+	r.clean = err == nil && !control.NeedsRecovery() && !r.v.Unreplayed
+	return err
 }
 
 func (r *rejoiner) rewindable(ctx context.Context) error {
@@ -104,11 +110,13 @@ func (r *rejoiner) takeToRewind(ctx context.Context) error {
 	return r.work.Beside().Take()
 }
 
+// recover runs the crash recovery, if the data need one.
 func (r *rejoiner) recover(ctx context.Context, work func(context.Context) error) error {
+	if r.clean {
+		return nil
+	}
 	bounded, cancel := context.WithTimeout(ctx, recoverWait)
 	defer cancel()
-	if !r.clean {
-		r.say("PostgreSQL completes the crash recovery of the data")
-	}
+	r.say("PostgreSQL completes the crash recovery of the data")
 	return work(bounded)
 }

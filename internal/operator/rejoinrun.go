@@ -42,7 +42,7 @@ type rejoiner struct {
 
 	meter console.Meter
 	work  RejoinWork
-	clean bool          // the data were shut down cleanly
+	clean bool          // the data need no crash recovery before pg_rewind
 	ready bool          // the new data are in place
 	last  survey.Answer // the last answer of the instance with the new data
 
@@ -112,6 +112,10 @@ func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 		}
 	}
 	uninterrupted := context.WithoutCancel(ctx)
+	forget := func() {}
+	if !r.automatic { // the agents resume the repair process instead
+		forget = r.noteConstraint(ctx, r.crm, crm.CommandNote{Constraint: r.v.constraint(), Node: r.v.Node, On: r.v.Node})
+	}
 	r.c.constraint.Store(&activeConstraint{constraint: r.v.constraint(), remove: r.unbanOnce, byHand: r.v.clearByHand(), rest: "whatever it has made in " + r.work.Dir() +
 		" is left, and keeps PostgreSQL from being started; to do: pgsqlms rejoin, which takes it over"})
 	if r.v.OnlyRelease {
@@ -121,6 +125,7 @@ func (r *rejoiner) execute(ctx context.Context) (ExitCode, error) {
 	}
 	r.meter.End()
 	r.unban(uninterrupted)
+	forget()
 	o := r.conclude(ctx, err)
 	r.v.Seconds = r.seconds()
 	return r.v.end(r.c, o)
@@ -135,6 +140,7 @@ func (r *rejoiner) conclude(ctx context.Context, err error) outcome {
 		return outcomeInterrupted
 	case err != nil:
 		r.v.Reason, r.v.prevented = err.Error(), errors.Is(err, errPrevented) && r.v.Cleared && r.v.HalfDone == ""
+		r.v.sourceLost = isSourceLost(err)
 		return outcomeFailed
 	case !r.v.Cleared:
 		r.v.Reason = "the constraint keeps Pacemaker from starting it"

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -19,9 +21,19 @@ func (r *rejoiner) stillPrimary(state crm.State) error {
 	now.State = state
 	if now.SourceNode() != r.v.Primary {
 		who := diagnosis.Of(now).WhoIsPromoted()
-		return fmt.Errorf("%s is no longer the primary: promoted is %s", r.v.Primary, who)
+		return sourceError{fmt.Errorf("%s is no longer the primary: promoted is %s", r.v.Primary, who)}
 	}
 	return nil
+}
+
+// sourceError is an error that lies with the primary, and says nothing of this node.
+type sourceError struct{ error }
+
+func (e sourceError) Unwrap() error { return e.error }
+
+// isSourceLost reports whether a rejoin has failed because the primary was gone, or was replaced.
+func isSourceLost(err error) bool {
+	return errors.As(err, new(sourceError)) || errors.Is(err, pgrejoin.ErrConnectionLost)
 }
 
 // verifySource returns an error unless the planned primary is reachable and unchanged. It is called before old data are
@@ -38,7 +50,7 @@ func (r *rejoiner) verifySource(ctx context.Context) error {
 	was := r.found.Upstream
 	switch {
 	case err != nil:
-		return fmt.Errorf("%s cannot be asked any more: %w", r.v.Primary, err)
+		return sourceError{fmt.Errorf("%s cannot be asked any more: %w", r.v.Primary, err)}
 	case s.Standby:
 		return fmt.Errorf("%s is a standby now", r.v.Primary)
 	case s.System != was.System:
@@ -120,7 +132,7 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 	if since < primaryWait || ctx.Err() != nil {
 		return nil
 	}
-	return fmt.Errorf("%s has not answered for %s: %w", r.v.Primary, console.Duration(primaryWait), why)
+	return sourceError{fmt.Errorf("%s has not answered for %s: %w", r.v.Primary, console.Duration(primaryWait), why)}
 }
 
 // askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without

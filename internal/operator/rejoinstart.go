@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -122,7 +123,7 @@ func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing er
 	now := r.found
 	now.Local.Report, now.Local.Err = r.askSelf(bounded)
 	r.last = now.Local
-	if now.Local.OK() && now.Local.Report.Receiver != nil {
+	if now.Local.OK() && now.Local.Report.Receiver != nil || pg.IsStartingUp(now.Local.Err) {
 		asked, stop := context.WithTimeout(ctx, survey.NeighbourWait)
 		defer stop()
 		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{Err: survey.ErrNotAsked}

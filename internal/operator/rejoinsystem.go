@@ -20,12 +20,12 @@ type RejoinSystem struct {
 
 // RejoinCluster is what a rejoin needs of Pacemaker. crm.Cluster documents each method.
 type RejoinCluster interface {
+	noteWriter
 	CIB(ctx context.Context) (crm.CIB, error)
 	State(ctx context.Context) (crm.State, error)
 	BanForRejoin(ctx context.Context, clone, node string) error
 	UnbanAfterRejoin(ctx context.Context, clone, node string) error
 	Cleanup(ctx context.Context, resource, node string) error
-	SetPrivate(ctx context.Context, node, name, value string) error
 	SetStatus(ctx context.Context, node, resource, text string) error
 	SetRepairs(ctx context.Context, resource, node, value string) error
 }

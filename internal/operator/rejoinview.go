@@ -39,8 +39,9 @@ type rejoinView struct {
 
 	keptWayBack bool // Kept is a way back, which the repair process cuts down once the node streams
 
-	unchanged bool // the rejoin ended before it changed anything
-	prevented bool // it has begun, and met an obstacle before its first change; see errPrevented
+	unchanged  bool // the rejoin ended before it changed anything
+	prevented  bool // it has begun, and met an obstacle before its first change; see errPrevented
+	sourceLost bool // it has failed because the primary was gone
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.

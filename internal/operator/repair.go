@@ -57,7 +57,8 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	if command.Variable(c.Environ, "OCF_RESOURCE_INSTANCE") == "" {
 		return ExitUsage, usagef("is run by the agent; to repair a node manually, run pgsqlms rejoin")
 	}
-	resource := ocf.ParseRequest(c.Args, c.Environ, c.now()).Instance
+	request := ocf.ParseRequest(c.Args, c.Environ, c.now())
+	resource := request.Instance
 	journals := survey.SystemJournals(c.Environ)
 	lock, err := command.TryLock(past.RepairLock(journals.Recent, resource))
 	if err != nil {
@@ -69,21 +70,34 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	s := survey.NewSurveyor(c.Environ, resource)
 	s.Patient, s.Certain = true, true
 	journal := journalFiles{past.Path(journals.Dir, resource), past.RecentPath(journals.Recent, resource)}
-	return c.repair(ctx, localSystem(s), journal, log), nil
+	return c.repair(ctx, RepairSystem{RejoinSystem: localSystem(s), Journal: journal, Log: log, Request: request}), nil
+}
+
+// RepairSystem is all that the repair process reaches outside itself.
+type RepairSystem struct {
+	RejoinSystem
+	Journal RepairJournal
+	Log     *ocf.Logger
+	Request ocf.Request // of the action that has started it
 }
 
 // RepairOn is the repair process in the simulator. The caller holds past.RepairLock.
-func RepairOn(ctx context.Context, s RejoinSystem, journal RepairJournal, log *ocf.Logger) ExitCode {
-	return (&call{output: outputText, now: time.Now}).repair(ctx, s, journal, log)
+func RepairOn(ctx context.Context, s RepairSystem) ExitCode {
+	return (&call{output: outputText, now: time.Now}).repair(ctx, s)
 }
 
-func (c *call) repair(ctx context.Context, s RejoinSystem, journal RepairJournal, log *ocf.Logger) ExitCode {
-	c.Stdout = logLines{log}
-	r := &repairer{c: c, s: s, log: log, journal: journal, began: c.now()}
+func (c *call) repair(ctx context.Context, s RepairSystem) ExitCode {
+	c.Stdout = logLines{s.Log}
+	r := &repairer{c: c, s: s.RejoinSystem, log: s.Log, journal: s.Journal, resource: s.Request.Instance, node: s.Request.Node(), began: c.now()}
 	r.rejoin = func(found repairSurvey, v rejoinView) *rejoiner {
-		return newRejoiner(c, s, found.options, found.RejoinFacts, v)
+		return newRejoiner(c, r.s, found.options, found.RejoinFacts, v)
 	}
-	return r.run(ctx)
+	stop := r.showLife(ctx)
+	code := r.run(ctx)
+	if stop(); ctx.Err() == nil { // otherwise another process is to go on
+		r.setLife(ctx, r.lastWord)
+	}
+	return code
 }
 
 // RepairJournal is this node's journal, which counts the attempts. past.Read and past.Append document the methods.
@@ -113,12 +127,15 @@ func (l logLines) Write(text []byte) (int, error) {
 
 // repairer is the state of the repair process.
 type repairer struct {
-	c       *call
-	s       RejoinSystem
-	log     *ocf.Logger
-	journal RepairJournal
-	began   time.Time
-	shown   string // the status that it last set for the node
+	c              *call
+	s              RejoinSystem
+	log            *ocf.Logger
+	journal        RepairJournal
+	resource, node string
+	starts         startPace
+	lastWord       string // the value of crm.RepairingAttribute when the process has ended
+	began          time.Time
+	shown          string // the status that it last set for the node
 
 	rejoin func(repairSurvey, rejoinView) *rejoiner // tests replace it
 }
@@ -138,11 +155,14 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 		case ctx.Err() != nil:
 			return ExitUnknown
 		case now.Final && now.Reason == "":
+			r.setStatus(ctx, found, "")
 			return ExitWell
 		case now.Final, waited > repairTimeout:
-			r.giveUp(ctx, found, now.Reason)
+			if r.lastWord = crm.RepairEnded(uint32(found.Upstream.End.Timeline)); now.Final || r.concernsData(found) {
+				r.giveUp(ctx, found, now.Reason)
+			}
 			return ExitWrong
-		case waited > repairDelayShown:
+		case waited > repairDelayShown && r.concernsData(found):
 			r.showWait(ctx, found, now.Reason)
 		}
 		select {
@@ -166,15 +186,25 @@ func (r *repairer) withoutAttempt(ctx context.Context, found repairSurvey, now r
 	case r.removeStaleBan(ctx, found):
 		now.Final = false // the constraint may have been the obstacle
 	default:
-		r.releaseLate(ctx, found)
+		if r.releaseLate(ctx, found); !now.Final && repair.NeedsStart(found.Facts) {
+			r.startAgain(ctx, found)
+		}
 	}
 	return now
 }
 
-// removeStaleBan removes the constraint of an interrupted repair that cannot be resumed now, as each repair does at its end,
-// and reports whether it did. This is safe because the agent starts no incomplete or diverged data.
+// concernsData reports whether the process waits to repair the data. Otherwise it only waits for a start to succeed, or for a running
+// standby to stream, and the node's status is the agent's.
+func (r *repairer) concernsData(found repairSurvey) bool {
+	code := election.StatusCodeOf(found.CIB.Status(found.Node, found.Resource.Name))
+	shown := code == election.StatusDiverged || code == election.StatusRepair || r.shown != ""
+	return found.plan.Problem != "" || found.DataDirState.Unfinished || shown && found.Stopped()
+}
+
+// removeStaleBan removes the constraint of an interrupted rejoin that cannot be resumed now, as each one does at its end, and reports
+// whether it did. The lock shows that its process is gone. This is safe because the agent starts no incomplete or diverged data.
 func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool {
-	if !repair.OwnsConstraint(found.Facts) || found.FromDisk || !found.CIB.Quorum { // noteInCIB says why a quorum is needed
+	if !found.CIB.HasRejoin(found.Resource.Clone, found.Node) || found.FromDisk || !found.CIB.Quorum { // noteInCIB says why a quorum is needed
 		return false
 	}
 	work, err := r.s.Node.Lock(found.Instance)
@@ -236,7 +266,8 @@ func (r *repairer) judgePlan(found repairSurvey) (_ repairSurvey, now repair.Ver
 // attempt runs one rejoin and records it. Its verdict says whether the process is done.
 func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdict {
 	entry := past.Entry{
-		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Repair: &past.Repair{Way: string(found.plan.Way)}, Diverged: found.divergence(),
+		Time: r.c.now(), Node: found.Node, Action: past.RepairAction, Diverged: found.divergence(),
+		Repair: &past.Repair{Way: string(found.plan.Way), Timeline: found.Upstream.End.Timeline},
 	}
 	defer found.lock.release()
 	if err := r.journal.Append(entry); err != nil { // the journal counts the attempts
@@ -256,10 +287,11 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	} else {
 		entry.Repair = &past.Repair{
 			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ctx.Err() == nil && w.v.Cleared, Streams: w.v.Outcome == outcomeDone,
-			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "",
+			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "", Timeline: found.Upstream.End.Timeline, SourceLost: w.v.sourceLost,
 		}
 	}
 	if w.v.Outcome == outcomeDone {
+		r.shown = "" // the rejoin has cleared it
 		r.releaseWayBacks(found, entry.Repair)
 	}
 	r.record(ctx, found, entry)
@@ -321,10 +353,10 @@ func (r *repairer) showWait(ctx context.Context, found repairSurvey, why string)
 
 // showReason adds to the node's status why it is not repaired.
 func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
-	const mark = "; not repaired "
+	const mark = "not repaired "
 	base, _, _ := strings.Cut(found.CIB.Status(found.Node, found.Resource.Name), ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
-	if election.StatusCodeOf(base) == election.StatusRepair {
+	if base = strings.TrimSuffix(base, "; "); election.StatusCodeOf(base) == election.StatusRepair {
 		base = ""
 	}
 	todo := "pgsqlms rejoin on this node"

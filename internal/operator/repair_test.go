@@ -124,6 +124,7 @@ func TestRepairIsBounded(t *testing.T) {
 func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repairSurvey) {
 	t.Helper()
 	w = newRejoinFixture(t)
+	w.r.automatic = true
 	w.r.askSelf = func(context.Context) (pg.Report, error) { return standbyAt(at(3, 0x1742340)).Report, nil }
 	w.r.askPrimary = func(context.Context, survey.RejoinFacts) survey.Answer {
 		return primaryAt(at(3, 0x1742340), streamingAt("n1", 0x1742340))
@@ -145,13 +146,13 @@ func TestRepairMakesNewData(t *testing.T) {
 	require.NoError(t, err)
 	all := past.Repairs(journal)
 	require.Len(t, all, 1)
-	require.Equal(t, past.Repair{Way: "clone", Ended: true, Streams: true, Kept: w.r.v.Kept}, *all[0].Repair)
+	require.Equal(t, past.Repair{Way: "clone", Ended: true, Streams: true, Kept: w.r.v.Kept, Timeline: 3}, *all[0].Repair)
 	require.Equal(t, uint64(162472), all[0].Diverged.Bytes)
 	require.FileExists(t, filepath.Join(w.r.v.Kept, "base/1/1"), "what only this node had")
 	require.Contains(t, w.out.String(), "162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data is kept in "+w.r.v.Kept)
 }
 
-// The constraint of a repair that cannot be resumed is removed, and nobody else's.
+// The constraint of a rejoin that cannot be resumed is removed, unless its process lives.
 func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 	for name, c := range map[string]struct {
 		last    *past.Repair
@@ -160,8 +161,7 @@ func TestConstraintOfAnInterruptedRepairExpires(t *testing.T) {
 	}{
 		"interrupted":                 {&past.Repair{}, nil, true},
 		"noted as ended by a release": {&past.Repair{Ended: true}, nil, true},
-		"a person's":                  {nil, nil, false},
-		"a person's, after a repair":  {&past.Repair{Ended: true, Streams: true}, nil, false},
+		"a person's":                  {nil, nil, true},
 		"without a quorum":            {&past.Repair{}, func(_ *rejoinFixture, f *repairSurvey) { f.CIB.Quorum = false }, false},
 		"a person has taken it over": {&past.Repair{}, func(w *rejoinFixture, _ *repairSurvey) {
 			other, err := w.r.found.Instance.LockRejoin()
@@ -245,7 +245,7 @@ func TestRepairCountsItsAttempts(t *testing.T) {
 		w.requireDataUnchanged()
 		journal, err := r.journal.Read()
 		require.NoError(t, err)
-		return past.RepairsSince(journal, time.Time{})
+		return len(past.Repairs(journal))
 	}
 	require.Equal(t, 1, attempts(func(w *rejoinFixture) { w.tool("pg_basebackup", "exit 1") }))
 	require.Zero(t, attempts(func(w *rejoinFixture) {

@@ -64,7 +64,7 @@ func (r *repairer) lastingCloneFailure(ctx context.Context, found repairSurvey) 
 func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey) string {
 	failure := repair.LastFailure(found.Journal)
 	onlyRewind := found.plan.Way == diagnosis.ByRewind && found.plan.NoClone != ""
-	if failure == "" || !onlyRewind || !found.Stopped() || !found.Disk.Clean() {
+	if failure == "" || !onlyRewind || !found.Stopped() || found.Disk.NeedsRecovery() || found.plan.Unreplayed {
 		return ""
 	}
 	found.lock.release()

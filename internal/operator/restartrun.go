@@ -144,6 +144,9 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 // instance down if the command is killed later. If it is killed earlier, the constraint expires.
 func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) error {
 	clone := found.Resource.TopLevelName()
+	until := r.c.now().Add(haltWait + found.DCClockAhead(ctx))
+	forget := r.noteConstraint(ctx, r.s.Cluster, crm.CommandNote{Constraint: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until})
+	defer forget()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {
 		return err
 	}
@@ -151,10 +154,9 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 		return removeOnce(ctx, r.s.Cluster.CIB, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
 			func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
 	}})
-	ahead := found.DCClockAhead(ctx)
 	uninterrupted := context.WithoutCancel(ctx)
 	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
-	err := r.s.Cluster.BanForRestart(bounded, clone, node, r.c.now().Add(haltWait+ahead))
+	err := r.s.Cluster.BanForRestart(bounded, clone, node, until)
 	cancel()
 	if err == nil {
 		err = r.awaitHalted(ctx, found.Resource.Name, node)

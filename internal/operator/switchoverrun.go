@@ -16,6 +16,7 @@ import (
 const (
 	probeInterval = 200 * time.Millisecond // between two queries of PostgreSQL
 	quietWait     = 2 * time.Second        // how long Pacemaker must be idle after the constraint is removed; it reacts within a second
+	noteMargin    = 2 * time.Minute        // from the note of the constraint to its creation, at most
 )
 
 // mover executes the plan of a switchover.
@@ -45,6 +46,10 @@ func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView)
 func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()
+	// The pools are paused afterwards, so that they do not wait for the note. crm_resource counts the lifetime from its own start.
+	until := m.c.now().Add(m.v.lifetime + noteMargin)
+	forget := m.noteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Until: until})
+	defer forget()
 	if err := m.pausePools(ctx); err != nil {
 		m.v.Refused, m.v.Reason = true, err.Error()
 		return m.v.end(m.c, outcomeRefused)

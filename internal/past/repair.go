@@ -2,7 +2,8 @@ package past
 
 import (
 	"path/filepath"
-	"time"
+
+	"pgsqlms/internal/wal"
 )
 
 // RepairAction is the Action of journal entries for an automatic repair. Each repair writes two, and the second replaces
@@ -16,6 +17,9 @@ type Repair struct {
 	Streams bool   `json:"streams"`            // the standby streams again
 	Kept    string `json:"kept,omitempty"`     // where the old data are
 	OnlyWAL bool   `json:"only_wal,omitempty"` // Kept has only the diverged WAL, after a repair in place
+
+	Timeline   wal.Timeline `json:"timeline,omitempty"`    // of the primary; earlier releases name none
+	SourceLost bool         `json:"source_lost,omitempty"` // it has failed because the primary was gone
 }
 
 // RepairLock returns the path of the file that the repair process keeps locked as long as it lives. dir is the run-time
@@ -32,14 +36,4 @@ func Repairs(journal []Entry) (found []Entry) {
 		}
 	}
 	return found
-}
-
-// RepairsSince counts the repairs that began after moment.
-func RepairsSince(journal []Entry, moment time.Time) (n int) {
-	for _, e := range Repairs(journal) {
-		if e.Time.After(moment) {
-			n++
-		}
-	}
-	return n
 }

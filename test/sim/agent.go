@@ -40,7 +40,7 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 // runBackground is a process that the agent leaves.
 func (c *cluster) runBackground(p *machine.Process, argument string, environ []string) int {
 	if argument == metadata.RepairProcess {
-		c.repairStandby(p)
+		c.repairStandby(p, environ)
 		return 0
 	}
 	return c.runAction(p, argument, environ, io.Discard)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"time"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
@@ -35,7 +34,7 @@ type repairNode struct {
 	db      system.Postgres
 }
 
-func (c *cluster) repairStandby(p *machine.Process) {
+func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 	r := &repairNode{cluster: c, System: c.system(p), process: p, node: c.of(p.Node)}
 	r.db = r.Open(pg.Config{})
 	lock, err := r.Host.TryLock(past.RepairLock(past.DefaultRecentDir, c.resource))
@@ -43,8 +42,11 @@ func (c *cluster) repairStandby(p *machine.Process) {
 		return
 	}
 	defer lock.Close()
-	log := ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false)
-	operator.RepairOn(p.Context(), operator.RejoinSystem{Cluster: c.pacemaker.ForRejoin(p), Node: r}, r, log)
+	operator.RepairOn(p.Context(), operator.RepairSystem{
+		RejoinSystem: operator.RejoinSystem{Cluster: c.pacemaker.ForRejoin(p), Node: r}, Journal: r,
+		Log:     ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false),
+		Request: ocf.ParseRequest([]string{metadata.RepairProcess}, environ, c.world.Now()),
+	})
 }
 
 func (r *repairNode) Read() ([]past.Entry, error) {
@@ -80,7 +82,7 @@ func (r *repairNode) Lock(survey.Instance) (operator.RejoinWork, error) {
 	if err != nil {
 		return nil, errors.Join(rejoin.ErrRejoining, err)
 	}
-	return repairWork{r.data(), r.node, lock}, nil
+	return repairWork{r.data(), lock}, nil
 }
 
 // repairQueries implements operator.RejoinQueries. The primary always has room for a base backup.
@@ -102,18 +104,9 @@ func (repairQueries) CheckpointAt(context.Context, pg.Conninfo) error {
 // repairWork implements operator.RejoinWork and operator.InPlaceWork.
 type repairWork struct {
 	*postgres.Rejoin
-	node *node
 	lock io.Closer
 }
 
 func (w repairWork) Close()                        { _ = w.lock.Close() }
 func (w repairWork) InPlace() operator.InPlaceWork { return w }
 func (repairWork) Beside() *rejoin.Rejoin          { panic("the simulated repair works in place") }
-
-func (w repairWork) Clone(ctx context.Context, c pg.Conninfo, spaces rejoin.Tablespaces, fast bool, stall time.Duration, told rejoin.Progress) error {
-	err := w.Rejoin.Clone(ctx, c, spaces, fast, stall, told)
-	if err == nil {
-		w.node.lostData = true // the agent cannot tell a clone from a restored backup
-	}
-	return err
-}

@@ -17,9 +17,6 @@ import (
 	"pgsqlms/metadata"
 )
 
-// attemptWindow is the period in which the parameter repair_attempts counts repairs. The parameter's description names it.
-const attemptWindow = 24 * time.Hour
-
 // UnseenWait is how long a repair waits for nodes that may yet be found diverged, as after a power loss: the time for a
 // server to boot. It is bounded because commits may hang until this node streams again.
 const UnseenWait = 5 * time.Minute
@@ -42,9 +39,9 @@ type Verdict struct {
 func Judge(mode string, f Facts, now time.Time) Verdict {
 	plan, halfChanged := Assess(f.RejoinFacts, Options(f.RejoinFacts)), leftHalfChanged(f)
 	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, judgeCommits(f, plan)
-	tried, most := past.RepairsSince(f.Journal, now.Add(-attemptWindow)), survey.Parameters(f.Resource).RepairAttempts
+	byAttempts := judgeAttempts(f, plan.Way, survey.Parameters(f.Resource).RepairAttempts, now)
 	switch {
-	case mode == metadata.RepairOff, plan.Nothing, f.Source != "" && f.Source == f.Node:
+	case mode == metadata.RepairOff, plan.Nothing, followsWithDelay(f), f.Source != "" && f.Source == f.Node:
 		return Verdict{Final: true}
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
@@ -56,11 +53,10 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 		return Verdict{Final: true, Reason: plan.Problem}
 	case commits.Reason != "":
 		return commits
-	case !allows(mode, plan.Way, halfChanged):
+	case !allows(mode, plan.Way, halfChanged || leftInconsistent(f)):
 		return Verdict{Final: !plan.Curable, Reason: "pg_rewind cannot help (" + plan.WhyClone + "), and repair=rewind allows nothing else"}
-	case tried >= most && plan.Way != diagnosis.BySweep:
-		return Verdict{Final: true, Reason: fmt.Sprintf("%s=%d allows no further repair within 24 h%s",
-			metadata.RepairAttempts, most, lastTime(f.Journal))}
+	case byAttempts.Reason != "":
+		return byAttempts
 	}
 	if other := rejoinElsewhere(&f.Survey); other != "" {
 		return Verdict{Reason: "a rejoin of " + other + " is under way, or was interrupted"}
@@ -74,9 +70,15 @@ func Options(f survey.RejoinFacts) diagnosis.RejoinOptions {
 }
 
 // leftHalfChanged reports whether the last repair has begun to change the data in place, and has failed or was interrupted.
-func leftHalfChanged(f Facts) bool {
-	all := past.Repairs(f.Journal)
-	return f.DataDirState.Changed && len(all) > 0 && !all[len(all)-1].Repair.Streams
+func leftHalfChanged(f Facts) bool { return f.DataDirState.Changed && isUnfinished(f.Journal) }
+
+// leftInconsistent reports whether the last repair has made new data that have not become consistent.
+func leftInconsistent(f Facts) bool { return f.IsUnfinishedCopy() && isUnfinished(f.Journal) }
+
+// isUnfinished reports whether there was a repair, and the standby has not streamed at the end of the last one.
+func isUnfinished(journal []past.Entry) bool {
+	all := past.Repairs(journal)
+	return len(all) > 0 && !all[len(all)-1].Repair.Streams
 }
 
 // isJustified reports whether the data are proved to be diverged or lost, or only the remains of an interrupted repair
@@ -85,9 +87,9 @@ func isJustified(p Assessment, interrupted, halfChanged bool) bool {
 	return p.Proved || halfChanged || interrupted && p.Way == diagnosis.BySweep
 }
 
-// allows reports whether a value of the parameter repair allows a way. Only a new copy can finish half-changed data.
-func allows(mode string, way diagnosis.Way, halfChanged bool) bool {
-	return mode != metadata.RepairRewind || way != diagnosis.ByClone || halfChanged
+// allows reports whether a value of the parameter repair allows a way. Only a new copy can finish data that a repair has left unusable.
+func allows(mode string, way diagnosis.Way, leftUnusable bool) bool {
+	return mode != metadata.RepairRewind || way != diagnosis.ByClone || leftUnusable
 }
 
 // judgeCommits refuses to repair data that may hold acknowledged commits: finally if a risk is found, and for now if
@@ -142,23 +144,9 @@ func LastRunFailed(journal []past.Entry) bool {
 	return false
 }
 
-func lastTime(journal []past.Entry) string {
-	if why := LastFailure(journal); why != "" {
-		return "; the last time: " + why
-	}
-	return ""
-}
-
 // CanPutBack reports whether the last repair has left half-changed data, and a complete copy from before.
 func CanPutBack(f Facts) bool {
 	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.WayBack != ""
-}
-
-// OwnsConstraint reports whether the constraint that bans this node was left by an automatic repair, that is, the last
-// one did not bring the standby back. Release 54b205e recorded a repair as ended although it could not remove the constraint.
-func OwnsConstraint(f Facts) bool {
-	all := past.Repairs(f.Journal)
-	return len(all) > 0 && !all[len(all)-1].Repair.Streams && f.CIB.HasRejoin(f.Resource.Clone, f.Node)
 }
 
 // rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster does

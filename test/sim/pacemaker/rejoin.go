@@ -34,3 +34,15 @@ func (t tools) Cleanup(ctx context.Context, _, node string) error {
 func (t tools) SetRepairs(ctx context.Context, resource, node, value string) error {
 	return t.configure(ctx, "SetRepairs", node, setClusterProperty(crm.RepairsProperty(resource, node), value))
 }
+
+func (t tools) DeleteLocation(ctx context.Context, id string) error {
+	return t.configure(ctx, "DeleteLocation", id, deleteLocation(id))
+}
+
+func (t tools) WriteCommandNote(ctx context.Context, n crm.CommandNote) error {
+	return t.configure(ctx, "WriteCommandNote", n.Constraint, setClusterProperty(n.Name(), n.String()))
+}
+
+func (t tools) DeleteCommandNote(ctx context.Context, n crm.CommandNote) error {
+	return t.configure(ctx, "DeleteCommandNote", n.Constraint, setClusterProperty(n.Name(), ""))
+}

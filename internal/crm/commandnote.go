@@ -1,0 +1,78 @@
+package crm
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// CommandNote says that a constraint belongs to a command, so that the agents remove it when the command's node is lost. It is a
+// cluster property, which lasts as long as the constraint, and a private attribute of that node, which ends with its membership:
+//
+//	pgsqlms.command-cli-prefer-pgsqld-clone="node=n3 on=n2 until=1795271000"
+type CommandNote struct {
+	Constraint string    // the id
+	Node       string    // where the command runs
+	On         string    // the node that the constraint names
+	Until      time.Time // by when the constraint expires; zero if it does not
+}
+
+// commandNotePrefix begins the name of the property and of the attribute. No record's name has that dot.
+const commandNotePrefix = "pgsqlms.command-"
+
+// Name returns the name of the property and of the attribute.
+func (n CommandNote) Name() string { return commandNotePrefix + n.Constraint }
+
+// String returns the value of the property.
+func (n CommandNote) String() string {
+	text := "node=" + url.QueryEscape(n.Node) + " on=" + url.QueryEscape(n.On)
+	if !n.Until.IsZero() {
+		text += fmt.Sprintf(" until=%d", n.Until.Unix())
+	}
+	return text
+}
+
+// Describes reports whether a constraint is the command's. An administrator's crm_resource --move has the same id.
+func (n CommandNote) Describes(l Location) bool {
+	return l.ID == n.Constraint && l.Node == n.On && l.Until.IsZero() == n.Until.IsZero() && !l.Until.After(n.Until)
+}
+
+// CommandNotes returns the notes, ordered by their constraints. It leaves out those that it cannot read.
+func (c CIB) CommandNotes() (notes []CommandNote) {
+	for _, name := range slices.Sorted(maps.Keys(c.Properties)) {
+		id, isNote := strings.CutPrefix(name, commandNotePrefix)
+		fields, err := url.ParseQuery(strings.Join(strings.Fields(c.Properties[name]), "&"))
+		if !isNote || err != nil || fields.Get("node") == "" {
+			continue
+		}
+		note := CommandNote{Constraint: id, Node: fields.Get("node"), On: fields.Get("on")}
+		if seconds, err := strconv.ParseInt(fields.Get("until"), 10, 64); err == nil {
+			note.Until = time.Unix(seconds, 0)
+		}
+		notes = append(notes, note)
+	}
+	return notes
+}
+
+// WriteCommandNote sets the property. The attribute must be set before.
+func (c *Cluster) WriteCommandNote(ctx context.Context, n CommandNote) error {
+	return c.setClusterProperty(ctx, n.Name(), n.String())
+}
+
+// DeleteCommandNote deletes the property. A missing one is not an error.
+func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
+	return c.deleteClusterProperty(ctx, n.Name())
+}
+
+// DeleteLocation removes a location constraint. A missing one is not an error.
+func (c *Cluster) DeleteLocation(ctx context.Context, id string) error {
+	if err := checkXPathSafe(id); err != nil {
+		return err
+	}
+	return c.deleteConstraint(ctx, fmt.Sprintf("//constraints/rsc_location[@id='%s']", id))
+}

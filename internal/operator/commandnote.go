@@ -1,0 +1,41 @@
+package operator
+
+import (
+	"context"
+	"errors"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+)
+
+// noteWriter is what noteConstraint needs of Pacemaker.
+type noteWriter interface {
+	SetPrivate(ctx context.Context, node, name, value string) error
+	DeletePrivate(ctx context.Context, node, name string) error
+	WriteCommandNote(ctx context.Context, n crm.CommandNote) error
+	DeleteCommandNote(ctx context.Context, n crm.CommandNote) error
+}
+
+// noteConstraint says, before a constraint is created, that it is to end with this node. Call forget after its removal; if that has
+// failed, the agents remove it. The command goes on without the note, because it removes its constraint itself as a rule.
+func (r *runner) noteConstraint(ctx context.Context, cluster noteWriter, note crm.CommandNote) (forget func()) {
+	uninterrupted := context.WithoutCancel(ctx)
+	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
+	defer cancel()
+	err := cluster.SetPrivate(bounded, note.Node, note.Name(), note.String())
+	if err == nil {
+		err = cluster.WriteCommandNote(bounded, note)
+	}
+	if err != nil {
+		r.say("constraint %s will stay if this node is lost: %s", note.Constraint, console.FirstLine(err))
+	}
+	return func() {
+		bounded, cancel := context.WithTimeout(uninterrupted, constraintWait/2)
+		defer cancel()
+		var err error
+		if r.c.constraint.Load() == nil {
+			err = cluster.DeleteCommandNote(bounded, note)
+		}
+		_ = errors.Join(err, cluster.DeletePrivate(bounded, note.Node, note.Name())) // the agents remove a note without its attribute
+	}
+}

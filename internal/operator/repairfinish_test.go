@@ -1,0 +1,189 @@
+package operator
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/repair"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+func TestWhichRepairsUseUpTheAttempts(t *testing.T) {
+	now := time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+	failed := past.Repair{Way: "rewind", Ended: true, Timeline: 3}
+	for name, c := range map[string]struct {
+		repair   past.Repair
+		times    int
+		same     bool
+		age      time.Duration
+		do, over bool
+	}{
+		"different errors":         {failed, 3, false, time.Hour, false, true},
+		"an earlier primary's":     {past.Repair{Way: "rewind", Ended: true, Streams: true, Timeline: 2}, 5, false, time.Hour, true, false},
+		"the same error":           {failed, 3, true, 3 * time.Minute, true, false},
+		"the same error, just now": {failed, 3, true, time.Minute, false, false},
+		"interrupted":              {past.Repair{Way: "rewind", Timeline: 3}, 9, false, time.Second, true, false},
+		"interrupted ten times":    {past.Repair{Way: "rewind", Timeline: 3}, 10, false, time.Second, false, true},
+		"the source was lost":      {past.Repair{Way: "rewind", Ended: true, Timeline: 3, SourceLost: true}, 3, false, time.Second, true, false},
+	} {
+		found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) {
+			for n := range c.times {
+				e := attempt(now.Add(-c.age), c.repair)
+				if e.Text = "an error"; !c.same {
+					e.Text += fmt.Sprint(n)
+				}
+				f.Journal = append(f.Journal, e)
+			}
+		})
+		is := repair.Judge(metadata.RepairRewind, found.Facts, now)
+		assert.Equal(t, [2]bool{c.do, c.over}, [2]bool{is.Repair, is.Final}, "%s: %s", name, is.Reason)
+	}
+}
+
+func TestARepairNotesThatItHasLostItsSource(t *testing.T) {
+	w, r, found := newRepairFixture(t)
+	w.write("mon", w.promoted("n2"))
+	r.attempt(t.Context(), found)
+	journal, err := r.journal.Read()
+	require.NoError(t, err)
+	require.True(t, past.Repairs(journal)[0].Repair.SourceLost, w.out.String())
+}
+
+// The source was lost with WAL that the rewound data need. Only a new copy helps, which repair=rewind allows to finish its own work.
+func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
+	for name, unfinished := range map[string]func(*repairSurvey){
+		"not started": func(f *repairSurvey) { f.DataDirState.Labeled = true },
+		"started":     func(f *repairSurvey) { f.Disk.BackupStart = 0x1000028 },
+	} {
+		found := toRepair(t, metadata.RepairRewind, unfinished)
+		assert.Equal(t, diagnosis.ByClone, found.plan.Way, name)
+		assert.True(t, repair.Judge(metadata.RepairRewind, found.Facts, found.Taken).Final, "%s: a person has restored them", name)
+		found.Journal = []past.Entry{attempt(found.Taken, past.Repair{Way: "rewind", Ended: true, Timeline: 2})}
+		assert.True(t, repair.Judge(metadata.RepairRewind, found.Facts, found.Taken).Repair, name)
+	}
+}
+
+func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
+	standby := pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 2}, Minimum: at(2, 0x1742228)}
+	beforeCheckpoint := standby
+	beforeCheckpoint.Timeline = 1
+	for name, c := range map[string]struct {
+		control             pg.RejoinControl
+		unreplayed, recover bool
+	}{
+		"a standby":                      {standby, false, false},
+		"no checkpoint on its timeline":  {beforeCheckpoint, false, true},
+		"diverged WAL that was received": {standby, true, true},
+	} {
+		r, recovered := newRejoinFixture(t).r, false
+		r.node, r.v.Unreplayed = controlledNode{control: c.control}, c.unreplayed
+		require.NoError(t, r.readClean(t.Context()))
+		require.NoError(t, r.recover(t.Context(), func(context.Context) error { recovered = true; return nil }))
+		assert.Equal(t, c.recover, recovered, name)
+	}
+}
+
+// controlledNode has a pg_control, and nothing else.
+type controlledNode struct {
+	RejoinNode
+	RejoinQueries
+	control pg.RejoinControl
+}
+
+func (n controlledNode) Queries(survey.Instance) RejoinQueries { return n }
+
+func (n controlledNode) RejoinControl(context.Context) (pg.RejoinControl, error) {
+	return n.control, nil
+}
+
+func TestWhenFailuresAreCleared(t *testing.T) {
+	withoutPrimary := func(f *repairSurvey) { f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked }
+	canFollow := func(f *repairSurvey) { f.Upstream.Divergence = nil }
+	for name, c := range map[string]struct {
+		change func(*repairSurvey)
+		starts bool
+	}{
+		"diverged":             {func(*repairSurvey) {}, false},
+		"it can follow":        {canFollow, true},
+		"diverged, for a vote": {withoutPrimary, true},
+		"its WAL is removed":   {func(f *repairSurvey) { canFollow(f); f.Upstream.Cause = pg.CauseRemoved }, false},
+		"half changed":         {func(f *repairSurvey) { withoutPrimary(f); halfChanged(&f.RejoinFacts) }, false},
+		"not banned":           {func(f *repairSurvey) { canFollow(f); f.State.Counts = nil }, false},
+		"maintenance mode":     {func(f *repairSurvey) { canFollow(f); f.State.Maintenance = true }, false},
+		"no quorum":            {func(f *repairSurvey) { withoutPrimary(f); f.State.Quorum = false }, false},
+		"a silent primary":     {func(f *repairSurvey) { canFollow(f); f.FromErr = errSlow }, false},
+	} {
+		found := toRepair(t, metadata.RepairRewind, func(f *repairSurvey) {
+			f.State.Counts = []crm.FailureMargin{{Resource: "pgsqld", Node: "n1"}}
+			c.change(f)
+		})
+		w, r, _ := newRepairFixture(t)
+		for range 2 { // the second time is too early
+			r.withoutAttempt(t.Context(), found, repair.Verdict{Reason: "waits"})
+		}
+		calls, _ := os.ReadFile(filepath.Join(w.dir, "calls"))
+		assert.Equal(t, c.starts, strings.Count(string(calls), "crm_resource --cleanup") == 1, "%s: %s", name, calls)
+	}
+}
+
+// The data are not touched while an election would wait for this node.
+func TestAStandbyLeavesTheListFirst(t *testing.T) {
+	const needed, spare = " sync=n3:1:n1,n2", " sync=n3:1:n2"
+	w := newRejoinFixture(t)
+	w.r.found.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	kept, err := os.ReadFile(filepath.Join(w.dir, "kept"))
+	require.NoError(t, err)
+	require.Contains(t, string(kept), needed)
+	w.write("left", strings.Replace(string(kept), needed, spare, 1))
+	w.tool("cibadmin", `echo >> "$d/looks"; if [ $(wc -l < "$d/looks") -lt 3 ]; then cat "$d/kept"; else cat "$d/left"; fi`)
+	w.tool("pg_basebackup", `cp "$d/looks" "$d/looks-before"; exit 1`)
+	w.r.work, err = w.r.node.Lock(w.r.found.Instance)
+	require.NoError(t, err)
+	defer w.r.work.Close()
+	require.ErrorAs(t, w.r.rebuild(t.Context()), new(*pgrejoin.ToolError))
+	looks, err := os.ReadFile(filepath.Join(w.dir, "looks-before"))
+	require.NoError(t, err)
+	require.Len(t, looks, 3, w.out.String())
+
+	record := "serial=3 timeline=3 node=n3 from=2@0/1742228"
+	assert.True(t, electionNeeds(record+spare+needed, "n1", []string{"n2"}), "the old rule is still in the record")
+	assert.False(t, electionNeeds(record+" sync=n3:1:n1", "n1", nil), "no other standby can take its place")
+}
+
+func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
+	f := divergedFacts(t)
+	f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
+	for _, sent := range []bool{false, true} {
+		if f.Others["n3"] = primaryAt(at(3, 0x1742340)); sent {
+			f.Others["n3"] = primaryAt(at(3, 0x1742340), streamingAt("n1", 0x1742340))
+		}
+		streams, _ := f.Streams()
+		_, missing := f.StreamsAgain()
+		assert.Equal(t, [2]bool{sent, sent}, [2]bool{streams, missing == nil})
+	}
+}
+
+func TestACommandNotesItsConstraint(t *testing.T) {
+	const name = "pgsqlms.command-pgsqlms-rejoin-pgsqld-clone-on-n1"
+	w := newRejoinFixture(t)
+	w.tool("crm_attribute", "")
+	w.tool("pg_basebackup", "exit 1")
+	_, err := w.r.execute(t.Context())
+	require.NoError(t, err)
+	require.Regexp(t, `(?s)attrd_updater [^\n]*`+name+`.*-n `+name+` -v node=n1 on=n1\n.*cibadmin --create.*cibadmin --delete.*-n `+name+` -D`, w.calls())
+}
