@@ -177,13 +177,14 @@ var parameters = []Parameter{
 			`re-clones the node with pg_basebackup if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is disk space for the old data beside ` +
 			`the new data, unless repair_in_place is set. It never repairs a node that may hold acknowledged commits, such as a primary that ran without a standby: pgsqlms ` +
 			`status reports that as an error. repair_attempts limits how often it tries, and repair_keep how many old data directories stay. ` +
+			`With rewind or copy, the agent also clears the failures that keep PostgreSQL off a node whose data needs no repair. ` +
 			`true means rewind, and false means off.`,
 	},
 	{
 		Name: RepairAttempts, Type: TypeInteger, Default: "3",
-		Short: "With repair: the most repairs of one node in 24 hours",
-		Long: `At least 1. Repairs that have failed count, too. If a node needs more, the agent gives up, and the standby waits for ` +
-			`pgsqlms rejoin.`,
+		Short: "With repair: the most repairs of one node from one primary in 24 hours",
+		Long: `At least 1. Repairs that have failed count, too, but not one that has failed as the one before, was interrupted, or has lost ` +
+			`the primary. If a node needs more, the agent gives up, and the standby waits for pgsqlms rejoin, or for the next promotion.`,
 	},
 	{
 		Name: RepairKeep, Type: TypeInteger, Default: "2",

@@ -43,7 +43,7 @@ type actionFunc func(*agent, context.Context) (ocf.ExitCode, error)
 
 // actions are the actions that need the resource's parameters, by their OCF names.
 var actions = map[string]actionFunc{
-	metadata.Start:       (*agent).start,
+	metadata.Start:       (*agent).startOrRepair,
 	metadata.Stop:        (*agent).stop,
 	metadata.Monitor:     (*agent).monitor,
 	metadata.Promote:     (*agent).promote,

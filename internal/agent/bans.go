@@ -5,8 +5,11 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 )
 
 // recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded them are gone
@@ -32,6 +35,28 @@ func (a *agent) recallConstraints(ctx context.Context) {
 		}
 	}
 }
+
+// startOrRepair is the action start. If it fails, Pacemaker bans the node, so only a process that is left now can try again.
+func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
+	code, err := a.start(ctx)
+	if code != ocf.Success {
+		a.Divergence.AfterFailedStart(ctx)
+	}
+	return code, err
+}
+
+// takeUpLeftovers looks after what commands and repairs on other nodes have left behind.
+func (a *agent) takeUpLeftovers(ctx context.Context, status pg.Status) {
+	switch scores := a.Scores.Last(); {
+	case status.InRecovery:
+		a.Leftovers.MonitorStandby(ctx, status.Streams())
+	case a.Req.RolePromoted() && !system.Within(a.Host, a.Server.PromotedAt(), leftoversAfter):
+		a.Leftovers.MonitorPrimary(ctx, len(scores.Ready) >= len(scores.Nodes)-1)
+	}
+}
+
+// leftoversAfter is how long a new primary leaves them alone, while the clients return.
+const leftoversAfter = 2 * time.Second
 
 // staleBanAge is how long the CIB must have been unchanged before removeStaleBans reads it. A crashed primary's ban is meant to
 // have expired by then, and a failover is over.

@@ -77,6 +77,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	code, err := a.monitorRole(ctx, status)
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
+		a.takeUpLeftovers(ctx, status)
 		a.Delay.Publish(ctx, status.ApplyDelay)
 		if !a.Storage.IsStalled() {
 			a.Records.NoteHeld(ctx, status)

@@ -46,6 +46,16 @@ func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.Clust
 
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
 
+func (f *FakeCluster) DeleteLocation(_ context.Context, id string) error {
+	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool { return l.ID == id })
+	return f.Failing
+}
+
+func (f *FakeCluster) DeleteCommandNote(_ context.Context, n crm.CommandNote) error {
+	delete(f.Configuration.Properties, n.Name())
+	return f.Failing
+}
+
 func (f *FakeCluster) CountFailure(_ context.Context, node, resource string) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()

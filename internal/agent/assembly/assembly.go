@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
@@ -102,6 +103,7 @@ type Parts struct {
 	Site       *site.Follower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
+	Leftovers  *leftover.Finder
 }
 
 // Assemble opens the state file in RunDir, and builds the parts. The fields above State must be set.
@@ -181,5 +183,6 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,
 		a.Slots, a.List, a.Upstream, a.Divergence, a.Receiver, a.Voter, a.Restarts,
 	)
+	a.Leftovers = leftover.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, leftoverPart))
 	a.Primary = primary.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, view, a.Scores, a.Records, a.List, a.Ballots)
 }

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
@@ -56,6 +57,7 @@ type ActionState struct {
 	NodesState
 	DelayState
 	DemotedState
+	LeftoverState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -84,6 +86,7 @@ type (
 	NodesState      = nodes.State
 	DelayState      = delay.State
 	DemotedState    = demoted.State
+	LeftoverState   = leftover.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -111,6 +114,7 @@ func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState
 func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
 func delayPart(m *ActionState) *delay.State           { return &m.DelayState }
 func demotedPart(m *ActionState) *demoted.State       { return &m.DemotedState }
+func leftoverPart(m *ActionState) *leftover.State     { return &m.LeftoverState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.

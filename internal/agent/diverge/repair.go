@@ -29,6 +29,13 @@ func (j *Judge) startRepair(ctx context.Context) {
 	}
 }
 
+// AfterFailedStart starts the repair process, which has the start repeated if the data need no repair. One failed start bans the node.
+func (j *Judge) AfterFailedStart(ctx context.Context) {
+	ctx, cancel := j.req.FinalContext(ctx)
+	defer cancel()
+	j.startRepair(ctx)
+}
+
 // RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.
 func (j *Judge) RepairLost(ctx context.Context) {
 	st := j.state.Get()
@@ -54,7 +61,7 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 	defer cancel()
 	cib, err := j.crm.CIB(bounded)
 	if err != nil {
-		j.log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
+		j.log.Infof("it is not known whether a repair of this node was interrupted: %v", err) // the other nodes ask for another probe
 		return
 	}
 	if r, found := cib.Resource(j.req.Instance); found && cib.HasRejoin(r.Clone, j.req.Node()) {

@@ -1,0 +1,61 @@
+package leftover
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/internal/crm"
+)
+
+// Command counts the consecutive looks that have missed a part of what a running command has.
+type Command struct {
+	NoAttribute  int `json:"noAttribute,omitempty"`  // its node has rebooted, or attrd is behind the CIB
+	NoConstraint int `json:"noConstraint,omitempty"` // it was killed, and a person has cleared up; or it has yet to create that
+}
+
+// After so many looks the command has ended.
+const (
+	looksWithoutAttribute  = 2
+	looksWithoutConstraint = 24
+)
+
+// endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is not watched.
+func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, notes []crm.CommandNote) (failed error) {
+	before, watched := f.state.Get().Commands, map[string]Command{}
+	for _, note := range notes {
+		values, err := f.crm.PrivateOfAll(ctx, note.Name())
+		present := slices.ContainsFunc(cib.Locations, note.Describes)
+		c := before[note.Constraint]
+		c = Command{countIf(err == nil && values[note.Node] == "", c.NoAttribute), countIf(!present, c.NoConstraint)}
+		node, _ := s.Node(note.Node)
+		ended := !node.Online && s.Settled() || c.NoAttribute >= looksWithoutAttribute || c.NoConstraint >= looksWithoutConstraint
+		if ended {
+			err = f.end(ctx, note, present)
+		}
+		expired := present && !note.Until.IsZero() && f.host.Now().After(note.Until)
+		if failed = errors.Join(failed, err); err != nil || !ended && !expired {
+			watched[note.Constraint] = c
+		}
+	}
+	f.state.Update(func(st *State) { st.Commands = watched })
+	return failed
+}
+
+func countIf(again bool, count int) int {
+	if again {
+		return count + 1
+	}
+	return 0
+}
+
+// end removes a command's constraint, and then its note.
+func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) error {
+	if hasConstraint {
+		if err := f.crm.DeleteLocation(ctx, note.Constraint); err != nil {
+			return err
+		}
+		f.log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
+	}
+	return f.crm.DeleteCommandNote(ctx, note)
+}
