@@ -313,15 +313,17 @@ func (d *dataDir) commonCheckpoint(source *dataDir) *record {
 	return start
 }
 
-// rewindTo is the effect of pg_rewind. The WAL that the source has removed since their common checkpoint is missing afterwards.
+// rewindTo is the effect of pg_rewind. The WAL that the source has removed since their fork is missing afterwards.
 func (n *node) rewindTo(source *dataDir) {
-	start := n.data.commonCheckpoint(source)
+	start, shared, oldest := n.data.commonCheckpoint(source), source.wal.last(), n.data.wal.oldest
+	if first := n.data.wal.firstLacking(shared); first != nil {
+		shared = first.prev
+	}
 	n.data.copyOf(source, start)
-	n.data.rewound = true
+	n.data.rewound, n.data.wal.oldest = true, min(oldest, source.wal.oldest)
 	switch {
-	case start.begin < source.wal.oldest:
-		n.data.wal.truncate(start.index + 1)
-		n.data.wal.oldest = segmentStart(start.begin)
+	case shared.end < source.wal.oldest:
+		n.data.wal.truncate(shared.index + 1)
 	case n.cluster.config.BusyRewinds:
 		n.leaveOutLatestWAL(source)
 	}
