@@ -36,7 +36,7 @@ func processes() []process {
 		},
 		{
 			name:    background.FollowNewPrimary,
-			timeout: 2 * hold.Timeout,
+			timeout: hold.FollowerTimeout,
 			run:     func(a *agent, ctx context.Context) (ocf.ExitCode, error) { return a.Receiver.Follow(ctx) },
 		},
 		{

@@ -9,19 +9,22 @@ import (
 // A node that is to be promoted may lack WAL that another running node has. It can fetch that, and vote again. This is only a step
 // before an election: whoever is promoted has won by the WAL on its own disk.
 
+// littleWAL is how many bytes are fetched and replayed sooner than another node is promoted.
+const littleWAL = 64 << 20
+
 // CatchUp says from where a node is to fetch WAL, in order to win the election.
 type CatchUp struct {
 	Node string // empty if there is nothing to fetch
 	From Vote
 
-	// Optional means that From may be promoted as it is, and Node only has a higher priority.
+	// Optional means that From may be promoted as it is, and Node only has a higher priority, or is being promoted already.
 	Optional bool
 }
 
 func (c CatchUp) String() string {
 	why := "has more WAL and may not be the primary"
 	if c.Optional {
-		why = "has more WAL and a lower priority"
+		why = "has more WAL"
 	}
 	return StatusWaits.Text(fmt.Sprintf("%s to fetch WAL from %s, which %s: up to %s",
 		nameText(c.Node), nameText(c.From.Node), why, positionText(c.From.Position)))
@@ -31,7 +34,8 @@ func (c CatchUp) String() string {
 func (s Setup) mayBePrimary(node string) bool { return !containsName(s.NeverPrimary, node) }
 
 // CatchUp returns what the candidate should fetch. It should if it would win then, and the node with the most WAL may not be the
-// primary, or has a lower priority.
+// primary, or has a lower priority. A candidate whose promotion has begun also fetches a little WAL from any node, because a failed promotion
+// costs a restart. The notification lets it step aside before, but on a slow machine the votes come too late for that.
 func (q Question) CatchUp() CatchUp {
 	c, _ := q.catchUp()
 	return c
@@ -47,7 +51,7 @@ func (q Question) catchUp() (CatchUp, Outcome) {
 		return CatchUp{}, o
 	case forked || slices.Contains(o.Doubted, node): // the last primary with older data would then count as if it had lost nothing
 		return CatchUp{}, o
-	case c.Optional && q.Setup.Priority[node] <= q.Setup.Priority[c.From.Node]:
+	case c.Optional && q.Setup.Priority[node] <= q.Setup.Priority[c.From.Node] && !(q.Begun && c.From.Position.LSN < q.Candidate.Position.LSN+littleWAL):
 		return CatchUp{}, o
 	}
 	q.Candidate.Position, q.Candidate.History = c.From.Position, c.From.History

@@ -27,6 +27,9 @@ type Question struct {
 	// Waiting says when to wait for a node that still replays its WAL.
 	Waiting ReplayWait
 
+	// Begun means that Pacemaker has begun to promote the candidate. If another node wins now, this promotion fails.
+	Begun bool
+
 	Setup Setup
 }
 

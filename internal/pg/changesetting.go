@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/wal"
 )
 
@@ -21,7 +22,7 @@ func (c *Conn) ChangeSetting(ctx context.Context, name, value string) error {
 	if _, err := c.query(ctx, "SELECT pg_catalog.pg_reload_conf()"); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, settingWait)
+	ctx, cancel := command.WithTimeout(ctx, settingWait)
 	defer cancel()
 	for {
 		r, err := c.single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+")", 1)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
@@ -30,7 +31,7 @@ type endReader func(walfile.Dir, context.Context, wal.LSN) (wal.Position, error)
 
 // localEndBy is localEnd with the given reader.
 func (i *Instance) localEndBy(ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
-	ctx, cancel := context.WithTimeout(ctx, localEndWait)
+	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	end = known.End
 	if wal.SegmentSuffix(0, segmentBytes) == "" {

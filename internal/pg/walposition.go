@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/wal"
 )
 
@@ -91,7 +92,7 @@ const positionTimeout = 3 * time.Second
 // the replay position but never older, and its history shows which ancestor the position is on. replaying is zero if it could
 // not be queried.
 func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Position, err error) {
-	ctx, cancel := context.WithTimeout(ctx, positionTimeout)
+	ctx, cancel := command.WithTimeout(ctx, positionTimeout)
 	defer cancel()
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
 	alone := IsTooManyConnections(err) || IsNoPrivilege(err) || IsAuth(err)

@@ -89,7 +89,7 @@ func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
 
 // Read asks Pacemaker for the topology. With an error it returns Last.
 func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	saved, _ := r.host.CIBSaved()
 	var s crm.State

@@ -3,8 +3,6 @@ package outsider
 import (
 	"context"
 	"errors"
-	"fmt"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/nodestatus"
@@ -21,9 +19,6 @@ const (
 
 	// TrialTimeout bounds a trial.
 	TrialTimeout = 2 * time.Minute
-
-	// besideVotersTimeout bounds it if other standbys vote, too. They take their votes back after 10 s without a promotion.
-	besideVotersTimeout = 7 * time.Second
 
 	// trialPause is the least time between two trials.
 	trialPause = 5 * time.Second
@@ -42,8 +37,6 @@ type State struct {
 type Trial struct {
 	Job election.Fetch `json:"job"`
 	Own wal.Position   `json:"own"`
-
-	BesideVoters bool `json:"besideVoters,omitempty"`
 }
 
 // TrialResult is what the last trial has found.
@@ -60,15 +53,14 @@ func (f *Fetcher) Fetchable() bool {
 }
 
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
-// else the usual one. The first of votes is this node's.
-func (f *Fetcher) Try(ctx context.Context, votes []election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
-	me, holds := votes[0], slices.ContainsFunc(votes[1:], func(v election.Vote) bool { return !v.Witness && !v.Replays })
+// else the usual one.
+func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
 	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
 		return usual, nil
 	}
 	last := f.state.Get().TrialResult
 	if !system.Within(f.host, last.At, trialPause) {
-		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, holds} })
+		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position} })
 		err = f.launcher.Start(ctx, background.TryOutsiders)
 	}
 	if last.Failure == "" {
@@ -90,11 +82,7 @@ func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.Success, nil
 	}
 	result := TrialResult{From: before.Trial.Own.LSN}
-	began := time.Now()
 	_, err = f.scan(ctx, &scan{job: before.Trial.Job, own: before.Trial.Own})
-	if err == nil && before.Trial.BesideVoters && time.Since(began) > besideVotersTimeout {
-		err = fmt.Errorf("restore_command is too slow, expected all calls within %s: the other standbys' votes stand no longer", besideVotersTimeout)
-	}
 	if stalled := errors.Is(err, errFarAhead) && before.TrialResult.From == result.From; err != nil && !stalled {
 		result.Failure = err.Error()
 	}

@@ -59,7 +59,7 @@ func (v *View) IsOtherNodePromoted(ctx context.Context, self string) bool {
 // AwaitAttribute waits until a private attribute reads back as want. attrd acknowledges an update before it applies it, and until
 // then a vote from an earlier transition is visible.
 func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) error {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
 		value, ok, err := v.crm.Private(ctx, node, name)

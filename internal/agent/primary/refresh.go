@@ -20,6 +20,9 @@ import (
 // deferInterval is the longest monitor interval at which a monitor may leave its work to the next one.
 const deferInterval = 2 * time.Second
 
+// upkeepShare is the share of a monitor's remaining time for the scores, the record and the list.
+const upkeepShare = 0.8
+
 // DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
 // ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
 // score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
@@ -31,15 +34,17 @@ func (pm *Monitor) DefersWork() bool {
 // UpdateScoresRecordAndList updates the promotion scores of all nodes, the record and, with the parameter sync,
 // synchronous_standby_names. An error is only logged: the primary is still healthy.
 func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Status) {
-	wait := timing.MonitorQueryTimeout
-	// Two cases get more time. After a probe, no monitor follows as long as maintenance mode lasts. A change of the list runs
-	// seven programs in sequence, and commits wait for it.
-	if pm.req.Probe() || pm.records.KeepsList() {
-		wait = max(timing.MonitorQueryTimeout, min(timing.ProbeQueryTimeout, time.Until(pm.req.Deadline)/2))
-	}
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	// Three cases get all the time that can be spared. After a probe, no monitor follows as long as maintenance mode lasts. A change of
+	// the list runs seven programs in sequence, and commits wait for it. And on a slow machine the short time is never enough.
+	wait, cancel := timing.Patiently(ctx, upkeepShare)
 	defer cancel()
-	if err := pm.update(ctx, status); err != nil {
+	if !pm.req.Probe() && !pm.records.KeepsList() && !pm.scores.Last().UpkeepLate {
+		wait, cancel = context.WithTimeout(wait, timing.MonitorQueryTimeout)
+		defer cancel()
+	}
+	err := pm.update(wait, status)
+	pm.scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded))
+	if err != nil {
 		pm.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}
 }

@@ -26,7 +26,7 @@ func (rk *Keeper) Published(ctx context.Context) (map[string]election.Knowledge,
 
 // publishedOrReplaced is Published, and also returns the nodes whose attribute was written by another agent than they now run.
 func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var texts, versions map[string]string
 	var versionsErr error

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/recordfile"
@@ -36,8 +37,13 @@ func (rk *Keeper) StoredIfComplete() election.Stored {
 
 // Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied, so that
 // no monitor reads the disk. After an error, the result is what should have been stored.
-func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
-	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
+	return rk.store(command.WithPatience(ctx, 0), change)
+}
+
+// store is Store within the patience of ctx, for a step that fails without it.
+func (rk *Keeper) store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
+	ctx, cancel := command.WithTimeout(ctx, storeTimeout)
 	defer cancel()
 	var last error
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
@@ -70,12 +76,14 @@ func (rk *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) e
 // storeOrWarn is Store, but fails only with a managed list and sync_guard, which rely on the file. With the administrator's own
 // list an election is safe without it, as long as the CIB keeps the record.
 func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	s, err := rk.Store(ctx, change)
-	if err != nil && (!rk.KeepsList() || !rk.conf.SyncGuard) {
-		rk.log.Warnf("only the CIB keeps the promotion record here: %v", err)
-		return s, nil
+	if rk.KeepsList() && rk.conf.SyncGuard {
+		return rk.store(ctx, change)
 	}
-	return s, err
+	s, err := rk.Store(ctx, change)
+	if err != nil {
+		rk.log.Warnf("only the CIB keeps the promotion record here: %v", err)
+	}
+	return s, nil
 }
 
 // VoteWarning returns the node's status while it gives no vote that counts: it cannot store the record, or its data was replaced.

@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/shell"
@@ -31,7 +32,7 @@ func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
 
 // ReadBriefly is Read within the time that a standby's monitor allows for a query.
 func (rk *Keeper) ReadBriefly(ctx context.Context) (*election.Record, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	return rk.Read(ctx)
 }

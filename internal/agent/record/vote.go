@@ -29,7 +29,7 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	published := known[rk.req.Node()]
 	k := s.Knowledge(published.Unbroken)
 	if err == nil && k.String() != published.String() {
-		ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+		ctx, cancel := timing.ForQuery(ctx)
 		defer cancel()
 		err = rk.publish(ctx, k)
 	}
@@ -46,6 +46,8 @@ func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownA
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
 // with the end of its WAL, for whichever other node Pacemaker finally chooses.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
+	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
+	defer cancel()
 	t, self := rk.req.Transition(), rk.req.Node()
 	var candidates []string
 	switch {

@@ -84,7 +84,7 @@ func (k *Keeper) Yield(ctx context.Context, winner, self string) error {
 
 // Concede makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
 func (k *Keeper) Concede(ctx context.Context, winner, self string) error {
-	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	wait, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	scores, err := k.Read(wait, []string{winner, self})
 	loss := Outvoted

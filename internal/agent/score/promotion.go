@@ -18,7 +18,7 @@ import (
 // nodes. If the old primary's score were still the highest, the new one would be demoted at once. Only the constraint of a
 // move prevents that, and somebody may clear it meanwhile.
 func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []string) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var lowerErr error
 	err := parallel.Beside(
@@ -37,7 +37,7 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 
 // LowerOldPrimary is PreferSelf for a node whose promotion has failed. Its own score stays as that has left it.
 func (k *Keeper) LowerOldPrimary(ctx context.Context, self, old string, running []string) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := k.lowerOldPrimary(ctx, self, old, running); err != nil {
 		k.log.Infof("the old primary may keep its promotion score: %v", err)
@@ -75,7 +75,7 @@ func (k *Keeper) RetryPromotion(ctx context.Context, crashed bool) {
 	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
 	if err == nil && currentOf(scores, self).atLeast(least) && !anyOtherPromotable(scores, self) {

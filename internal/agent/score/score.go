@@ -45,7 +45,12 @@ type State struct {
 
 	// The standbys that streamed or caught up at the last monitor. When that changes, a node may have come back without its score.
 	Ready []string `json:"ready,omitempty"`
+
+	UpkeepLate bool `json:"upkeepLate,omitempty"` // the last monitor has run out of time for the scores or the record
 }
+
+// NoteUpkeep sets State.UpkeepLate.
+func (k *Keeper) NoteUpkeep(late bool) { k.state.Update(func(s *State) { s.UpkeepLate = late }) }
 
 // Last returns the nodes and scores that the primary's last monitor saw.
 func (k *Keeper) Last() State { return k.state.Get() }

@@ -18,7 +18,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 	if !changed && (!streams || sb.records.IsConfirmed(status.Receiver.Timeline)) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
 	record, err := sb.records.Read(ctx)
 	switch {

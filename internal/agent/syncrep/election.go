@@ -23,7 +23,7 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	if !sy.conf.MayPrefer() || sy.state.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := sy.crm.CIB(ctx)
 	if err == nil && len(cib.NodeNames) > 2 {

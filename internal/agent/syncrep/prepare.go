@@ -21,7 +21,7 @@ func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
 	if !sy.records.KeepsList() || !sy.req.Recurring() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
 	excluded := sy.excluded(ctx)
 	inputs := sy.conf.WantedList() + strings.Join(excluded, " ")

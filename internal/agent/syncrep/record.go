@@ -57,7 +57,7 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 	if len(stopped) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.ProbeQueryTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
 	status, err := sy.server.Status(ctx)
 	if err != nil || status.InRecovery {

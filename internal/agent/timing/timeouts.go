@@ -5,8 +5,8 @@ import (
 )
 
 const (
-	// AttrdTimeout bounds the wait for a private attribute of another node. attrd distributes them in milliseconds, so one that
-	// is missing after seconds has not been set.
+	// AttrdTimeout is the usual timeout of a query to Pacemaker, and bounds the wait for a private attribute of another node. attrd
+	// distributes them in milliseconds, so one that is missing after seconds has not been set.
 	AttrdTimeout = 2 * time.Second
 
 	// AttrdPollInterval is the pause between two queries to attrd. Each costs a short process.
@@ -39,6 +39,16 @@ const ConnectInterval = 50 * time.Millisecond
 
 // AnswerShare is the share of an action's time that PostgreSQL gets to answer. The rest is for finding out why it did not.
 const AnswerShare = 0.8
+
+// NotificationShare is the share of a notification's time that a vote may take: with the suggested timeouts, about as much as a
+// promotion has. The whole transition waits for it, also if attrd hangs for good.
+const NotificationShare = 0.45
+
+// DemotionShare is the same for what a demotion publishes. Clients cannot write meanwhile.
+const DemotionShare = 0.2
+
+// MonitorShare is the share of a monitor's remaining time for a step on which a later failover depends.
+const MonitorShare = 0.5
 
 // SilentPrimaryTimeout bounds the query to a primary that did not answer the previous monitor. While a monitor runs, no
 // notification of a failover begins on this node.

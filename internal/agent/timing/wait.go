@@ -3,6 +3,8 @@ package timing
 import (
 	"context"
 	"time"
+
+	"pgsqlms/internal/command"
 )
 
 // PollInterval is the pause between two checks that cost neither a process nor a connection.
@@ -25,6 +27,37 @@ func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)
 		select {
 		case <-ctx.Done():
 		case <-timer.C:
+		}
+	}
+}
+
+// ForQuery returns the context for a query to Pacemaker. Its timeout stretches in a step of Patiently.
+func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
+	return command.WithTimeout(ctx, AttrdTimeout)
+}
+
+// Patiently is Part for a step that must not fail for slowness. Its queries may take as long as the step.
+func Patiently(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		ctx = command.WithPatience(ctx, time.Until(deadline))
+	}
+	return Part(ctx, fraction)
+}
+
+// AwaitAttributes repeats a query to attrd until it is complete, or for AttrdTimeout. The last query begins after that time, so on a
+// slow machine, too, it sees what was set before. It returns that query's error, or that of an earlier one which has timed out.
+func AwaitAttributes(ctx context.Context, query func(ctx context.Context, last bool) (complete bool, err error)) error {
+	for end := time.Now().Add(AttrdTimeout); ; {
+		last := time.Now().After(end)
+		bounded, cancel := ForQuery(ctx)
+		complete, err := query(bounded, last)
+		timedOut := bounded.Err() != nil
+		cancel()
+		if complete && err == nil || last || timedOut {
+			return err
+		}
+		if err := command.Pause(ctx, AttrdPollInterval); err != nil {
+			return err
 		}
 	}
 }

@@ -3,19 +3,16 @@ package vote
 import (
 	"context"
 	"time"
+
+	"pgsqlms/internal/agent/timing"
 )
 
 // A candidate whose attrd hangs can neither read votes nor give up its promotion score, so Pacemaker would choose it again and
 // again. It therefore bans itself by a location constraint, which needs no attrd. Its monitor removes the constraint as soon
 // as attrd answers.
 
-const (
-	// banDuration is how long the constraint lasts if nobody removes it.
-	banDuration = 10 * time.Minute
-
-	// attrdCheckTimeout bounds a monitor's check whether attrd answers again.
-	attrdCheckTimeout = 300 * time.Millisecond
-)
+// banDuration is how long the constraint lasts if nobody removes it.
+const banDuration = 10 * time.Minute
 
 // banPromotion creates the constraint that keeps the promoted role from this node. A primary that Pacemaker takes for a standby needs
 // no votes to be promoted again, and gets none.
@@ -48,12 +45,12 @@ func (v *Voter) AllowPromotion(ctx context.Context) {
 	if clone == "" {
 		return
 	}
-	wait, cancel := context.WithTimeout(ctx, attrdCheckTimeout)
+	wait, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
 	if !v.ballots.AttrdAnswers(wait) {
 		return
 	}
-	ctx, cancelLast := v.req.FinalContext(ctx)
+	ctx, cancelLast := timing.Part(ctx, timing.MonitorShare)
 	defer cancelLast()
 	if err := v.crm.AllowPromotion(ctx, clone, v.req.Node()); err != nil {
 		v.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)

@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -24,6 +25,8 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	if v.req.Transition().Kind == election.Switchover {
 		return noted
 	}
+	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
+	defer cancel()
 	return errors.Join(noted, parallel.Beside(func() { v.cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
+	"pgsqlms/metadata"
 )
 
 // elect counts the votes of the nodes that run an instance. The node with the most WAL of the cluster's own history wins. The
@@ -63,6 +64,7 @@ func (v *Voter) question(
 	q = election.Question{
 		Candidate: me, Others: slices.Concat(e.votes, e.offline), Record: v.list.RecordForElection(ctx, me.Node, record),
 		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.conf.SyncGuard, Waiting: v.conf.ReplayWait(),
+		Begun: v.req.Action == metadata.Promote,
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
 		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, e.votesWith(me)) {
@@ -83,7 +85,7 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 	if s.Outsiders, err = v.outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := v.crm.CIB(ctx)
 	if err != nil {

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/topology"
@@ -37,6 +38,7 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	if v.conf.RemotePrimary != "" {
 		return result, nil
 	}
+	ctx = command.WithPatience(ctx, v.req.Timeout)
 	self, err := v.req.NodeName(ctx)
 	if err != nil {
 		return result, err
@@ -140,7 +142,7 @@ func (v *Voter) nominateAmong(
 		n, err = v.ballots.NominateWithOfflineVotes(ctx, vacancy, n)
 	}
 	if n.Node == "" {
-		notice, untried := v.outsiders.Try(ctx, vacancy.Votes, n.Outcome, ballot.WaitingNotice(ctx, v.crm, vacancy, n))
+		notice, untried := v.outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.crm, vacancy, n))
 		return Nomination{Waiting: notice}, errors.Join(err, untried, v.list.OutrankLostPrimary(ctx, vacancy))
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)

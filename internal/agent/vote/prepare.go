@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
@@ -12,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/switchover"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
@@ -20,6 +20,7 @@ import (
 // Prepare refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
 // begun.
 func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
+	ctx = command.WithPatience(ctx, v.req.Timeout)
 	if !v.req.Notify.Present() {
 		if v.req.Node() != "" { // Pacemaker calls without lists: notify is off
 			value, _ := v.req.Meta("notify")
@@ -97,11 +98,8 @@ func (v *Voter) checkManualPromotion(status pg.Status) error {
 // ownVoteShare is the share of a promotion's time that the instance gets to find the end of its WAL.
 const ownVoteShare = 0.5
 
-// ownVoteRetryTimeout is how long other errors count as transient, and ownVoteInterval is the pause between two attempts.
-const (
-	ownVoteRetryTimeout = 5 * timing.AttrdTimeout
-	ownVoteInterval     = timing.ConnectInterval
-)
+// ownVoteInterval is the pause between two attempts.
+const ownVoteInterval = timing.ConnectInterval
 
 // awaitOwnVote renews the hold, and returns the candidate's vote and the record. It waits for an instance that still replays
 // its local WAL. It also retries errors: a promotion without its own vote suspends the scores of all nodes, and one slow
@@ -113,7 +111,6 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	wait, cancel := timing.Part(ctx, ownVoteShare)
 	defer cancel()
 	var last error
-	var failing time.Time // when the errors began
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
 		if me, r, last = v.ballots.OwnVote(ctx, self); last == nil && me.Replays {
 			last = ballot.ErrReplaying
@@ -122,13 +119,8 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 		case last == nil:
 			return true, nil
 		case errors.Is(last, ballot.ErrReplaying):
-			failing = time.Time{}
 			return false, nil
 		case errors.Is(last, election.ErrRecord):
-			return false, last
-		case failing.IsZero():
-			failing = time.Now()
-		case time.Since(failing) > ownVoteRetryTimeout:
 			return false, last
 		}
 		v.log.Infof("this node cannot tell yet how much WAL it holds: %v", last)

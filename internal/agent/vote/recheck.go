@@ -121,7 +121,7 @@ func lastPrimaryVoted(record *election.Record, me election.Vote, votes []electio
 
 // sentByStandby reports whether the server to which this standby is connected is a standby itself, which only passes on WAL.
 func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	standby, err := v.db.SenderIsStandby(ctx, address)
 	if err != nil {

@@ -15,7 +15,7 @@ const takeoverSkip wal.Timeline = 10
 // skipForTakeover returns the last timeline number that a promotion without a record skips. last is the highest one that is known
 // to be in use. Without an answer it skips as for a takeover, which costs nothing but numbers.
 func (v *Voter) skipForTakeover(ctx context.Context, self string, last wal.Timeline) wal.Timeline {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if _, announced, err := v.crm.Private(ctx, self, crm.TakeoverAttribute(v.req.Instance)); err == nil && !announced {
 		return last

@@ -52,7 +52,7 @@ func (v *Voter) clockTermIf(needed bool) election.Term {
 
 // databaseNodes returns the nodes that may run an instance. Without the CIB it returns Pacemaker's list, which also has those without data.
 func (v *Voter) databaseNodes(ctx context.Context) []string {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := v.crm.CIB(ctx)
 	if err != nil {

@@ -34,7 +34,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
 	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
 	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
-	if e.attrdHangs() && ctx.Err() == nil { // otherwise the action's time is over
+	if e.attrdHangs() {
 		v.banPromotion(ctx)
 	}
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {

@@ -43,7 +43,7 @@ var errBusy = errors.New("the WAL receiver could not be halted: it is never idle
 // HaltReceiver keeps a standby from acknowledging any more WAL until ResumeReceiver. It returns false if the startup process is
 // still replaying: that requests no receiver before the end of the WAL, so there is nothing to halt yet.
 func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
-	ctx, cancel := context.WithTimeout(ctx, haltWait)
+	ctx, cancel := command.WithTimeout(ctx, haltWait)
 	defer cancel()
 	ended := false
 	for began := time.Now(); ; {
@@ -61,7 +61,7 @@ func (t *Table) HaltReceiver(ctx context.Context) (halted bool, err error) {
 		if err == nil {
 			err = command.Pause(ctx, time.Millisecond)
 		}
-		if err != nil && r.receiver == 0 {
+		if r.receiver == 0 && (err != nil || time.Since(began) > haltWait) {
 			return false, nil // it is still replaying
 		}
 		if err != nil {

@@ -145,7 +145,7 @@ func (b *Box) readAnswers(ctx context.Context, self string, running []string) (v
 	if request == "" {
 		return nil, nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	answers, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
@@ -178,7 +178,7 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby && !b.isFormerPrimary(ctx) {
 		return
 	}
-	wait, cancelWait := context.WithTimeout(ctx, timing.AttrdTimeout)
+	wait, cancelWait := timing.ForQuery(ctx)
 	defer cancelWait()
 	request, requested, err := b.crm.Private(wait, self, b.req.Attribute(attrLSNRequest))
 	if err != nil || !requested {
@@ -244,7 +244,7 @@ func (b *Box) ClearOfflineLSN(ctx context.Context) {
 	if !b.state.Get().OfflineLSNPublished {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := b.crm.DeletePrivate(ctx, b.req.Node(), b.req.Attribute(attrOfflineLSN)); err != nil {
 		b.log.Infof("what this node said of its WAL could not be taken back: %v", err)

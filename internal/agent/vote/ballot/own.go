@@ -24,7 +24,7 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 	var s pg.WALPosition
 	err := parallel.Beside(
 		func() {
-			wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
 			if record, recordErr = b.records.Read(wait); recordErr == nil {
 				knowledge, recordErr = b.records.StoreVote(ctx, record, b.candidates()...)

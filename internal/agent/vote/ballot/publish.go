@@ -14,7 +14,7 @@ import (
 
 // PublishVote writes the ballot and then the position, so that a node which sees the position also sees its ballot.
 func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if v.Replays {
 		b.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))

@@ -25,26 +25,17 @@ var (
 // Votes waits for the votes of the given nodes. A node without a vote counts as absent, but an attrd that does not answer is
 // an error.
 func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, error) {
-	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
 	var found map[string]election.Vote
 	var missing map[string]error
-	readErr := ErrNoAnswer
-	partialFrom := time.Now().Add(timing.AttrdTimeout * 3 / 4) // from then on an incomplete set of votes is read, too
-	_ = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
-		f, m, err := b.readVotes(wait, others, time.Now().Before(partialFrom))
-		if err == nil {
-			found, missing, readErr = f, m, nil
-		} else if wait.Err() == nil {
-			readErr = err
-		}
-		return readErr == nil && len(missing) == 0, nil
+	err := timing.AwaitAttributes(ctx, func(ctx context.Context, last bool) (_ bool, err error) {
+		found, missing, err = b.readVotes(ctx, others, !last)
+		return len(missing) == 0, err
 	})
-	if errors.Is(readErr, ErrNoAnswer) {
-		readErr = fmt.Errorf("%w within %s", readErr, timing.AttrdTimeout)
+	if errors.Is(err, context.DeadlineExceeded) {
+		return nil, fmt.Errorf("%w: %w", ErrNoAnswer, err)
 	}
-	if readErr != nil {
-		return nil, readErr
+	if err != nil {
+		return nil, err
 	}
 	for _, node := range others {
 		if why, ok := missing[node]; ok {
@@ -64,7 +55,7 @@ const earlyVotesTimeout = 800 * time.Millisecond
 // EarlyVotes waits briefly for the votes of all given nodes. If one is still missing then, it returns none.
 func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	began := time.Now()
-	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	wait, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
 		found, missing, err := b.readVotes(wait, nodes, true)
@@ -78,7 +69,7 @@ func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.
 
 // PresentVotes returns the votes that are published now.
 func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	found, _, err := b.readVotes(ctx, nodes, false)
 	return inOrder(nodes, found), err
@@ -87,7 +78,7 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 // StillPublished reports whether all votes are still published unchanged. It reads their two attributes at the same time: a vote that
 // is just being replaced or withdrawn differs in one of them, or has not changed yet.
 func (b *Box) StillPublished(ctx context.Context, votes []election.Vote) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var positions, ballots map[string]string
 	var ballotsErr error
@@ -109,7 +100,7 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 	if len(nodes) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
 	for _, node := range nodes {

@@ -15,7 +15,7 @@ import (
 // PublishShutdownLSN publishes where this demoted primary's WAL ended. A failure is only logged, since it must not fail the
 // demotion: a candidate without that proof cancels the switchover.
 func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.Part(ctx, timing.DemotionShare)
 	defer cancel()
 	self, err := b.req.NodeName(ctx)
 	if err == nil {
@@ -48,7 +48,7 @@ func ShutdownLSNOf(control pg.ControlData) wal.Position {
 // ClearShutdownLSN deletes the shutdown LSN of an earlier demotion, which a primary's monitors do only after a while. A
 // candidate at that position would believe that it has all WAL that was written since.
 func (b *Box) ClearShutdownLSN(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	self, err := b.req.NodeName(ctx)
 	if err == nil {
@@ -66,7 +66,7 @@ func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool,
 
 // ShutdownLSNs returns the shutdown LSNs of all old primaries that were stopped cleanly. One that crashed has none.
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrShutdown))
 	ends := map[string]wal.Position{}
@@ -84,7 +84,7 @@ func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node s
 	if v.Record == nil {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	end, found, err := b.ShutdownLSN(ctx, v.Record.Node)
 	if err != nil || !found {

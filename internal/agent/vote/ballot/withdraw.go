@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 )
 
 // Withdraw deletes this node's vote, and reports whether it could: a stopped instance cannot be promoted, and must not be
@@ -21,7 +22,7 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	if self == "" {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
+	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
 	err := parallel.Each([][]string{{attrVote, attrBallot}, {judge.AttrMisses}}, func(names []string) error {
 		for _, name := range names { // a vote without its ballot would pass for PAF's

@@ -27,8 +27,8 @@ import (
 )
 
 const (
-	// Timeout bounds one attempt, so that the votes of the other nodes still stand after it. The next one goes on where it has ended.
-	Timeout = hold.Timeout * 6 / 10
+	// attemptShare is the share of the remaining time that one attempt may take. The next one goes on where it has ended.
+	attemptShare = 0.5
 
 	// fetchShare is the share of an attempt that fetching may take.
 	fetchShare = 0.7
@@ -109,7 +109,7 @@ func (r *Runner) fetch(ctx context.Context, from election.Vote) error {
 	return nil
 }
 
-// Run fetches WAL and has it replayed, within Timeout unless it restarts the standby. What was fetched before an error is replayed,
+// Run fetches WAL and has it replayed. What was fetched before an error is replayed,
 // too. The WAL receiver is halted afterwards, unless the replay has to go on.
 func (r *Runner) Run(ctx context.Context, job Job) error {
 	err := r.attempt(ctx, job)
@@ -127,7 +127,7 @@ func (r *Runner) Run(ctx context.Context, job Job) error {
 }
 
 func (r *Runner) attempt(ctx context.Context, job Job) (fetchErr error) {
-	wait, cancel := context.WithTimeout(ctx, Timeout)
+	wait, cancel := timing.Part(ctx, attemptShare)
 	defer cancel()
 	if job.Fetch != nil {
 		fetching, cancel := timing.Part(wait, fetchShare)

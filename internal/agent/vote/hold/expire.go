@@ -4,24 +4,20 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 )
 
-// expire handles a hold that has run out without a new primary. It extends the hold while a promotion is in progress. Otherwise
+// expire handles a hold that has run out without a new primary. It extends the hold while a promotion is under way. Otherwise
 // it withdraws the vote, and then ends the hold if that is safe. It leaves the hold of a later vote alone.
 func (h *Holder) expire(own Marker) {
-	ctx := context.Background() // the follower's has ended, and each step has its own timeout
-	if !h.isCurrent(own) {
+	ctx := command.WithPatience(context.Background(), Timeout) // the follower's has ended, and each step has its own timeout
+	if !h.isCurrent(own) || h.extendForPromotion(ctx, own) {
 		return
 	}
-	if h.promotionInProgress(ctx, own.Renewals) {
-		own.Since, own.Renewals = h.host.Now(), own.Renewals+1
-		if h.handle(ctx, own.state(), own, promotionContinues).stored {
-			return
-		}
-	}
-	h.log.Infof("there is no new primary within %s of this node's vote: the vote is taken back", Timeout)
+	h.log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: the vote is taken back", Timeout)
 	h.ballots.Withdraw(ctx)
 	time.Sleep(withdrawalDelay)
 	if s, m := h.read(); h.isCurrent(own) {
@@ -29,26 +25,69 @@ func (h *Holder) expire(own Marker) {
 	}
 }
 
-// promotionInProgress reports whether the record shows that another node's promotion has begun and not ended: the new primary
-// may have much to replay. For a minute it is enough that the promotion began after this node's vote. After that, or without a
-// vote, Pacemaker must show that node as promoted or promoting.
-func (h *Holder) promotionInProgress(ctx context.Context, renewals int) bool {
+// extendForPromotion extends a hold if a promotion is under way. It also returns true if another process has replaced the hold meanwhile.
+func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
+	underWay := h.promotionUnderWay(ctx, m)
+	if !h.isCurrent(m) {
+		return true
+	}
+	m.Since, m.Renewals = h.host.Now(), m.Renewals+1
+	return underWay && h.handle(ctx, m.state(), m, promotionContinues).stored
+}
+
+// promotionUnderWay reports whether the promotion for which this node has voted may still come to an end. Any time can pass before it
+// begins, and the new primary may have much to replay after that.
+//
+// For a minute it is enough that the record shows another node's promotion from after this node's vote, or that Pacemaker does not
+// answer. Otherwise Pacemaker must show that promotion, or be about to begin one.
+func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
+	if m.Renewals >= maxRenewalsWhileBusy {
+		return false
+	}
+	begun, afterVote := h.begunPromotion(ctx)
+	if afterVote && m.Renewals < maxRenewals {
+		return true
+	}
+	query, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	s, err := h.crm.State(query)
+	if i, found := s.On(h.req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
+		return true
+	}
+	if m.state() != Held {
+		return false
+	}
+	due := false
+	if err == nil {
+		due, err = h.promotionDue(ctx, s)
+	}
+	return (due || err != nil) && m.Renewals < maxRenewals || due && len(s.UnderWay("")) > 0
+}
+
+// begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether that was after this
+// node's vote.
+func (h *Holder) begunPromotion(ctx context.Context) (node string, afterVote bool) {
 	record, err := h.records.ReadBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || renewals >= maxRenewalsWhilePromoted {
-		return false
+	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.req.Node() {
+		return "", false
 	}
-	node := record.Next[len(record.Next)-1].Rule.Primary
-	if node == h.req.Node() {
-		return false
+	votes, _ := h.ballots.PresentVotes(ctx, []string{h.req.Node()})
+	return record.LastToldToPromote(), len(votes) > 0 && record.Serial > votes[0].Serial
+}
+
+// promotionDue reports whether Pacemaker has no primary, and can promote a running standby.
+func (h *Holder) promotionDue(ctx context.Context, s crm.State) (bool, error) {
+	if !s.Quorum || s.Maintenance || len(s.Primaries(h.req.Instance)) > 0 {
+		return false, nil
 	}
-	if renewals < maxRenewals {
-		if votes, _ := h.ballots.PresentVotes(ctx, []string{h.req.Node()}); len(votes) > 0 && record.Serial > votes[0].Serial {
-			return true
+	var running []string
+	for _, n := range s.Nodes {
+		if _, runs := s.On(h.req.Instance, n.Name); runs {
+			running = append(running, n.Name)
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	state, _ := h.crm.State(ctx)
-	i, found := state.On(h.req.Instance, node)
-	return found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting)
+	scores, err := h.crm.Scores(ctx, h.req.Instance, running)
+	return score.AnyPromotable(scores), err
 }

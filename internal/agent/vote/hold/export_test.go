@@ -3,8 +3,8 @@ package hold
 import "context"
 
 const (
-	MaxRenewals              = maxRenewals
-	MaxRenewalsWhilePromoted = maxRenewalsWhilePromoted
+	MaxRenewals          = maxRenewals
+	MaxRenewalsWhileBusy = maxRenewalsWhileBusy
 )
 
 func (h *Holder) Expire(own Marker) { h.expire(own) }

@@ -46,9 +46,11 @@ func New(
 }
 
 const (
-	// Timeout is how long a vote stands without a new primary. It must exceed the time from the votes until the candidate has
-	// written the record: mostly a second or two, and a few times timing.AttrdTimeout if attrd is slow.
+	// Timeout is how long a vote stands before the follower checks whether its promotion is still under way. Most take a second or two.
 	Timeout = 10 * time.Second
+
+	// FollowerTimeout bounds the follower: a hold, and the queries at its end, each of which may take as long.
+	FollowerTimeout = 12 * Timeout
 
 	// FreshFor is how long a hold counts as recent: a promotion that begins by then need not renew it.
 	FreshFor = Timeout / 2
@@ -57,10 +59,10 @@ const (
 	// begun by then.
 	withdrawalDelay = Timeout / 5
 
-	// maxRenewals bounds the wait for a promotion that has begun. maxRenewalsWhilePromoted bounds that for a promotion which
-	// Pacemaker has not given up, and which goes on as long as its replay makes progress.
-	maxRenewals              = 5
-	maxRenewalsWhilePromoted = int(24 * time.Hour / Timeout)
+	// maxRenewals bounds the wait for a promotion of which Pacemaker shows no action. maxRenewalsWhileBusy bounds it otherwise: a
+	// promotion goes on as long as its replay makes progress.
+	maxRenewals          = 5
+	maxRenewalsWhileBusy = int(24 * time.Hour / Timeout)
 )
 
 // HaltForVote makes this standby acknowledge no more WAL, and returns an error if it cannot. A primary has no receiver to halt,

@@ -69,7 +69,7 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 		"a long action":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Pending: crm.Promoting}, true},
 		"a long replay":      {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted}, true},
 		"one that failed":    {" next=c:0:2@0/1F4", hold.MaxRenewals, crm.Instance{Role: crm.RolePromoted, Failed: true}, false},
-		"one without an end": {" next=c:0:2@0/1F4", hold.MaxRenewalsWhilePromoted, crm.Instance{Role: crm.RolePromoted}, false},
+		"one without an end": {" next=c:0:2@0/1F4", hold.MaxRenewalsWhileBusy, crm.Instance{Role: crm.RolePromoted}, false},
 		"its own":            {" next=b:0:2@0/1F4", 0, crm.Instance{}, false},
 		"none begun":         {"", 0, crm.Instance{}, false},
 	} {

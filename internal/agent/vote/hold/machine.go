@@ -49,7 +49,7 @@ const (
 	haltUnverified     // the same, and it has not seen the receiver halted for a while
 	holdChanged        // another process has ended or replaced the follower's hold
 	unsafeToResume     // the receiver could acknowledge WAL that this node does not have, or to the wrong primary
-	promotionContinues // the hold has run out, but another node's promotion is still in progress
+	promotionContinues // the hold has run out, but its promotion is still under way
 	expired            // the hold has run out, and the vote is withdrawn
 	foundOverdue       // a monitor finds a hold that its follower should have ended
 	monitored          // a monitor of the running standby

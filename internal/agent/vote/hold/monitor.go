@@ -7,10 +7,14 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// ReleaseOverdue ends a hold whose follower has failed to, if that is safe. Every monitor calls it, also that of an instance
-// which does not answer.
+// ReleaseOverdue ends a hold whose follower has failed to, if that is safe and no promotion is under way. Every monitor calls it, also
+// that of an instance which does not answer.
 func (h *Holder) ReleaseOverdue(ctx context.Context) {
-	if s, m := h.read(); m.overdue(h.host) && h.handle(ctx, s, m, foundOverdue).released {
+	s, m := h.read()
+	if !m.overdue(h.host) || s == Held && h.extendForPromotion(ctx, m) {
+		return
+	}
+	if h.handle(ctx, s, m, foundOverdue).released {
 		h.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
+	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
 	State(ctx context.Context) (crm.State, error)
 }
 

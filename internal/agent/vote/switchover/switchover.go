@@ -83,20 +83,12 @@ func (p *Prover) awaitShutdownLSN(
 	if verdict = election.Compare(me.Position, old.End); verdict != election.Unknown {
 		return old.End, verdict, nil
 	}
-	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
-	var last error
-	err = timing.Poll(wait, timing.AttrdPollInterval, func() (bool, error) {
-		var ok bool
-		if end, ok, last = p.ballots.ShutdownLSN(wait, old.Node); last != nil || !ok {
-			return false, nil
+	err = timing.AwaitAttributes(ctx, func(ctx context.Context, _ bool) (published bool, err error) {
+		if end, published, err = p.ballots.ShutdownLSN(ctx, old.Node); published {
+			verdict = election.Compare(me.Position, end)
 		}
-		verdict = election.Compare(me.Position, end)
-		return verdict != election.Unknown, nil
+		return verdict != election.Unknown, err
 	})
-	if last != nil {
-		err = last
-	}
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = nil // the refusal names the timeout
 	}
@@ -114,7 +106,7 @@ func (p *Prover) checkShutdownCheckpoint(ctx context.Context, me election.Vote, 
 		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
 	}
 	complete, err := p.db.EndsWithShutdown(ctx, me.Position)
-	wait, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	wait, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if vote, ok, _ := p.ballots.VotePosition(wait, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
 		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote)))
@@ -130,7 +122,7 @@ func (p *Prover) checkShutdownCheckpoint(ctx context.Context, me election.Vote, 
 // expectPAF returns an error if a node may run this agent, whose shutdown LSN is then late. The candidate's last record may be the
 // checkpoint of an earlier shutdown, even its own.
 func (p *Prover) expectPAF(ctx context.Context, node string) error {
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	attribute := crm.VersionAttribute(p.req.Instance)
 	_, found, err := p.crm.Private(ctx, node, attribute)
