@@ -26,7 +26,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return a.stopHung(ctx)
 	}
 	undemoted := a.isUndemotedPrimary()
-	if err := a.Server.Stop(ctx); err != nil {
+	if err := parallel.Beside(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Server.Stop(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")
@@ -78,7 +78,7 @@ func (a *agent) withdraw(ctx context.Context) {
 
 // stopHung kills an instance whose storage hangs.
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
-	if err := a.Storage.Kill(ctx); err != nil {
+	if err := parallel.Beside(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Storage.Kill(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	a.withdraw(ctx)

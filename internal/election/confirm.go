@@ -11,7 +11,8 @@ import (
 // Peer is what a primary knows about another node.
 type Peer struct {
 	Node      string
-	Away      bool       // Pacemaker has stopped its instance, or has fenced the node
+	Away      bool // Pacemaker has stopped its instance, or has fenced the node
+	Offline   bool
 	Knowledge *Knowledge // nil if it publishes none
 	HasCopy   bool       // used without Knowledge: the node is off, or its own copy of the CIB has the record
 }

@@ -31,7 +31,10 @@ func SyncModeOf(sync string) SyncMode {
 // Setup is the cluster configuration that an election needs besides the record.
 type Setup struct {
 	SyncMode SyncMode
-	Nodes    []string // all configured nodes; needed only if NeedsNodes says so
+
+	// The configured nodes that may have data, and the number of the others. They are needed only if NeedsNodes says so.
+	Nodes       []string
+	WithoutData int
 
 	Outsiders   []string // see outsiders.go
 	Unfetchable bool     // their WAL is not known to be in reach, so they do not count
@@ -72,6 +75,8 @@ type doubt struct {
 	absent   []string // those of nodes that have not voted
 	unbroken []string
 
+	noneAlone bool // a voter would know of a primary that has gone on alone
+
 	outsiders []string // among nodes, and never absent
 }
 
@@ -87,13 +92,14 @@ func (c *tally) doubt(trusting bool) doubt {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
 	d.absent, d.unbroken = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...), unbroken(d.votes, trusting)
+	d.noneAlone = len(d.unbroken) > 0 || d.record.remembersNoneAlone(d.votes, c.q.Setup)
 	return d
 }
 
 // unrecordedRules returns the rules under which absent nodes may have acknowledged commits without the record showing it.
 func (d doubt) unrecordedRules() (rules []Rule) {
 	for _, node := range d.suspects() {
-		if d.syncMode == Prefer && len(d.unbroken) == 0 { // no primary continues alone unless every unbroken node knows
+		if d.syncMode == Prefer && !d.noneAlone {
 			rules = append(rules, AloneRule(node))
 		} else {
 			rules = append(rules, d.loosestRules(node)...)

@@ -28,9 +28,10 @@ const (
 	primaryVouches   safeguard = "only the primary's word makes a standby unbroken"
 	beginsTerms      safeguard = "an election that lacks a node begins a term"
 	confirmsLoosened safeguard = "a looser list waits for confirmations"
+	informsMajority  safeguard = "a primary goes on alone only when half of the nodes know"
 )
 
-var safeguards = []safeguard{storesRecord, storesVotes, primaryVouches, beginsTerms, confirmsLoosened}
+var safeguards = []safeguard{storesRecord, storesVotes, primaryVouches, beginsTerms, confirmsLoosened, informsMajority}
 
 // host is a node's power state, its agent's stored state, and its attribute.
 type host struct {
@@ -51,9 +52,10 @@ type lossyWorld struct {
 	cib, minorityCIB Record
 	written          []Record
 
-	lost  string // the loss that the oracle has found
-	alone int
-	story []string
+	lost       string // the loss that the oracle has found
+	alone      int
+	remembered int // elections that only the majority has settled
+	story      []string
 }
 
 func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorld {
@@ -72,6 +74,9 @@ func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorl
 	}
 	w.primary = w.machines[0]
 	w.cib = (*Record)(nil).Promoted("n1", history(1), w.rule(w.primary))
+	if keeping == Prefer && len(w.nodes) > 2 && seed%4 != 0 {
+		w.cib.Majority = uint64(len(w.nodes))
+	}
 	w.cib.Revision, w.record = 1, ptr(w.cib)
 	w.written = []Record{w.cib}
 	for _, m := range w.machines {
@@ -198,6 +203,19 @@ func (w *lossyWorld) stopOne() {
 	if m := w.any(func(m *machine, _ *host) bool { return m.up && m != w.primary }); m != nil {
 		m.up, w.hosts[m].unbroken = false, false
 		w.logf("%s is stopped", m.name)
+		if h := w.hosts[m]; h.stored.InMajority && w.oneIn(2) {
+			h.stored = h.stored.Released()
+			w.logf("%s leaves the majority", m.name)
+		}
+	}
+}
+
+// probeStopped has the nodes whose instance is stopped store the record, as a primary asks them to.
+func (w *lossyWorld) probeStopped() {
+	for _, m := range w.machines {
+		if h := w.hosts[m]; h.on && !m.up && h.stored.InMajority && w.oneIn(2) {
+			w.recordInUse(m)
+		}
 	}
 }
 
@@ -289,7 +307,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 	var peers []Peer
 	for _, name := range c.Others {
 		m := w.node(name)
-		peer := Peer{Node: name}
+		peer := Peer{Node: name, Offline: !w.hosts[m].on}
 		if seen := w.hosts[m].cut == w.hosts[p].cut; seen {
 			peer.Away, peer.Knowledge, peer.HasCopy = !m.up, w.knowledge(m), true
 		}
@@ -311,6 +329,8 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 		if !changed && w.since == 0 {
 			w.since = wal.LSN(len(p.disk))
 		}
+	case want.IsAlone() && w.has(informsMajority) && len(r.Uninformed(peers)) > 0:
+		w.probeStopped()
 	case !w.has(confirmsLoosened) || have.MayChange(want, Unaware(r.Version(), peers)):
 		if have.Loosens(want) {
 			w.hosts[p].stored = w.hosts[p].stored.AfterSeeing(r)
@@ -374,6 +394,9 @@ func (w *lossyWorld) holdElection() {
 	}
 	w.elections++
 	if o.Winner == candidate.name {
+		if w.keeping == Prefer && len(o.doubt.unbroken) == 0 && len(o.doubt.suspects()) > 0 {
+			w.remembered++
+		}
 		w.logf("election by %v: %v", q.Record.Version(), o)
 		w.begin(candidate, q, o.Term)
 	}
@@ -416,7 +439,7 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	if w.oneIn(10) {
 		return
 	}
-	if w.keeping != Fixed {
+	if w.keeping != Fixed && rule.IsAlone() { // see syncrep.Keeper.PrepareForPromotion
 		m.setting = parsed(w.kept.wish.Setting(w.kept.wish.Rule(m.name, except(w.nodes, m.name))))
 	}
 	w.writes(m, int(last)+1)
@@ -483,7 +506,7 @@ const lossySteps = 150
 func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 	for name, keeping := range map[string]SyncMode{"fixed": Fixed, "strict": Strict, "prefer": Prefer} {
 		t.Run(name, func(t *testing.T) {
-			var elections, promotions, alone int
+			var elections, promotions, alone, remembered int
 			for seed := range *lossyWorlds {
 				w := newLossyWorld(seed, keeping)
 				w.play(lossySteps)
@@ -493,10 +516,12 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 					t.Fatalf("seed %d:\n%s\n%s", seed, strings.Join(story, "\n"), cmp.Or(w.lost, "all nodes vote, and none is promoted\n"+w.picture(Question{})))
 				}
 				elections, promotions, alone = elections+w.elections, promotions+w.promotions, alone+w.alone
+				remembered += w.remembered
 			}
-			t.Logf("%d elections, %d promotions, alone %d times", elections, promotions, alone)
+			t.Logf("%d elections, %d promotions, alone %d times, %d settled by the majority", elections, promotions, alone, remembered)
 			require.NotZero(t, promotions)
 			require.Equal(t, keeping == Prefer, alone > 0)
+			require.Equal(t, keeping == Prefer, remembered > 0)
 		})
 	}
 }
@@ -524,7 +549,7 @@ func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 // losingSeeds are where the default run starts to search for a loss without each safeguard: the seeds that the full run
 // logs. If a change of the model makes them stale, the test still finds a loss, but takes longer.
 var losingSeeds = map[safeguard]uint64{
-	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 14617,
+	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 14617, informsMajority: 12829,
 }
 
 func TestEachSafeguardIsNeeded(t *testing.T) {

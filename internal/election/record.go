@@ -28,6 +28,10 @@ type Record struct {
 	// System is the system identifier of the cluster's data. An older agent drops it, and the next newer primary adds it again.
 	System string
 
+	// Majority is the number of nodes if no primary goes on alone unless at least half of them know, and otherwise zero; see
+	// Uninformed. An older agent drops it.
+	Majority uint64
+
 	// Revision counts the changes of the rules under one serial. With a list that the agent manages it is set from the
 	// start.
 	Revision uint64
@@ -81,7 +85,7 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
 	n := Record{Serial: 1, Node: node, History: h.Latest(MaxAncestors), Sync: []Rule{rule.withPrimary(node)}}
 	if r != nil {
-		n.Serial = r.Serial + 1
+		n.Serial, n.Majority = r.Serial+1, r.Majority
 		n.keepUncovered(r.rules())
 		if r.Reserved > h.Timeline {
 			n.Reserved = r.Reserved
@@ -188,6 +192,9 @@ func (r Record) String() string {
 		b.WriteString(" next=" + a.Rule.text() + ":" + formatSwitchPoints(a.History.After(0, a.At.LSN)))
 	}
 	writeSystem(&b, r.System)
+	if r.Majority != 0 {
+		fmt.Fprintf(&b, " majority=%d", r.Majority)
+	}
 	if r.Reserved != 0 {
 		fmt.Fprintf(&b, " reserved=%d", r.Reserved)
 	}
@@ -217,6 +224,7 @@ func ParseRecord(s string) (Record, error) {
 		r.Next = append(r.Next, l.attempt("next", s))
 	}
 	r.System, r.Reserved, r.AloneSince = l.system(), l.timeline("reserved", false), l.number("alone", false)
+	r.Majority = l.number("majority", false)
 	if past, found := l.text("past", false); found {
 		r.Past = readPast(past)
 	}

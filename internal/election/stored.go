@@ -50,6 +50,10 @@ type Stored struct {
 	// FollowsOutside means that, under the record's serial, the node has received WAL from a primary that the cluster did
 	// not promote.
 	FollowsOutside bool
+
+	// InMajority means that the node counts for Record.Majority: a primary has confirmed its record, and it was not Released since.
+	// Unlike Knowledge.Unbroken, it outlasts a power loss and the loss of the quorum.
+	InMajority bool
 }
 
 // InForce returns the record to use, given the one in the CIB, and whether the CIB's is out of date. A record without a
@@ -83,7 +87,7 @@ func (s Stored) AfterSeeing(r Record) Stored {
 	if s.Record == nil || s.Record.Serial != r.Serial {
 		s.VotedFor, s.FollowsOutside = s.VotedFor.without(r.LastToldToPromote()), false
 	}
-	s.Record, s.LastSerial = &r, max(s.LastSerial, r.Serial)
+	s.Record, s.LastSerial, s.InMajority = &r, max(s.LastSerial, r.Serial), s.InMajority && r.Majority > 0
 	return s
 }
 
@@ -117,7 +121,7 @@ func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored 
 // Confirmed returns what the node stores once it knows that the record's primary is still the primary, so no candidate was
 // promoted.
 func (s Stored) Confirmed() Stored {
-	s.VotedFor, s.FollowsOutside = nil, false
+	s.VotedFor, s.FollowsOutside, s.InMajority = nil, false, s.Record != nil && s.Record.Majority > 0
 	return s
 }
 
@@ -138,6 +142,7 @@ type Knowledge struct {
 	Version        Version
 	VotedFor       CandidateTerms
 	FollowsOutside bool
+	InMajority     bool
 
 	// Unbroken means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
 	// record is current. Such a node cannot have missed a change, because no primary proceeds without its confirmation:
@@ -147,7 +152,7 @@ type Knowledge struct {
 
 // Knowledge returns the summary that the node publishes.
 func (s Stored) Knowledge(unbroken bool) Knowledge {
-	return Knowledge{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, Unbroken: unbroken}
+	return Knowledge{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, InMajority: s.InMajority, Unbroken: unbroken}
 }
 
 // VouchesFor reports whether k, published by the record's primary, shows that a node which has stored this version has
@@ -173,6 +178,9 @@ func (k Knowledge) String() string {
 	}
 	if k.Unbroken {
 		text += " unbroken=yes"
+	}
+	if k.InMajority {
+		text += " majority=yes"
 	}
 	if k.FollowsOutside {
 		text += " outside=yes"
@@ -211,6 +219,7 @@ func (l *labels) knowledge() (k Knowledge) {
 	}
 	unbroken, _ := l.text("unbroken", false)
 	outside, _ := l.text("outside", false)
-	k.Unbroken, k.FollowsOutside = unbroken == "yes", outside == "yes"
+	majority, _ := l.text("majority", false)
+	k.Unbroken, k.FollowsOutside, k.InMajority = unbroken == "yes", outside == "yes", majority == "yes"
 	return k
 }

@@ -53,11 +53,14 @@ type content struct {
 	LastSerial     uint64                  `json:"last_serial,omitempty"`
 	VotedFor       election.CandidateTerms `json:"voted_for,omitempty"`
 	FollowsOutside bool                    `json:"follows_outside,omitempty"`
+	InMajority     bool                    `json:"in_majority,omitempty"`
 }
 
 // Encode returns the text of the file, which is the same for the same content.
 func Encode(s election.Stored) string {
-	c := content{System: s.System, Held: s.Held, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside}
+	c := content{
+		System: s.System, Held: s.Held, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, InMajority: s.InMajority,
+	}
 	if s.Record != nil {
 		c.Record = s.Record.String()
 	}
@@ -71,7 +74,9 @@ func Decode(text []byte) (election.Stored, error) {
 	if err := json.Unmarshal(text, &c); err != nil {
 		return election.Stored{}, err
 	}
-	s := election.Stored{System: c.System, Held: c.Held, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside}
+	s := election.Stored{
+		System: c.System, Held: c.Held, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside, InMajority: c.InMajority,
+	}
 	if c.Record != "" {
 		r, err := election.ParseRecord(c.Record)
 		if err != nil {

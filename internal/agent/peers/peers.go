@@ -71,8 +71,13 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 // count: probing it would make Pacemaker forget the failure. Nor does a node that has only Corosync, which Pacemaker shows in standby
 // mode, too.
 func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
-	failed := slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == n.Name && f.Resource() == v.req.Instance })
-	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !failed && (n.Standby || v.IsBanned(s, n.Name))
+	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !v.HasFailed(s, n.Name) &&
+		(n.Standby || v.IsBanned(s, n.Name))
+}
+
+// HasFailed reports whether Pacemaker remembers a failed action of a node's instance.
+func (v *View) HasFailed(s crm.State, node string) bool {
+	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == node && f.Resource() == v.req.Instance })
 }
 
 // IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as that is

@@ -20,9 +20,6 @@ import (
 // deferInterval is the longest monitor interval at which a monitor may leave its work to the next one.
 const deferInterval = 2 * time.Second
 
-// upkeepShare is the share of a monitor's remaining time for the scores, the record and the list.
-const upkeepShare = 0.8
-
 // DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
 // ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
 // score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
@@ -34,19 +31,25 @@ func (pm *Monitor) DefersWork() bool {
 // UpdateScoresRecordAndList updates the promotion scores of all nodes, the record and, with the parameter sync,
 // synchronous_standby_names. An error is only logged: the primary is still healthy.
 func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Status) {
-	// Three cases get all the time that can be spared. After a probe, no monitor follows as long as maintenance mode lasts. A change of
-	// the list runs seven programs in sequence, and commits wait for it. And on a slow machine the short time is never enough.
-	wait, cancel := timing.Patiently(ctx, upkeepShare)
+	wait, cancel := pm.upkeepContext(ctx)
 	defer cancel()
-	if !pm.req.Probe() && !pm.records.KeepsList() && !pm.scores.Last().UpkeepLate {
-		wait, cancel = context.WithTimeout(wait, timing.MonitorQueryTimeout)
-		defer cancel()
-	}
 	err := pm.update(wait, status)
 	pm.scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded))
 	if err != nil {
 		pm.log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}
+}
+
+// upkeepContext gives three cases more than the usual time. A change of the list runs seven programs in sequence, and commits wait for
+// it. After a probe, no monitor follows as long as maintenance mode lasts. And on a slow machine the usual time is never enough.
+func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
+	switch {
+	case pm.records.KeepsList():
+		return timing.Patiently(ctx, timing.AnswerShare)
+	case pm.req.Probe(), pm.scores.Last().UpkeepLate:
+		return timing.Patiently(ctx, timing.MonitorShare)
+	}
+	return context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 }
 
 // update writes the scores and the record concurrently, if this is the cluster's primary.

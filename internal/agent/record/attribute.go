@@ -114,20 +114,3 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 	rk.state.Update(func(st *State) { st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(k), rk.host.Now() })
 	return nil
 }
-
-// MarkBroken withdraws the unbroken status of a node whose instance is down. The primary no longer needs its confirmation.
-func (rk *Keeper) MarkBroken(ctx context.Context) {
-	if rk.req.Node() == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, timing.WithdrawTimeout)
-	defer cancel()
-	k, err := rk.ownKnowledge(ctx)
-	if k.Unbroken {
-		k.Unbroken = false
-		err = rk.publish(ctx, k)
-	}
-	if err != nil {
-		rk.log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
-	}
-}

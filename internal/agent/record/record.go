@@ -58,6 +58,9 @@ func (rk *Keeper) KeepsList() bool {
 	return rk.conf.Sync != ""
 }
 
+// Program returns this agent's version.
+func (rk *Keeper) Program() string { return rk.program }
+
 // TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a second ago.
 func (rk *Keeper) TermByClock() election.Term { return election.Term(rk.host.Now().Unix()) }
 

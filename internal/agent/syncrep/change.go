@@ -44,7 +44,8 @@ func (sy *Keeper) keepList(
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
 	identified := sy.records.Identify(ctx, &record)
-	p.record, p.RecordOutdated = record, changed || begins || identified || record.Revision == 0
+	counted := sy.keepMajority(ctx, &record, status)
+	p.record, p.RecordOutdated = record, changed || begins || identified || counted || record.Revision == 0
 
 	reached, err := sy.runChange(ctx, Planned, &p)
 	if reached < Proposed {

@@ -9,20 +9,25 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// confirmed reports whether enough nodes have confirmed the record for the setting to change from have to want. If that takes long,
-// it warns periodically and has stopped instances probed: their stop may not have reached record.Keeper.MarkBroken.
+// confirmed reports whether enough nodes have confirmed the record for the setting to change from have to want. Stopped instances
+// confirm in a probe. If it takes long, it warns periodically.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
-	since := sy.state.Get().ListAwaitedSince
-	if err != nil || len(missing) == 0 || system.Within(sy.host, since, confirmationWait) {
-		return err == nil && len(missing) == 0, err
+	if err != nil || len(missing) == 0 {
+		return err == nil, err
 	}
-	sy.state.Update(func(st *State) { st.ListAwaitedSince = sy.host.Now() })
-	if !system.Within(sy.host, since, 2*confirmationWait) {
+	st := sy.state.Get()
+	if !system.Within(sy.host, st.ListAwaitedSince, confirmationWait) {
+		sy.state.Update(func(st *State) { st.ListAwaitedSince = sy.host.Now() })
+		if system.Within(sy.host, st.ListAwaitedSince, 2*confirmationWait) {
+			sy.log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
+				strings.Join(missing, ", "))
+		}
+	}
+	if len(stopped) == 0 || system.Within(sy.host, st.ListProbedAt, probeInterval) {
 		return false, nil
 	}
-	sy.log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
-		strings.Join(missing, ", "))
+	sy.state.Update(func(st *State) { st.ListProbedAt = sy.host.Now() })
 	return false, parallel.Each(stopped, func(node string) error { return sy.crm.Probe(ctx, sy.req.Instance, node) })
 }
 
@@ -45,19 +50,23 @@ func (sy *Keeper) unconfirmed(
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name)}
+		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name), Offline: !node.Online}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
-			if k.Unbroken && k.Version.Before(record.Version()) && sy.peers.IsStoppedOnPurpose(s, node) {
-				stopped = append(stopped, name)
-			}
 		} else {
 			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.CheckCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
-		return unaware, stopped, nil
+		missing = unaware
+	} else if want.IsAlone() {
+		missing = record.Uninformed(peers)
 	}
-	return nil, nil, nil
+	for _, name := range missing {
+		if node, _ := s.Node(name); sy.peers.IsStoppedOnPurpose(s, node) {
+			stopped = append(stopped, name)
+		}
+	}
+	return missing, stopped, nil
 }

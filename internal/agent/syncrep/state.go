@@ -35,6 +35,11 @@ type State struct {
 	ListOlderAgentLogged bool      `json:"listUntoldSaid,omitempty"`
 
 	ListAwaitedSince time.Time `json:"listAwaited,omitzero"` // when the wait for confirmations began, or was last warned about
+	ListProbedAt     time.Time `json:"listProbed,omitzero"`  // when stopped instances were last probed for that
+
+	// When keepMajority has last asked the cluster, and whether it has found an obstacle.
+	MajorityCheckedAt time.Time `json:"majorityChecked,omitzero"`
+	MajorityRuledOut  bool      `json:"majorityRuledOut,omitempty"`
 
 	Outranked bool `json:"outranked,omitempty"` // see OutrankLostPrimary
 

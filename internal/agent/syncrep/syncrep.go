@@ -36,6 +36,9 @@ const (
 	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about it.
 	olderAgentWait = 30 * time.Second
 
+	// probeInterval is the time between two probes of a stopped instance whose confirmation is missing. Each costs a transition.
+	probeInterval = 10 * time.Second
+
 	// confirmationWait is how long the primary waits for confirmations before it warns, and the time between two warnings.
 	confirmationWait = 30 * time.Second
 )

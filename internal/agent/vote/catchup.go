@@ -27,7 +27,8 @@ func (v *Voter) catchUpFor(ctx context.Context, q election.Question) (_ election
 	}
 	rest := q.WithoutSources()
 	setup, unread := v.Setup(ctx, q.Record, append([]election.Vote{rest.Candidate}, rest.Others...))
-	if rest.Setup.Nodes = setup.Nodes; unread == nil && election.Decide(rest).Winner != "" {
+	rest.Setup.Nodes, rest.Setup.WithoutData = setup.Nodes, setup.WithoutData
+	if unread == nil && election.Decide(rest).Winner != "" {
 		return rest, failure, nil
 	}
 	return q, failure, nil

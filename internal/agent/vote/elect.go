@@ -92,6 +92,7 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
 	s.Nodes = cib.DatabaseNodes(v.req.Instance)
+	s.WithoutData = len(cib.NodeNames) - len(s.Nodes)
 	return s, nil
 }
 

@@ -170,9 +170,7 @@ func requester(request string) string { return request[:max(0, strings.LastIndex
 // on waiting.
 func (b *Box) PublishOfflineLSN(ctx context.Context) {
 	self := b.req.Node()
-	if b.records.Stored().Record.Synchronous() {
-		b.records.MarkBroken(ctx)
-	}
+	b.records.FollowWhileStopped(ctx)
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby && !b.isFormerPrimary(ctx) {

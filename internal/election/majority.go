@@ -1,0 +1,43 @@
+package election
+
+import "slices"
+
+// After a power loss no node is unbroken, so an absent node might have been a primary without a synchronous standby. A majority of the
+// nodes can rule that out, if no primary goes on alone unless at least half of them know. Record.Majority says that primaries keep to
+// this. docs/dev/election.md has the argument.
+
+// Uninformed returns the peers that keep a primary from going on alone under this record: those that may still count for the majority
+// and have not stored the record, if they are a majority themselves.
+//
+// A record without Majority may be older than that of a peer which counts, so the rule then holds, too.
+func (r Record) Uninformed(peers []Peer) (nodes []string) {
+	size, anyCounts := int(r.Majority), false
+	for _, p := range peers {
+		k := p.Knowledge
+		anyCounts = anyCounts || k != nil && k.InMajority
+		if k == nil && (r.Majority > 0 || p.Offline) || k != nil && k.InMajority && k.Version.Before(r.Version()) {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	if size == 0 && anyCounts {
+		size = len(peers) + 1
+	}
+	if size == 0 || 2*len(nodes) <= size {
+		return nil
+	}
+	return nodes
+}
+
+// remembersNoneAlone reports whether one of these voters would have stored the record of a primary that went on alone. The cluster
+// must still have the nodes that the record has counted.
+func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
+	size := int(r.Majority)
+	counted := slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Knowledge == nil || !v.Knowledge.InMajority })
+	return size > 0 && size == len(s.Nodes) && s.WithoutData == 0 && 2*len(counted) > size
+}
+
+// Released returns what a node stores when the primary may go on alone without telling it, because no probe may reach it.
+func (s Stored) Released() Stored {
+	s.InMajority = false
+	return s
+}

@@ -1,0 +1,70 @@
+package election
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+// n1 was the primary and is absent. n2 and n3 have been stopped, and hold the same WAL.
+func TestAMajorityRulesOutAPrimaryThatWasAlone(t *testing.T) {
+	const counts, released = " stored=5.1 for=n2:1 majority=yes", " stored=5.1 for=n2:1"
+	three := Setup{SyncMode: Prefer, Nodes: names("n1", "n2", "n3")}
+	withVoters := three
+	withVoters.WithoutData = 2
+	for name, c := range map[string]struct {
+		record, n3 string
+		setup      Setup
+		wins       bool
+	}{
+		"both count":                    {" majority=3", counts, three, true},
+		"one was released":              {" majority=3", released, three, false},
+		"the primary made no promise":   {"", counts, three, false},
+		"the cluster had other nodes":   {" majority=2", counts, three, false},
+		"it has nodes that only vote":   {" majority=3", counts, withVoters, false},
+		"the primary was about to be":   {" sync=n1:1:n1 majority=3", counts, three, false},
+		"one has stored a later record": {" majority=3", " stored=5.2 for=n2:1 majority=yes", three, false},
+	} {
+		n2, err := ParseBallot("n2", "serial=5 timeline=1 lsn=0/100"+counts)
+		require.NoError(t, err)
+		n3, err := ParseBallot("n3", "serial=5 timeline=1 lsn=0/100"+c.n3)
+		require.NoError(t, err)
+		record := recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3"+c.record)
+		o := Confirm(Question{Candidate: n2, Others: []Vote{n3}, Record: record, Guard: true, Setup: c.setup})
+		assert.Equal(t, c.wins, o.Winner == "n2", "%s: %s", name, o)
+	}
+}
+
+// n3 is off.
+func TestWhoKeepsAPrimaryFromGoingOnAlone(t *testing.T) {
+	for name, c := range map[string]struct {
+		record, n2 string
+		waits      bool
+	}{
+		"n2 counts, and knows nothing":     {" majority=3", "stored=5.1 majority=yes", true},
+		"it has stored the record":         {" majority=3", "stored=5.2 majority=yes", false},
+		"it was released":                  {" majority=3", "stored=5.1", false},
+		"it says nothing":                  {" majority=3", "", true},
+		"it has an older agent":            {"", "", false},
+		"it counts by a record of its own": {"", "stored=5.1 majority=yes", true},
+	} {
+		n2 := Peer{Node: "n2", Away: true}
+		if k, err := ParseKnowledge(c.n2); err == nil {
+			n2.Knowledge = &k
+		}
+		record := recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n1"+c.record)
+		assert.Equal(t, c.waits, len(record.Uninformed([]Peer{n2, {Node: "n3", Away: true, Offline: true}})) > 0, name)
+	}
+}
+
+func TestANodeCountsFromItsConfirmationUntilItsRelease(t *testing.T) {
+	with := *recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3 majority=3")
+	s := Stored{}.AfterSeeing(with)
+	assert.False(t, s.InMajority)
+	s = s.Confirmed()
+	assert.True(t, s.InMajority)
+	assert.True(t, s.AfterSeeing(with.Promoted("n2", history(2), with.Sync[0])).InMajority, "after a promotion")
+	assert.False(t, s.Released().InMajority)
+	assert.False(t, s.AfterSeeing(*recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n2,n3")).Confirmed().InMajority)
+}
