@@ -38,7 +38,7 @@ func (k *Keeper) KeepRole(ctx context.Context) error {
 	if len(n.Promote) > 0 || !slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
-	wait, cancel := context.WithTimeout(ctx, timing.ProbeQueryTimeout)
+	wait, cancel := timing.Part(ctx, timing.DemotionShare)
 	defer cancel()
 	if _, stored, err := k.crm.StoredScore(wait, self, k.req.Instance); stored || err != nil {
 		return err

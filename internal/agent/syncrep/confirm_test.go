@@ -17,12 +17,24 @@ import (
 func TestAStoppedStandbyThatIsUnbrokenIsProbed(t *testing.T) {
 	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 unbroken=yes agent="})
 	c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a", "c"); s.Nodes[0].Standby = true })
-	for _, probed := range [][]string{nil, {"a"}} {
+	for _, probed := range [][]string{{"a"}, {"a"}, {"a", "a"}} {
 		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
 		require.NoError(t, err)
 		assert.False(t, confirmed)
 		assert.Equal(t, probed, c.Probed)
-		a.Remember(func(m *assembly.ActionState) { m.ListAwaitedSince = m.ListAwaitedSince.Add(-syncrep.ConfirmationWait) })
+		a.Remember(func(m *assembly.ActionState) { m.ListProbedAt = m.ListProbedAt.Add(-syncrep.ProbeInterval * 2 / 3) })
+	}
+}
+
+// c is off, so only a can complete the majority.
+func TestAPrimaryGoesOnAloneOnlyWhenHalfOfTheNodesKnow(t *testing.T) {
+	for published, knows := range map[string]bool{"stored=5.2 majority=yes agent=": false, "stored=5.3 majority=yes agent=": true} {
+		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b majority=3", map[string]string{"a stored-pgsqld": published})
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a"); off(s, false, "c"); s.Nodes[0].Standby = true })
+		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, r.Sync[0])
+		require.NoError(t, err)
+		assert.Equal(t, knows, confirmed, published)
+		assert.Equal(t, !knows, len(c.Probed) > 0, published)
 	}
 }
 

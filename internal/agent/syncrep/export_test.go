@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	AttrKeepsList    = attrKeepsList
-	ConfirmationWait = confirmationWait
+	AttrKeepsList = attrKeepsList
+	ProbeInterval = probeInterval
 )
 
 func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have election.Rule, want election.Rule) (bool, error) {

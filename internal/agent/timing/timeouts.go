@@ -18,10 +18,6 @@ const (
 	// healthy within 2 s.
 	MonitorQueryTimeout = 1500 * time.Millisecond
 
-	// ProbeQueryTimeout is the same for a probe that finds a primary. Pacemaker's daemons are busy right after their start, and
-	// without a score the primary is demoted when maintenance mode ends (seen under high load).
-	ProbeQueryTimeout = 3 * AttrdTimeout
-
 	// VerifyInterval is how long the cached scores are trusted. Changes by a node's reboot, an administrator or a restart of
 	// Pacemaker are corrected within that time.
 	VerifyInterval = time.Minute

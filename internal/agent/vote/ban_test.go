@@ -1,6 +1,7 @@
 package vote_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
@@ -36,7 +37,9 @@ func bansAndAllows(t *testing.T, transition election.Transition) {
 	assert.Error(t, decide(a, transition))
 	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan)
 
-	a.Voter.AllowPromotion(t.Context())
+	monitor, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	defer cancel()
+	a.Voter.AllowPromotion(monitor)
 	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan, "it still hangs")
 	cluster.Hanging = false
 	a.Voter.AllowPromotion(t.Context())

@@ -93,6 +93,39 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 	}
 }
 
+// Any time can pass between the notification and the promotion.
+func TestAVoteStandsWhileAPromotionIsDue(t *testing.T) {
+	standby, address := crm.Instance{Resource: "pgsqld", Node: "c"}, crm.Instance{Resource: "address", Node: "c", Pending: crm.Starting}
+	for name, c := range map[string]struct {
+		renewed, score int
+		instances      []crm.Instance
+		lasts          bool
+	}{
+		"a standby has a score":           {0, 1000, []crm.Instance{standby}, true},
+		"and nothing happens for long":    {hold.MaxRenewals, 1000, []crm.Instance{standby}, false},
+		"another resource is starting":    {hold.MaxRenewals, 1000, []crm.Instance{standby, address}, true},
+		"the election is suspended":       {0, -2, []crm.Instance{standby}, false},
+		"only a stopped node has a score": {0, 1000, nil, false},
+		"the old primary has stayed":      {0, 1000, []crm.Instance{standby, {Resource: "pgsqld", Node: "a", Role: crm.RolePromoted}}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			a, cluster := agenttest.WithoutServer(t)
+			a.DB = besideStandby{a.DB}
+			a.Wire()
+			cluster.Attributes = map[string]string{"b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4", "b lsn_location-pgsqld": "2#500"}
+			cluster.Record, cluster.ScoreOf = "serial=3 timeline=2 node=a sync=a:0", map[string]int{"c": c.score}
+			cluster.ClusterState = crm.State{Quorum: true, Nodes: []crm.Node{{Name: "a"}, {Name: "c"}}, Instances: c.instances}
+			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-hold.Timeout), Renewals: c.renewed}))
+			own, _ := a.Receiver.Current()
+			a.Receiver.Expire(own)
+			_, held := a.Receiver.Current()
+			require.Equal(t, c.lasts, held)
+			require.Equal(t, c.lasts, len(cluster.Attributes) > 0, "the vote")
+		})
+	}
+}
+
 // After a reload Pacemaker promotes the primary again, and its standbys go on acknowledging. So they do for a primary that was
 // recovered, since there was no other in between. There may have been one if another promotion has begun.
 func TestVoteForTheLastPrimaryHaltsNothing(t *testing.T) {
