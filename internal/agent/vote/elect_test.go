@@ -17,9 +17,12 @@ import (
 	"pgsqlms/metadata"
 )
 
+// farAhead is a vote with more WAL than a candidate would fetch.
+const farAhead = "2#100000000"
+
 func TestPromotionGoesToTheBestVoter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501"})
+		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": farAhead})
 		err := decide(a, failover)
 		assert.ErrorContains(t, err, "c holds more WAL")
 		assert.Equal(t, ocf.ErrGeneric, ocf.CodeOf(err))
@@ -30,7 +33,7 @@ func TestPromotionGoesToTheBestVoter(t *testing.T) {
 // If a node is chosen again after it has yielded, a location rule has chosen it.
 func TestALocationRuleDoesNotRepeatALostElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501"})
+		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": farAhead})
 		cluster.ScoreOf = map[string]int{"b": 1, "c": 1000}
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
 		assert.Equal(t, map[string]int{"b": election.ScoreBanned, "c": 1000}, cluster.ScoreOf)
@@ -90,10 +93,10 @@ func TestVotesAreReadAgainAfterAnAttrdError(t *testing.T) {
 func TestBallotOfAnotherVoteDoesNotCount(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{
-			"c ballot-pgsqld": "serial=0 timeline=2 lsn=0/100", "c lsn_location-pgsqld": "2#501",
+			"c ballot-pgsqld": "serial=0 timeline=2 lsn=0/100", "c lsn_location-pgsqld": farAhead,
 		})
 		time.AfterFunc(5*timing.AttrdPollInterval, func() {
-			_ = cluster.SetPrivate(context.Background(), "c", "ballot-pgsqld", "serial=0 timeline=2 lsn=0/1F5")
+			_ = cluster.SetPrivate(context.Background(), "c", "ballot-pgsqld", "serial=0 timeline=2 lsn=0/5F5E100")
 		})
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
 	})

@@ -112,6 +112,23 @@ func (f *fetcher) switchOver() {
 	f.cluster.Attributes["a shutdown_lsn-pgsqld"] = "1#500"
 }
 
+// On a slow machine the votes come too late for the notification.
+func TestAPromotionThatHasBegunFetchesALittleWAL(t *testing.T) {
+	for name, c := range map[string]struct {
+		fetchErr error
+		refusal  string
+	}{
+		"it is fetched":   {nil, ""},
+		"the fetch fails": {errors.New("connection refused"), "c holds more WAL"},
+	} {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
+			f := newFetcher(t, "a:0", "1#600", "d")
+			f.onFetch = func() error { return c.fetchErr }
+			expectRefusal(t, c.refusal, f.prepare(t))
+		}))
+	}
+}
+
 func TestNoPromotionBeforeFetchedWALIsReplayed(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(*fetcher)
