@@ -19,9 +19,11 @@ var features = map[string]func(Plan) bool{
 	"cascading-unequal": func(p Plan) bool {
 		return len(p.Setup.Upstreams) > 0 && p.Setup.Unequal != Unequal{}
 	},
-	"init":     func(p Plan) bool { return p.Setup.Init },
-	"outsider": func(p Plan) bool { return p.Setup.Outsider },
-	"logical":  func(p Plan) bool { return p.Setup.LogicalFailover },
+	"init":              func(p Plan) bool { return p.Setup.Init },
+	"outsider":          func(p Plan) bool { return p.Setup.Outsider },
+	"logical":           func(p Plan) bool { return p.Setup.LogicalFailover },
+	"long-transactions": func(p Plan) bool { return p.Setup.LongTransactions },
+	"busy-rewinds":      func(p Plan) bool { return p.Setup.BusyRewinds && p.Setup.Repair != "" },
 	"disks": func(p Plan) bool {
 		return slices.ContainsFunc(p.Faults, func(f Fault) bool { return slices.Contains(diskKinds, f.Kind) })
 	},

@@ -27,6 +27,8 @@ func NewPlan(seed uint64) Plan {
 	if g.plan.Setup = g.plan.Setup.withOutsider(machine.NewRand(seed, "outsider")); g.plan.Setup.Outsider {
 		g.others = append(g.others, OutsiderStops, ArchiveCut)
 	}
+	closed := machine.NewRand(seed, "closed standbys")
+	g.plan.Setup.LongTransactions, g.plan.Setup.BusyRewinds = closed.Chance(0.2), closed.Chance(0.5)
 	episodes := 6 + r.IntN(10)
 	siteAt := machine.NewRand(seed, "site").IntN(8 * episodes) // so one seed in eight has it
 	disks := machine.NewRand(seed, "disks")
@@ -37,6 +39,9 @@ func NewPlan(seed uint64) Plan {
 		}
 		if episode == siteAt {
 			g.addSiteEpisodes()
+		}
+		if g.plan.Setup.BusyRewinds && g.plan.Setup.Repair != "" && closed.Chance(0.05) {
+			g.addLossAfterRewind(closed)
 		}
 		g.addEpisode()
 	}
