@@ -1,11 +1,13 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -56,9 +58,12 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	return code, err
 }
 
-// monitorUp monitors an instance that has answered.
+// monitorUp monitors an instance that has answered, or a closed standby.
 func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
 	a.Judge.NoteAnswer()
+	if status.Closed == pg.NotClosed {
+		a.Server.Replay.Forget()
+	}
 	if err := a.Storage.CheckByStatus(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
@@ -73,7 +78,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 		return a.monitorAtActualAddress(ctx, status)
 	}
 	a.Status.ResetDegraded()
-	a.Status.SetWarning(a.Records.VoteWarning())
+	a.Status.SetWarning(cmp.Or(a.Records.VoteWarning(), standby.ClosedWarning(status)))
 	code, err := a.monitorRole(ctx, status)
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
@@ -97,7 +102,7 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 		return a.Promoter.MonitorResult(err)
 	}
 	code, err := a.Standby.Monitor(ctx, status)
-	if err == nil {
+	if err == nil && status.Closed == pg.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
 	}
 	if a.Records.AttributesLost() {

@@ -72,7 +72,7 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		}
 		return ocf.Success, nil
 	}
-	a.Status.Show(ctx, nodestatus.Notice{Subject: "replay", Text: a.Server.Replay.Describe(ctx, o.SegmentSize())})
+	a.Status.Show(ctx, nodestatus.Notice{Subject: nodestatus.SubjectReplay, Text: a.Server.Replay.Describe(ctx, o.SegmentSize())})
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if code := o.RoleBefore(); code != ocf.Success {

@@ -38,6 +38,9 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	if status.ApplyDelay > 0 {
 		return reason.Refuse(a.refuseDelayed(ctx, status))
 	}
+	if status.Closed == pg.Inconsistent {
+		return reason.Refuse(a.refuseInconsistent(ctx))
+	}
 	a.Consumers.BeforePromotion(ctx)
 	a.discardSupersededUnlogged(ctx)
 
@@ -60,6 +63,9 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.RememberPromotion()
+	if status.Closed != pg.NotClosed {
+		a.Promoter.SwitchSegmentLate(ctx)
+	}
 	a.Promoter.SwitchSegment(ctx, attempt.Conn)
 	a.Claim.EnsureWatcher(ctx)
 	return ocf.Success, nil
@@ -102,4 +108,13 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	}
 	a.RememberPromotion()
 	return ocf.Success, nil
+}
+
+// refuseInconsistent refuses a promotion that would shut PostgreSQL down, and lets Pacemaker choose among the other nodes.
+func (a *agent) refuseInconsistent(ctx context.Context) error {
+	if a.Req.Node() == "" {
+		return reason.Inconsistent.With(a.Conf.DataDir)
+	}
+	a.Crashes.CorrectCount(ctx)
+	return reason.Inconsistent.Because(a.Scores.StepBack(ctx, a.Req.Node()), a.Conf.DataDir)
 }

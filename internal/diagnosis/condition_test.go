@@ -194,6 +194,8 @@ var examples = map[Code]func(*cluster){
 	UnderRepair:              func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },
 	NoneWithinLimit:          func(f *cluster) { f.tells("no standby is within maxlag: n3") },
 	storageHangs:             func(f *cluster) { f.tells("storage hangs: the primary waits for its disk; to do: repair the storage") },
+	"standby-closed":         func(f *cluster) { f.tells("accepts no connections until a transaction has ended") },
+	"standby-inconsistent":   func(f *cluster) { f.tells("is not consistent: it accepts no connections") },
 	agentStatus:              func(f *cluster) { f.tells("does not stream: n1 refuses; to do: look there") },
 	"stopped":                (*cluster).stopped,
 	"stopped-in-maintenance": func(f *cluster) { f.stopped(); f.State.Maintenance = true },

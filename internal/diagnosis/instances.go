@@ -43,6 +43,14 @@ var instanceConditions = []Condition{
 		}},
 	{Code: storageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
+	{Code: "standby-closed", Check: "target", Level: LevelWarning, Shown: InStatus, Blocks: BlocksMoveTo,
+		OfNode: func(_ *Diagnosis, v *Node) []Case {
+			return v.statusOf(election.StatusClosed, "the standby ", "wait, or end that transaction; a failover can promote this standby meanwhile")
+		}},
+	{Code: "standby-inconsistent", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
+		OfNode: func(_ *Diagnosis, v *Node) []Case {
+			return v.statusOf(election.StatusInconsistent, "the standby ", "wait; it streams that WAL as soon as there is a primary")
+		}},
 	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusOther, "", "") }},
 	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
@@ -126,13 +134,16 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "starting", Level: LevelWarning, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.State == StateStarting, "its instance is starting", "", "wait: crm_resource --wait")
+			return reportIf(v.present && v.State == StateStarting && !election.StatusCodeOf(v.status).IsClosed(), "its instance is starting", "", "wait: crm_resource --wait")
 		}},
 	{Code: "instance-unknown", Check: parametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksPromotion,
 		OfNode: (*Diagnosis).unopened},
 	{Code: "silent-here", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || !v.Here || d.Local.OK() || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
+				return nil
+			}
+			if pg.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
 				return nil
 			}
 			found := report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
@@ -344,7 +355,7 @@ func (d *Diagnosis) meantToStop(v *Node) bool {
 func (d *Diagnosis) recoveryToDo(v *Node) string {
 	switch {
 	case v.State == StateStarting:
-		return "wait until it has replayed its WAL"
+		return "wait until it has replayed its WAL; a standby may also need a primary in order to open"
 	case d.lastFailure(v.Name) != "":
 		return "read PostgreSQL's log; repair the cause, then " + Cleanup(d.Resource.Name, v.Name)
 	case v.State != StateCrashed:

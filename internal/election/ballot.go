@@ -42,6 +42,8 @@ type Vote struct {
 	// Replays marks a node whose server is still replaying its WAL. It can be promoted once the replay has finished.
 	Replays bool
 
+	// Inconsistent marks such a node whose replay cannot finish until a primary has sent it more WAL.
+	Inconsistent bool
 	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
 	Unreplayed bool
 
@@ -70,6 +72,9 @@ func (v Vote) Ballot() string {
 	if v.Replays {
 		b.WriteString(" replays=yes")
 	}
+	if v.Inconsistent {
+		b.WriteString(" inconsistent=yes")
+	}
 	if v.IsPrimary {
 		b.WriteString(" primary=yes")
 	}
@@ -90,7 +95,8 @@ func ParseBallot(node, s string) (Vote, error) {
 		}
 	}
 	if replays, _ := l.text("replays", false); replays == "yes" {
-		v.Replays, v.Witness = true, false
+		inconsistent, _ := l.text("inconsistent", false)
+		v.Replays, v.Witness, v.Inconsistent = true, false, inconsistent == "yes"
 	}
 	primary, _ := l.text("primary", false)
 	lacks, _ := l.text("lacks", false)

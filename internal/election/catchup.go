@@ -109,6 +109,12 @@ func (q Question) ranked(plain Outcome) (Nomination, bool) {
 
 // WithoutSources returns q without the votes of the nodes that have more WAL than the leader, and may not be the primary. They then count
 // as absent. If there is a winner all the same, no commit was acknowledged for that WAL, and a failed catch-up need not be repeated.
+//
+// They stay if the last primary is among the rest. It has written that WAL, so its own is damaged, and its vote proves nothing.
 func (q Question) WithoutSources() Question {
-	return q.without(slices.DeleteFunc(Decide(q).Ahead, q.Setup.mayBePrimary))
+	rest := q.without(slices.DeleteFunc(Decide(q).Ahead, q.Setup.mayBePrimary))
+	if q.Record != nil && q.Guard && q.Record.Synchronous() && containsName(append(NodesOf(rest.Others), q.Candidate.Node), q.Record.Node) {
+		return q
+	}
+	return rest
 }

@@ -59,7 +59,7 @@ func Nominate(v Vacancy) Nomination {
 		return v.firstStart()
 	}
 	if v.Waiting == WaitForNone { // a node that still replays counts as not started
-		v.Votes = slices.DeleteFunc(slices.Clone(v.Votes), func(o Vote) bool { return o.Replays })
+		v.Votes = slices.DeleteFunc(slices.Clone(v.Votes), func(o Vote) bool { return o.Replays && !o.Inconsistent })
 	}
 	n := v.byVotes()
 	if later := v.Record.laterOn(v.Known); later != "" && n.Node != "" && v.Guard && v.Record.Synchronous() {

@@ -37,8 +37,9 @@ func Decide(q Question) Outcome {
 		}
 	}
 	o := decide(q)
-	needed := slices.DeleteFunc(slices.Clone(late), func(n string) bool { return !slices.Contains(o.Ahead, n) })
-	if primary := q.lastPrimary(); q.Waiting == WaitForPrimary && containsName(late, primary) {
+	ending := q.endingReplays()
+	needed := slices.DeleteFunc(slices.Clone(ending), func(n string) bool { return !slices.Contains(o.Ahead, n) })
+	if primary := q.lastPrimary(); q.Waiting == WaitForPrimary && containsName(ending, primary) {
 		needed = []string{primary}
 	} else if o.guarded && o.Winner == "" && !q.Candidate.Replays {
 		if ready := decide(q.without(late)); ready.Winner != "" {
@@ -66,6 +67,16 @@ func (q Question) withReadyCandidate() Question {
 func (q Question) replaying() (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
 		if v.Replays {
+			nodes = append(nodes, v.Node)
+		}
+	}
+	return nodes
+}
+
+// endingReplays returns those of them whose replay ends without a primary. Only that can be waited for.
+func (q Question) endingReplays() (nodes []string) {
+	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
+		if v.Replays && !v.Inconsistent {
 			nodes = append(nodes, v.Node)
 		}
 	}

@@ -14,11 +14,16 @@ const (
 	StatusWaits           StatusCode = "waits for "                  // an election waits for a vote
 	StatusNoneWithinLimit StatusCode = "no standby is within maxlag" // the only promotable standby lags more
 	StatusStorageHangs    StatusCode = "storage hangs"
-	StatusRepair          StatusCode = "under repair" // automatic repair, see the parameter repair
+	StatusClosed          StatusCode = "accepts no connections" // a standby that waits for the end of a transaction
+	StatusInconsistent    StatusCode = "is not consistent"      // a standby that needs WAL from a primary
+	StatusRepair          StatusCode = "under repair"           // automatic repair, see the parameter repair
 )
 
 // Text returns a status that consists of this code and rest.
 func (c StatusCode) Text(rest string) string { return string(c) + rest }
+
+// IsClosed reports whether the code is that of a standby which needs a primary in order to accept connections.
+func (c StatusCode) IsClosed() bool { return c == StatusClosed || c == StatusInconsistent }
 
 // catchUpStatus begins the status of a candidate whose catch-up has failed. Its code is StatusWaits.
 const catchUpStatus = string(StatusWaits) + "WAL: "
@@ -31,7 +36,9 @@ func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, cat
 
 // StatusCodeOf returns the code with which a status begins.
 func StatusCodeOf(status string) StatusCode {
-	for _, code := range []StatusCode{StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs} {
+	for _, code := range []StatusCode{
+		StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs, StatusClosed, StatusInconsistent,
+	} {
 		if strings.HasPrefix(status, string(code)) {
 			return code
 		}

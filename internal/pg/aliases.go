@@ -16,6 +16,7 @@ type (
 	PostmasterStatus = process.PostmasterStatus
 	Processes        = process.Processes
 	Program          = process.Program
+	Recovery         = process.Recovery
 	ShutdownMode     = process.ShutdownMode
 	Wait             = process.Wait
 	Waiter           = process.Waiter

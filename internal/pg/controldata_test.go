@@ -40,7 +40,7 @@ Mock authentication nonce:            ee3b4ee9bc214d60fcf8c07ba8705c0b835c230ff8
 
 func sampleControl() ControlData {
 	return ControlData{
-		State: StateArchiveRecovery, Checkpoint: 0x3000060, Redo: 0x3000028, Timeline: 2,
+		State: StateArchiveRecovery, Checkpoint: 0x3000060, Redo: 0x3000028, BackupStart: 0x3000028, Timeline: 2,
 		MinRecovery: wal.Position{Timeline: 2, LSN: 0x16046351A8}, SystemIdentifier: "7710541667252306838", Segment: 16 << 20,
 	}
 }

@@ -12,6 +12,8 @@ import (
 // Status is an instance's replication status, queried in one round trip.
 type Status struct {
 	InRecovery bool
+	// Closed is set for a standby that accepts no connections. Its status is then from its files and processes, and incomplete.
+	Closed Closed
 
 	// Primary only.
 	Current                 wal.Position // how far it has written; zero on a standby

@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -161,8 +162,9 @@ type standbyState struct {
 	systemIdentifier string
 	started          time.Time // the zero time if unknown
 	replayed, end    wal.Position
-	received         wal.LSN // since it was started, zero if nothing
-	complete         bool    // replay has come to the end of what was there at the start
+	needs            wal.Position // where it requests WAL, if not at replayed
+	received         wal.LSN      // since it was started, zero if nothing
+	complete         bool         // replay has come to the end of what was there at the start
 	segment          uint64
 	delayed          bool // see Upstream.Delayed
 	offline          bool // it does not run
@@ -249,7 +251,7 @@ func (i *Instance) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Up
 		return err
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
-	from := f.replayed
+	from := cmp.Or(f.needs, f.replayed)
 	if !f.hurried { // at a switch point the server sends nothing of the old timeline, and may have removed the new one's first segment
 		from = u.History.Onward(from)
 	}

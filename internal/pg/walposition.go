@@ -31,6 +31,8 @@ type WALPosition struct {
 	// Unreplayed is set if package walcopy has added WAL that is not replayed yet. End includes it, but a promotion might not.
 	Unreplayed bool
 
+	// Closed is set for a standby that accepts no connections. Replayed is then where the replay of its local WAL ends.
+	Closed Closed
 	// Primary is set if the instance is not in recovery.
 	Primary bool
 

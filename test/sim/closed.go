@@ -22,7 +22,7 @@ func (c *cluster) startBatchJobs() {
 	look = func() {
 		c.world.After(r.Between(time.Second, 20*time.Second), look)
 		primary := c.primary()
-		if primary == nil || !c.postgres.BeginLongTransaction(primary.Node, r.Between(20*time.Second, 10*time.Minute)) {
+		if primary == nil || !c.postgres.BeginLongTransaction(primary.Node, r.Between(20*time.Second, 5*time.Minute)) {
 			return
 		}
 		c.postgres.Checkpoint(primary.Node)
@@ -33,9 +33,19 @@ func (c *cluster) startBatchJobs() {
 	look()
 }
 
-// addLossAfterRewind adds an episode in which the primary is lost with WAL that it has not sent, and its successor just when the
+// drawClosed chooses whether the cluster has long transactions, and writes during rewinds. It returns the stream for addLossAfterRewind.
+func (g *generator) drawClosed() *machine.Rand {
+	r := machine.NewRand(g.plan.Seed, "closed standbys")
+	g.plan.Setup.LongTransactions, g.plan.Setup.BusyRewinds = r.Chance(0.2), r.Chance(0.5)
+	return r
+}
+
+// addLossAfterRewind sometimes adds an episode in which the primary is lost with WAL that it has not sent, and its successor just when the
 // first one has been rewound.
 func (g *generator) addLossAfterRewind(r *machine.Rand) {
+	if !g.plan.Setup.BusyRewinds || g.plan.Setup.Repair == "" || !r.Chance(0.05) {
+		return
+	}
 	g.plan.Faults = append(g.plan.Faults,
 		Fault{When: Trigger{Calm: true}, Kind: Partition, Target: Primary, For: r.Between(5*time.Second, 15*time.Second), Choice: r.Uint64()},
 		Fault{When: Trigger{Delay: r.Between(5*time.Second, 20*time.Second)}, Kind: AbortTransition, Target: DC}, // a trigger waits only briefly

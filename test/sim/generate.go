@@ -27,8 +27,7 @@ func NewPlan(seed uint64) Plan {
 	if g.plan.Setup = g.plan.Setup.withOutsider(machine.NewRand(seed, "outsider")); g.plan.Setup.Outsider {
 		g.others = append(g.others, OutsiderStops, ArchiveCut)
 	}
-	closed := machine.NewRand(seed, "closed standbys")
-	g.plan.Setup.LongTransactions, g.plan.Setup.BusyRewinds = closed.Chance(0.2), closed.Chance(0.5)
+	closed := g.drawClosed()
 	episodes := 6 + r.IntN(10)
 	siteAt := machine.NewRand(seed, "site").IntN(8 * episodes) // so one seed in eight has it
 	disks := machine.NewRand(seed, "disks")
@@ -40,9 +39,7 @@ func NewPlan(seed uint64) Plan {
 		if episode == siteAt {
 			g.addSiteEpisodes()
 		}
-		if g.plan.Setup.BusyRewinds && g.plan.Setup.Repair != "" && closed.Chance(0.05) {
-			g.addLossAfterRewind(closed)
-		}
+		g.addLossAfterRewind(closed)
 		g.addEpisode()
 	}
 	return g.finish()
@@ -54,10 +51,11 @@ const initShare = 0.3
 // planForInit returns a plan for such a cluster, without the faults that the second guarantee rules out.
 func (g *generator) planForInit(r *machine.Rand) Plan {
 	g.plan.Setup = g.plan.Setup.asInitMakesIt(r)
-	g.plan.Setup.BusyRewinds = r.Chance(0.5)
 	g.chooseHabits()
 	g.chooseKinds()
+	closed := g.drawClosed()
 	for range 4 + g.IntN(8) {
+		g.addLossAfterRewind(closed)
 		machine.Pick(g.Rand, g.addDoubleLoss, g.addLossDuringRepair, g.addEpisode, g.addEpisode, g.addEpisode)()
 	}
 	return g.finish()

@@ -33,6 +33,9 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	defer lock.Close()
 	conn, err := ar.db.Connect(ctx)
+	if pg.IsStartingUp(err) {
+		conn, err = ar.connectAfterPromotion(ctx)
+	}
 	if err != nil {
 		return reason.Refuse(err)
 	}
@@ -46,6 +49,29 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 		ar.log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
 	}
 	return ocf.Success, nil
+}
+
+// connectAfterPromotion connects to a standby that is closed until its promotion. Without SQL it removes the doubtful marks first.
+func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, err error) {
+	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
+	defer cancel()
+	settings, err := ar.db.Settings(ctx, "archive_mode")
+	if err == nil && settings["archive_mode"] != "off" {
+		var published map[string]string
+		if published, err = ar.crm.PrivateOfAll(ctx, ar.req.Attribute(attrArchived)); err == nil {
+			err = (&backfill{ar: ar}).unmarkBeforePromotion(published)
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	err = timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
+		if conn, err = ar.db.Connect(ctx); pg.IsStartingUp(err) {
+			return false, nil
+		}
+		return true, err
+	})
+	return conn, err
 }
 
 // backfill has the WAL of earlier timelines archived.
@@ -88,17 +114,7 @@ func (bf *backfill) prepare(ctx context.Context) (wal.Timeline, error) {
 
 // awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove marked files.
 func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]string) (status pg.Status, err error) {
-	t, err := bf.ar.db.NewestTimeline()
-	if err != nil {
-		return status, err
-	}
-	h, err := bf.ar.server.History(t)
-	if err != nil {
-		return status, err
-	}
-	h.Ancestors = append(slices.Clone(h.Ancestors), wal.Ancestor{Timeline: t, End: math.MaxUint64})
-	h.Timeline = t + 1
-	if err := bf.unmarkAfter(h, lastPublished(published, h)); err != nil {
+	if err := bf.unmarkBeforePromotion(published); err != nil {
 		return status, err
 	}
 	err = timing.Poll(ctx, pollInterval, func() (bool, error) {
@@ -106,6 +122,21 @@ func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]str
 		return !status.InRecovery, err
 	})
 	return status, err
+}
+
+// unmarkBeforePromotion removes the marks of the files that the last primary may not have archived.
+func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
+	t, err := bf.ar.db.NewestTimeline()
+	if err != nil {
+		return err
+	}
+	h, err := bf.ar.server.History(t)
+	if err != nil {
+		return err
+	}
+	h.Ancestors = append(slices.Clone(h.Ancestors), wal.Ancestor{Timeline: t, End: math.MaxUint64})
+	h.Timeline = t + 1
+	return bf.unmarkAfter(h, lastPublished(published, h))
 }
 
 // review removes the marks of files that the archive may lack, and publishes a gap if some of them no longer exist here.

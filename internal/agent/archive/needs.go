@@ -20,6 +20,7 @@ type Cluster interface {
 type Postgres interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
 	MarkUnarchivedReady(names []string) error
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	IsArchived(name string) (bool, error)

@@ -144,7 +144,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Storage = storage.New(
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, storagePart), a.Dir, a.Status, a.Server, a.Scores, a.Records,
 	)
-	a.Judge = judge.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, judgePart), view.Replay, a.Validator)
+	a.Judge = judge.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, judgePart), a.Validator)
 	a.Promoter = promotion.New(a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, promotionPart), a.Server)
 	a.Archive = archive.New(
 		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,

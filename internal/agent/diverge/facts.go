@@ -55,7 +55,7 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 	case Halted:
 		a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(ctx)
 	default:
-		if a.Upstream, a.Err = j.db.AskPrimary(ctx); a.Err != nil {
+		if a.Upstream, a.Err = j.server.AskPrimary(ctx); a.Err != nil {
 			j.log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
 		}
 	}
@@ -127,7 +127,7 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 		return Local{}
 	}
 	var h wal.History
-	held, err := j.db.WALPosition(ctx)
+	held, err := j.server.WALPosition(ctx)
 	if err == nil {
 		h, err = j.server.History(held.Replayed.Timeline)
 	}

@@ -18,7 +18,6 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	Control(ctx context.Context) (pg.ControlData, error)
@@ -29,7 +28,6 @@ type Postgres interface {
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
 	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
-	WALPosition(ctx context.Context) (pg.WALPosition, error)
 	UnfinishedRejoin() (found string, err error)
 	HasWayBack() bool
 }

@@ -3,7 +3,6 @@ package judge
 import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
-	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/validate"
@@ -18,17 +17,16 @@ type Judge struct {
 	crm       Cluster
 	db        Postgres
 	state     state.Section[State]
-	replay    *server.Replay
 	validator *validate.Validator
 }
 
 // New returns the Judge of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, state state.Section[State],
-	replay *server.Replay, validator *validate.Validator,
+	validator *validate.Validator,
 ) *Judge {
 	return &Judge{
-		req: req, conf: conf, log: log, crm: crm, db: db, state: state, replay: replay, validator: validator,
+		req: req, conf: conf, log: log, crm: crm, db: db, state: state, validator: validator,
 	}
 }
 
@@ -49,5 +47,4 @@ func (j *Judge) Decide(o Observation) Verdict {
 // NoteAnswer resets the counts after PostgreSQL has answered. A count in the attribute expires by itself, see previousMisses.
 func (j *Judge) NoteAnswer() {
 	j.state.Update(func(m *State) { m.Misses, m.Refused = 0, 0 })
-	j.replay.Forget()
 }

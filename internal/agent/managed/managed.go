@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -23,11 +22,16 @@ type Setting struct {
 	Log       *ocf.Logger
 }
 
+// Changer changes a setting of a running server: by SQL if it is a system.Conn, and by its file if it is a system.Postgres.
+type Changer interface {
+	ChangeSetting(ctx context.Context, name, value string) error
+}
+
 // Change sets the setting. It forgets the old value first, so that the change of a killed action is not later taken for somebody
 // else's.
-func (s Setting) Change(ctx context.Context, conn system.Conn, value string) error {
+func (s Setting) Change(ctx context.Context, server Changer, value string) error {
 	s.Last.Save(func(v *Value) { *v = Value{} })
-	if err := conn.ChangeSetting(ctx, s.Name, value); err != nil {
+	if err := server.ChangeSetting(ctx, s.Name, value); err != nil {
 		return err
 	}
 	s.Last.Update(func(v *Value) { *v = Value{value, true} })

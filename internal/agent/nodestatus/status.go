@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
 )
 
 // rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
@@ -16,6 +17,9 @@ const rewriteInterval = time.Minute
 // Notice describes what is wrong with this node's instance. Subject stays the same while only numbers in Text change. It defaults
 // to Text.
 type Notice struct{ Subject, Text string }
+
+// SubjectReplay is the subject of the notice that PostgreSQL replays its local WAL.
+const SubjectReplay = "replay"
 
 // Show writes the status attribute, which crm_mon -A displays. An empty notice shows the warning, if one is set, or else clears
 // the attribute.
@@ -47,6 +51,13 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 		r.log.Warnf("%s", text)
 	}
 	r.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.host.Now() })
+}
+
+// ShowWarning shows the warning, unless the status has more to say than that PostgreSQL replays its WAL.
+func (r *Reporter) ShowWarning(ctx context.Context) {
+	if m := r.state.Get(); m.StatusText == "" || m.StatusSubject == SubjectReplay || election.StatusCodeOf(m.StatusText).IsClosed() {
+		r.ShowText(ctx, "")
+	}
 }
 
 // ShowText shows a text that is its own subject.

@@ -9,18 +9,21 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// answerShare is the share of a promotion's time in which the candidate must answer. With the suggested timeouts that is as long
-// as a monitor waits. No other node is promoted until this one has failed.
-const answerShare = 0.2
+// answerShare is the share of a promotion's time in which the candidate must answer. No other node is promoted until this one has
+// failed.
+const answerShare = 0.5
 
 // Connect connects to the candidate and returns its status. It retries for answerShare while the server starts up: when a backend
-// dies, PostgreSQL ends all sessions and recovers by itself, which should not fail a promotion.
+// dies, PostgreSQL ends all sessions and recovers by itself, which should not fail a promotion. A closed standby has a status, but no
+// connection.
 func (p *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
 	ctx, cancel := timing.Part(ctx, answerShare)
 	defer cancel()
 	err = p.server.RetryWhileFull(ctx, func() error {
-		conn, err = p.db.Connect(ctx)
-		if err != nil {
+		if conn, err = p.db.Connect(ctx); err != nil {
+			if conn = nil; pg.IsStartingUp(err) {
+				status, err = p.server.Status(ctx)
+			}
 			return err
 		}
 		status, err = conn.Status(ctx)
@@ -48,12 +51,10 @@ func (p *Promoter) StatusFromFiles(ctx context.Context, queryErr error) (s pg.St
 	if err != nil {
 		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
 	}
-	settings, err := p.db.Settings(ctx, "synchronous_standby_names")
-	if err != nil {
+	if s, err = p.db.ConfiguredStatus(ctx); err != nil {
 		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
 	}
 	p.log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", p.conf.DataDir, queryErr)
-	s.SynchronousStandbyNames = settings["synchronous_standby_names"]
 	s.InRecovery = control.State != pg.StateInProduction
 	if !s.InRecovery {
 		s.Current.Timeline, err = p.db.NewestTimeline()

@@ -11,6 +11,7 @@ import (
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	ConfiguredStatus(ctx context.Context) (pg.Status, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	Control(ctx context.Context) (pg.ControlData, error)
 	EndPrograms(w pg.Worker, atOnce bool) error
@@ -21,7 +22,6 @@ type Postgres interface {
 	Promote(ctx context.Context) error
 	PromotedByFiles(ctx context.Context, before wal.Timeline) (bool, error)
 	Restoring(lately time.Duration) (yes bool)
-	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	StandbySignal() (bool, error)
 	Workers() ([]pg.Worker, error)
 }

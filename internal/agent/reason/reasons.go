@@ -440,6 +440,11 @@ var (
 		Text: "not promoted: %s is a delayed standby, or is banned from the promoted role",
 		Help: "promote another node, or remove recovery_min_apply_delay or the constraint",
 	})
+	Inconsistent = register(ocf.Reason{
+		Name: "inconsistent", Code: ocf.ErrGeneric,
+		Text: "not promoted: the WAL in %s ends before the data are consistent",
+		Help: "nothing to do if another node is promoted; otherwise start the last primary, which has the rest of that WAL",
+	})
 	AwaitsReplay = register(ocf.Reason{
 		Name: "awaits-replay", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",

@@ -54,20 +54,30 @@ func (r *Replay) Record() {
 // Forget notes that the server accepts connections.
 func (r *Replay) Forget() {
 	r.state.Update(func(m *State) {
-		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen, m.ReplayEnd = "", time.Time{}, 0, time.Time{}, ""
+		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen = "", time.Time{}, 0, time.Time{}
+		m.ReplayEndedPID, m.ReadTo, m.ReadToPID = 0, "", 0
 	})
 }
 
 // isRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
 func (r *Replay) isRecorded() bool { return r.state.Get().ReplayFile != "" }
 
-// InProgress reports whether the server was left replaying, and still accepts no connections.
-func (r *Replay) InProgress() bool {
-	return r.isRecorded() && r.db.PostmasterStatus() == pg.StatusStarting
+// InProgress reports whether the server was left replaying, and has not come to the end of its local WAL.
+func (r *Replay) InProgress(ctx context.Context) bool {
+	return r.isRecorded() && r.db.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
+}
+
+// IsCrashRecovery reports whether such a server was a primary, and so cannot have had a WAL receiver yet.
+func (r *Replay) IsCrashRecovery(ctx context.Context) bool {
+	if !r.InProgress(ctx) {
+		return false
+	}
+	control, err := r.db.Control(ctx)
+	return err == nil && control.State != pg.StateArchiveRecovery
 }
 
 // Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
-// than replayStallTimeout. segment is the size of a WAL segment.
+// than replayStallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
 func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
 	file, err := r.db.Replaying()
 	if err != nil {
@@ -81,7 +91,7 @@ func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
 		return system.Within(r.host, m.ReplayFileSince, replayStallTimeout)
 	}
 	now := r.host.Now()
-	if m.ReplayFirstSeen.IsZero() && !filepath.IsAbs(file) {
+	if m.ReplayFirstSeen.IsZero() && segment != 0 && !filepath.IsAbs(file) {
 		m.ReplayFirstSeen = now
 		m.ReplayBytesAtFirst, _ = r.db.ToReplay(ctx, file, segment)
 	}
@@ -114,25 +124,35 @@ func (r *Replay) BytesLeft(ctx context.Context, segment uint64) (uint64, error) 
 	return r.db.ToReplay(ctx, r.state.Get().ReplayFile, segment)
 }
 
-// WALEnd returns where the WAL in pg_wal ends; with roughly, or if time runs out, the end of its last file. The exact position is
-// cached, as no WAL arrives during a replay.
+// WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be read in time, it
+// is the end of the last file.
 func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
-	startup, _ := startupProcess(r.db)
-	if m := r.state.Get(); m.ReplayEnd != "" && m.ReplayEndPID == startup.PID && startup.PID != 0 {
-		return wal.ParsePosition(m.ReplayEnd)
-	}
-	if !roughly {
-		wait, cancel := timing.Part(ctx, walEndShare)
-		defer cancel()
-		if s, err := r.db.WALPositionOnDisk(wait); err == nil && s.Read {
-			r.state.Update(func(m *State) { m.ReplayEnd, m.ReplayEndPID = s.End.String(), startup.PID })
-			return s.End, nil
-		}
-	}
 	control, err := r.db.Control(ctx)
 	if err != nil {
 		return wal.Position{}, err
 	}
+	if !roughly {
+		wait, cancel := timing.Part(ctx, walEndShare)
+		defer cancel()
+		if end, known := r.exactEnd(wait, control); known {
+			return end, nil
+		}
+	}
 	end, _, err := r.db.Backlog(ctx, control)
 	return end, err
+}
+
+// exactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
+// their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
+func (r *Replay) exactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
+	now, _ := r.db.Recovery()
+	end, err := r.replayable(ctx, control, now.Startup)
+	if err != nil || end.LSN >= control.Replayed().LSN {
+		return end, err == nil
+	}
+	held, err := r.db.WALPositionOnDisk(ctx)
+	if err != nil || held.Read {
+		return held.End, err == nil
+	}
+	return end, control.BackupStart != 0 && ctx.Err() == nil
 }

@@ -16,7 +16,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections.
+// StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections or needs a primary for that.
 func (s *Server) StartStandby(ctx context.Context) error {
 	_, err := s.startStandby(ctx, replayWait)
 	return err
@@ -122,9 +122,9 @@ func (s *Server) launchStandby(ctx context.Context, wait time.Duration) (replayi
 }
 
 // awaitStandby waits until postmaster.pid says that the server accepts connections, and then verifies that it is a standby. It
-// returns earlier, with replaying, when replayProgress allows that.
+// returns earlier if the standby stays closed at the end of its WAL, and with replaying when replayProgress allows that.
 func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Duration) (replaying bool, err error) {
-	progresses, hangs := s.replayProgress(wait), s.archiveHangs()
+	progresses, hangs, staysClosed, closed := s.replayProgress(wait), s.archiveHangs(), s.staysClosed(ctx), false
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		if err := launch.exitError(); err != nil {
 			return false, err
@@ -133,10 +133,14 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 			return false, errArchiveHangs
 		}
 		ready := s.db.PostmasterStatus() == pg.StatusReady
-		replaying = !ready && progresses()
-		return ready || replaying, nil
+		closed = !ready && staysClosed()
+		replaying = !ready && !closed && progresses()
+		return ready || closed || replaying, nil
 	})
 	switch {
+	case closed:
+		s.log.Infof("PostgreSQL has replayed its WAL, and accepts no connections until a primary has sent more: it runs as a standby")
+		return false, nil
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
 	case errors.Is(err, context.DeadlineExceeded):
@@ -150,6 +154,20 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 		err = errors.New("the server came up as a primary, in spite of standby.signal")
 	}
 	return false, err
+}
+
+// staysClosed returns a function for a start to poll. It reports whether the replay has ended closedWait ago.
+func (s *Server) staysClosed(ctx context.Context) func() bool {
+	checkedAt, endedAt := time.Now(), time.Time{}
+	return func() bool {
+		if time.Since(checkedAt) < replayCheckInterval {
+			return false
+		}
+		if checkedAt = time.Now(); endedAt.IsZero() && s.Replay.HasEnded(ctx) {
+			endedAt = checkedAt
+		}
+		return !endedAt.IsZero() && time.Since(endedAt) >= closedWait
+	}
 }
 
 // replayProgress returns a function for a start to poll. It reports whether wait is over and the server has moved on to another

@@ -18,8 +18,10 @@ type State struct {
 	ReplayFirstSeen    time.Time `json:"began,omitzero"`
 	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
 
-	ReplayEnd    string `json:"logEnd,omitempty"`   // the end of the WAL that it replays
-	ReplayEndPID int    `json:"logEndOf,omitempty"` // the startup process for which that was read
+	ReplayEndedPID int `json:"replayEndedOf,omitempty"` // the startup process that was seen at the end of its local WAL
+
+	ReadTo    string `json:"readTo,omitempty"`   // how far the WAL of such a server has been read
+	ReadToPID int    `json:"readToOf,omitempty"` // the startup process for which that was done
 }
 
 // NotePromotion records that this server has just been promoted, and who has voted.

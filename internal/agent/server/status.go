@@ -16,9 +16,14 @@ const roleTimeout = 3 * time.Second
 // startupPollInterval is the pause between two connections of AwaitEndOfStartup.
 const startupPollInterval = 500 * time.Millisecond
 
-// Status connects once and returns the server's status.
+// Status connects once and returns the server's status. That of a closed standby is taken from its files.
 func (v *View) Status(ctx context.Context) (pg.Status, error) {
 	conn, err := v.db.Connect(ctx)
+	if pg.IsStartingUp(err) {
+		if status, closedErr := v.closedStatus(ctx); closedErr == nil {
+			return status, nil
+		}
+	}
 	if err != nil {
 		return pg.Status{}, err
 	}
@@ -38,7 +43,7 @@ func (v *View) AwaitStatus(ctx context.Context) (status pg.Status, err error) {
 	return status, err
 }
 
-// AwaitEndOfStartup waits until the server no longer reports that it is starting up. It fails if the postmaster is gone.
+// AwaitEndOfStartup waits until the server has replayed its local WAL. It fails if the postmaster is gone.
 func (v *View) AwaitEndOfStartup(ctx context.Context) error {
 	return timing.Poll(ctx, startupPollInterval, func() (bool, error) {
 		_, err := v.Status(ctx)
@@ -100,7 +105,12 @@ func (v *View) inRecovery(ctx context.Context) bool {
 
 // IsPromoting reports whether the standby has been told to promote. If it refuses the agent's connection, its files are read.
 func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
-	err = v.retryBriefly(ctx, func(ctx context.Context) (err error) { promoting, err = v.db.Promoting(ctx); return err })
+	err = v.retryBriefly(ctx, func(ctx context.Context) (err error) {
+		if promoting, err = v.db.Promoting(ctx); pg.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
+			promoting, err = v.db.PromotingByFiles()
+		}
+		return err
+	})
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return promoting, err
 	}

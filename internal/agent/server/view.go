@@ -71,11 +71,17 @@ func (v *View) MayBeBackup() bool {
 	return err != nil || backup
 }
 
-// WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: its socket, the
-// agent's role or its line in pg_hba.conf may be gone. The caller has halted the WAL receiver, so the files do not change.
+// WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: it may be closed, or its
+// socket, the agent's role or its line in pg_hba.conf may be gone. For a vote, the WAL receiver must be halted first.
 func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 	pos, err := v.db.WALPosition(ctx)
-	if err == nil || pg.IsStartingUp(err) {
+	if err == nil {
+		return pos, nil
+	}
+	if pg.IsStartingUp(err) {
+		if s, closedErr := v.Replay.closed(ctx); closedErr == nil {
+			return s.WALPosition, nil
+		}
 		return pos, err
 	}
 	if inRecovery, filesErr := v.db.Recovers(); filesErr != nil || !inRecovery {

@@ -17,7 +17,9 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	ChangeSetting(ctx context.Context, name, value string) error
 	Connect(ctx context.Context) (system.Conn, error)
+	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
 }
 

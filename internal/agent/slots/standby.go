@@ -77,8 +77,22 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 		left = pg.IsMemberSlot(ss.slots.Used)
 		return ss.useSlot(ctx, "", false)
 	})
+	if pg.IsStartingUp(err) {
+		left, err = sl.leaveSlotClosed(ctx)
+	}
 	if err != nil {
 		sl.log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)
 	}
 	return left && err == nil
+}
+
+// leaveSlotClosed is LeaveSlot for a standby that accepts no connections, and may not until it streams.
+func (sl *Manager) leaveSlotClosed(ctx context.Context) (left bool, err error) {
+	slot := sl.managedSlot()
+	found, err := sl.db.Settings(ctx, slot.Name)
+	if err != nil || !pg.IsMemberSlot(found[slot.Name]) {
+		return false, err
+	}
+	sl.log.Infof("primary_slot_name is set to ''")
+	return true, slot.Change(ctx, sl.db, "")
 }

@@ -62,7 +62,7 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline ti
 	}
 	wait, cancel := context.WithTimeout(ctx, max(time.Until(deadline), timing.SilentPrimaryTimeout))
 	defer cancel()
-	up, err := sb.db.AskPrimary(wait)
+	up, err := sb.server.AskPrimary(wait)
 	if err != nil {
 		return
 	}

@@ -34,8 +34,10 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	sb.status.PublishVersion(ctx)
 	sb.list.PrepareStandby(ctx, status)
 	sb.list.NoteContact()
-	sb.restarts.Monitor(ctx)
-	sb.slots.MonitorStandby(ctx, status)
+	if status.Closed == pg.NotClosed {
+		sb.restarts.Monitor(ctx)
+		sb.slots.MonitorStandby(ctx, status)
+	}
 	return nil
 }
 
@@ -138,6 +140,6 @@ func (sb *Monitor) askPrimary(ctx context.Context, timeout time.Duration) Observ
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	o := Observation{Event: PrimaryAsked}
-	o.Answer.Upstream, o.Answer.Err = sb.db.AskPrimary(ctx)
+	o.Answer.Upstream, o.Answer.Err = sb.server.AskPrimary(ctx)
 	return o
 }

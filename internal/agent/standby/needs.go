@@ -9,7 +9,6 @@ import (
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
-	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	EndSender(w pg.Worker) error
 	FirstServer(ctx context.Context) (pg.Server, error)
 	RestartReceiver(ctx context.Context) (bool, error)

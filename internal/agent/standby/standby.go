@@ -68,7 +68,14 @@ func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode,
 		return reason.Refuse(err)
 	}
 	sb.endCascade(ctx, status, deadline)
-	if _, halted := sb.receiver.Current(); !halted {
+	if status.Closed != pg.NotClosed && sb.req.Recurring() {
+		sb.status.ShowWarning(ctx)
+	}
+	switch _, halted := sb.receiver.Current(); {
+	case halted:
+	case status.Closed != pg.NotClosed: // an upstream is judged by SQL
+		sb.upstream.Leave(ctx, "this standby accepts no connections")
+	default:
 		sb.upstream.Monitor(ctx, status)
 	}
 	return ocf.Success, nil

@@ -22,6 +22,7 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	ChangeSetting(ctx context.Context, name, value string) error
 	Checkup(ctx context.Context) (pg.Checkup, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	EndSender(w pg.Worker) error

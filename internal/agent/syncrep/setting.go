@@ -26,6 +26,9 @@ func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
 // setSetting changes the setting of this node's instance to a value.
 func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 	conn, err := sy.db.Connect(ctx)
+	if pg.IsStartingUp(err) && sy.server.Replay.HasEnded(ctx) {
+		return sy.managedList().Change(ctx, sy.db, value)
+	}
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,11 @@ func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, 
 	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
 }
 
+func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) error {
+	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, settings.Alter(ctx, l.Instance, name, value) })
+	return err
+}
+
 // FetchWAL returns soon after ctx has ended, even if the storage hangs.
 func (l localPostgres) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
 	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, walcopy.FromStandby(ctx, l.Instance, from, until) })

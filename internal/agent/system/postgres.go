@@ -25,6 +25,8 @@ type Postgres interface {
 	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the storage hangs.
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
 
+	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
+	ChangeSetting(ctx context.Context, name, value string) error
 	Connect(ctx context.Context) (Conn, error)
 	OpenRestorer(ctx context.Context) (Restorer, error)
 	WithSetting(name, value string) Postgres
@@ -39,6 +41,7 @@ type Postgres interface {
 type Installation interface {
 	CheckBinaries() error
 	CheckVersion(ctx context.Context) error
+	ConfiguredStatus(ctx context.Context) (pg.Status, error)
 	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
 	InstalledVersion(ctx context.Context) (string, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
@@ -57,10 +60,12 @@ type DataDirectory interface {
 	CrashEnd(ctx context.Context, c pg.ControlData) (found pg.CrashEnd, err error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
+	HasCopiedWAL(beyond wal.LSN) bool
 	History(t wal.Timeline) (wal.History, error)
 	IsRejoined() bool
 	NewestTimeline() (newest wal.Timeline, err error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
+	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
 	SetStandby(ctx context.Context) error
 	ShutdownEnd(ctx context.Context, c pg.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
@@ -107,6 +112,7 @@ type Recovery interface {
 	PromotingByFiles() (bool, error)
 	PromotionSignalled() (bool, error)
 	Recovers() (bool, error)
+	Recovery() (pg.Recovery, error)
 	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Replaying() (file string, err error)
 	RestartReceiver(ctx context.Context) (bool, error)
@@ -122,6 +128,7 @@ type Recovery interface {
 // Upstream queries other servers with the instance's primary_conninfo.
 type Upstream interface {
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
+	AskPrimaryClosed(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
 	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)

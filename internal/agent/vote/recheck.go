@@ -99,8 +99,8 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 // vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
 // If the record is left to the first monitor, the old primary is down and sends nothing.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
-	// A node that replays or is stopped receives no WAL.
-	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays || o.Witness })
+	// A node that replays its local WAL or is stopped receives no WAL.
+	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
 	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}

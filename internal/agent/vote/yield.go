@@ -32,6 +32,9 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	err := parallel.Beside(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
 		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
+	if me.Inconsistent {
+		return v.stepBack(ctx, self, "") // its monitors show why
+	}
 	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
 	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
 	if e.attrdHangs() {

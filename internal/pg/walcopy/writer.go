@@ -35,9 +35,12 @@ type Writer struct {
 	postmaster int
 }
 
-// Copy has fill add WAL to a running standby. What fill has written stays, also if it fails.
+// Copy has fill add WAL to a running standby, which need not accept connections. What fill has written stays, also if it fails.
 func Copy(ctx context.Context, i *pg.Instance, fill func(*Writer) error) error {
 	held, err := i.WALPosition(ctx)
+	if pg.IsStartingUp(err) {
+		held, err = i.WALPositionOnDisk(ctx)
+	}
 	switch {
 	case err != nil:
 		return err

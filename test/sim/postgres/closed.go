@@ -27,22 +27,22 @@ func (s *server) logSnapshotLater() {
 		return
 	}
 	s.walWriter.after(s.node.random.Between(0, snapshotInterval), func() {
-		if s.acceptsWrites() {
+		if s.betweenTransactions = false; s.acceptsWrites() {
 			s.log(s.walWriter, runningTransactions, controlSize, nil).overflowed = s.overflowed
 		}
 	})
 }
 
-// BeginLongTransaction has a primary run a transaction with more than 64 subtransactions, unless it runs one already. It reports
-// whether it has begun one. That ends after the duration, or with the server.
+// BeginLongTransaction has a primary run a transaction with more than 64 subtransactions, unless it runs one already, or has yet to
+// log the end of the last one. It reports whether it has begun one. That ends after the duration, or with the server.
 func (c *Cluster) BeginLongTransaction(m *machine.Node, lasts time.Duration) bool {
 	s := c.on(m).server()
-	if !c.AcceptsWrites(m) || s.overflowed {
+	if !c.AcceptsWrites(m) || s.overflowed || s.betweenTransactions {
 		return false
 	}
 	s.overflowed = true
 	s.backend.after(lasts, func() {
-		s.overflowed = false
+		s.overflowed, s.betweenTransactions = false, true
 		s.logSnapshotLater()
 	})
 	return true

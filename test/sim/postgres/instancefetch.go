@@ -15,6 +15,9 @@ import (
 func (i *instance) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
 	for {
 		held, err := i.WALPosition(ctx)
+		if pg.IsStartingUp(err) {
+			held, err = i.WALPositionOnDisk(ctx)
+		}
 		if err != nil || held.End.LSN >= until.LSN {
 			return err
 		}

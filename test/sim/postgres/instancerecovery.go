@@ -70,7 +70,7 @@ func (i *instance) ResumeReceiver() error {
 }
 
 func (i *instance) RestartReceiver(ctx context.Context) (bool, error) {
-	if _, err := i.connect(ctx, "RestartReceiver"); err != nil {
+	if err := i.caller.Call(ctx, machine.Syscall, "RestartReceiver", ""); err != nil {
 		return false, err
 	}
 	w := i.node.receiver()

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,7 +137,8 @@ func (i *instance) RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.
 type follower struct {
 	pg.WALPosition
 	slot    string
-	started time.Time // zero for one that is known by its files only
+	needs   wal.Position // where it requests WAL, if not at Replayed
+	started time.Time    // zero for one that is known by its files only
 	hurried bool
 	delayed bool
 }
@@ -248,7 +250,7 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 		u.Delayed = true
 	default:
 		u.StaleTargetTimeline = i.data.staleTarget(f, u.History)
-		from := f.Replayed
+		from := cmp.Or(f.needs, f.Replayed)
 		if !f.hurried {
 			from = u.History.Onward(from)
 		}

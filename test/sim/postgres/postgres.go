@@ -138,6 +138,9 @@ func (n *node) initialSettings() settings {
 		"primary_conninfo": conninfo, targetTimeline: "latest", "hot_standby": "on", "wal_level": "replica",
 		maxConnections: "100",
 	}
+	if s["archive_mode"] = "off"; n.cluster.config.Archive {
+		s["archive_mode"] = "on"
+	}
 	if names := n.cluster.config.SynchronousStandbyNames; names != nil {
 		s[standbyNames] = names(n.Node)
 	}

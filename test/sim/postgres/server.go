@@ -23,7 +23,8 @@ type server struct {
 	closing  bool         // the sessions have been ended
 	ended    bool
 
-	overflowed bool // a transaction with more than 64 subtransactions runs
+	overflowed          bool // a transaction with more than 64 subtransactions runs
+	betweenTransactions bool // one has ended, and no list of the running transactions has been logged since
 
 	checkpointsRunning, checkpointsDone int
 	lastCheckpointWritten               bool // the WAL senders exit when their standbys have it

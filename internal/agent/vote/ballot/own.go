@@ -35,8 +35,8 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 	switch {
 	case recordErr != nil:
 		return election.Vote{}, nil, recordErr
-	case pg.IsStartingUp(err):
-		v, err = b.replayingVote(ctx, self, record)
+	case pg.IsStartingUp(err), s.Closed == pg.Inconsistent:
+		v, err = b.replayingVote(ctx, self, record, s.Closed == pg.Inconsistent)
 	case err != nil:
 		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", b.conf.DataDir, err)
 	case !s.EndKnown():
@@ -67,14 +67,17 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	}, nil
 }
 
-// replayingVote returns the vote of a node whose server accepts no connections yet, from its WAL files. If they cannot be read
+// replayingVote returns the vote of a node that cannot be promoted yet, from its WAL files. If they cannot be read
 // in time, or the election does not need the exact end, the vote names the end of the last file. This node then counts as one
 // that may have more WAL than the others, and never wins by that.
-func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record) (election.Vote, error) {
-	end, err := b.server.Replay.WALEnd(ctx, b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self)))
+func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record, inconsistent bool) (election.Vote, error) {
+	spare := b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self))
+	end, err := b.server.Replay.WALEnd(ctx, spare && !inconsistent)
 	if err != nil {
 		return election.Vote{}, err
 	}
 	history, err := b.server.History(end.Timeline)
-	return election.Vote{Node: self, System: b.records.Stored().System, Position: end, History: history, Replays: true}, err
+	return election.Vote{
+		Node: self, System: b.records.Stored().System, Position: end, History: history, Replays: true, Inconsistent: inconsistent,
+	}, err
 }

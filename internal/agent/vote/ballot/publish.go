@@ -16,9 +16,12 @@ import (
 func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if v.Replays {
+	switch {
+	case v.Inconsistent:
+		b.log.Infof("this node votes: WAL up to %s; it is not consistent, and cannot be promoted", action.FormatPosition(v.Position))
+	case v.Replays:
 		b.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))
-	} else {
+	default:
 		b.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
 	}
 	b.journal.NotePosition(v.Position)
@@ -57,7 +60,7 @@ func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	s, err := b.db.WALPosition(ctx)
+	s, err := b.server.WALPosition(ctx)
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}

@@ -113,7 +113,8 @@ func (r *Runner) fetch(ctx context.Context, from election.Vote) error {
 // too. The WAL receiver is halted afterwards, unless the replay has to go on.
 func (r *Runner) Run(ctx context.Context, job Job) error {
 	err := r.attempt(ctx, job)
-	if !errors.Is(err, errStuck) || !job.MayRestart || r.req.Action == metadata.Promote { // Pacemaker restarts it after that failure
+	stuck := errors.Is(err, errStuck) && job.MayRestart && r.req.Action != metadata.Promote // Pacemaker restarts it after that failure
+	if !stuck && !errors.Is(err, errClosed) {
 		return err
 	}
 	r.log.Warnf("%v: the standby is started again, without restore_command", err)
@@ -134,13 +135,16 @@ func (r *Runner) attempt(ctx context.Context, job Job) (fetchErr error) {
 		defer cancel()
 		fetchErr = job.Fetch(fetching)
 	}
-	held, err := r.db.WALPosition(wait)
+	held, err := r.server.WALPosition(wait)
 	if err != nil || !held.Unreplayed {
 		return errors.Join(fetchErr, err)
 	}
 	// The hold may have stopped the startup process. Without it the node may confirm more WAL, so no earlier vote may stand.
 	if !r.ballots.Withdraw(wait) {
 		return errors.Join(fetchErr, ballot.ErrNoAnswer)
+	}
+	if held.Closed != pg.NotClosed {
+		return errors.Join(fetchErr, errClosed)
 	}
 	r.receiver.Release()
 	if err := r.awaitReplay(wait, held); err != nil {

@@ -25,6 +25,9 @@ const (
 // errStuck means that the standby will not replay the fetched WAL by itself.
 var errStuck = errors.New("PostgreSQL does not replay the fetched WAL")
 
+// errClosed means that the standby cannot be asked whether it has. A restart replays all local WAL, and disconnects no client.
+var errClosed = errors.New("PostgreSQL accepts no connections, so it is not known whether it replays the fetched WAL")
+
 // awaitReplay waits until the WAL that the standby held has been replayed.
 func (r *Runner) awaitReplay(ctx context.Context, held pg.WALPosition) error {
 	at, moved, woken := held.Replayed, time.Now(), time.Time{}

@@ -97,7 +97,7 @@ func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
 	}
 	h.startFollower(ctx)
 	failpoint.Hit("vote-promised")
-	if h.replay.InProgress() {
+	if h.replay.IsCrashRecovery(ctx) {
 		return nil // the follower halts the receiver as soon as there is one
 	}
 	_, err := h.db.HaltReceiver(ctx)
@@ -132,7 +132,7 @@ func (h *Holder) resume(ctx context.Context) {
 // endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was one. At the end of
 // the replay its WAL receiver would connect, and acknowledge WAL that it does not have. The next start checks the instance.
 func (h *Holder) endReplay(ctx context.Context) bool {
-	if !h.replay.InProgress() {
+	if !h.replay.InProgress(ctx) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
@@ -166,7 +166,7 @@ func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
 	switch {
 	case !h.isCurrent(m):
 		return noEvent
-	case diverged, oldAnswers, oldMayAnswer && !h.replay.InProgress():
+	case diverged, oldAnswers, oldMayAnswer && !h.replay.InProgress(ctx):
 		return unsafeToResume
 	}
 	return safeToResume

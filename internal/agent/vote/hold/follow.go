@@ -40,7 +40,7 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	if !held {
 		return ocf.Success, nil
 	}
-	if !h.replay.InProgress() {
+	if !h.replay.InProgress(ctx) {
 		time.Sleep(followDelay)
 	}
 	ctx, cancel := context.WithTimeout(ctx, own.Since.Add(Timeout).Sub(h.host.Now()))

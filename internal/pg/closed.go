@@ -1,0 +1,99 @@
+package pg
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"time"
+
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
+)
+
+// A standby accepts connections when it is consistent and has a snapshot of the running transactions (CheckRecoveryConsistency in
+// xlogrecovery.c, in xlog.c until 14). It may lack either until a primary sends more WAL, and streams and confirms commits meanwhile.
+// Before PostgreSQL 18 its refusal does not even say which. So what SQL would tell is taken from its files.
+
+// Closed says why a standby that has replayed its local WAL accepts no connections.
+type Closed int
+
+// The reasons.
+const (
+	NotClosed Closed = iota
+	// LacksSnapshot: a transaction with more than 64 subtransactions was running at its last restartpoint, and has not ended in its WAL
+	// (ProcArrayApplyRecoveryInfo in procarray.c). A promotion opens it.
+	LacksSnapshot
+	// Inconsistent: its WAL ends before the minimum recovery point, or the end of its backup. A promotion would shut it down.
+	Inconsistent
+)
+
+// ReplayEnd returns where the replay of pg_wal ends, reading on from a position that it passes. After an error it returns how far it got.
+func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Position) (wal.Position, error) {
+	if from.LSN == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
+		return from, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
+	}
+	ctx, cancel := context.WithTimeout(ctx, localEndWait)
+	defer cancel()
+	furthest := c.Replayed()
+	if from.LSN > furthest.LSN {
+		furthest = from
+	}
+	var end wal.Position
+	err := i.asUser(func() (err error) {
+		end, err = i.walDir(i.newestFrom(furthest), c.Segment).End(ctx, from.LSN)
+		return err
+	})
+	switch {
+	case errors.Is(err, walfile.ErrEnd):
+		return end, nil
+	case !end.IsZero():
+		return end, err
+	case ctx.Err() == nil && from.LSN < furthest.LSN: // not even its beginning is there
+		return from, nil
+	}
+	return from, err
+}
+
+// HasCopiedWAL reports whether package walcopy may have added WAL beyond an LSN since the server's start.
+func (i *Instance) HasCopiedWAL(beyond wal.LSN) bool {
+	_, found := copiedBeyond(i, beyond)
+	return found
+}
+
+// ConfiguredStatus returns the settings in a standby's Status, as its configuration files have them.
+func (i *Instance) ConfiguredStatus(ctx context.Context) (Status, error) {
+	found, err := i.Settings(ctx, "synchronous_standby_names", "max_wal_senders", "recovery_min_apply_delay", "primary_conninfo")
+	if err != nil {
+		return Status{}, err
+	}
+	delay, err := strconv.ParseInt(found["recovery_min_apply_delay"], 10, 32)
+	if err != nil {
+		return Status{}, fmt.Errorf("recovery_min_apply_delay: %w", err)
+	}
+	return Status{
+		InRecovery: true, SynchronousStandbyNames: found["synchronous_standby_names"], NoWALSenders: found["max_wal_senders"] == "0",
+		ApplyDelay: time.Duration(delay) * time.Millisecond, Route: conninfo.RouteOf(found["primary_conninfo"]),
+	}, nil
+}
+
+// AskPrimaryClosed is AskPrimary for a standby that accepts no connections, and holds this WAL by its files. All up to held.End is
+// compared with the primary's history, and WAL is requested from held.Replayed on.
+func (i *Instance) AskPrimaryClosed(ctx context.Context, held WALPosition) (Upstream, error) {
+	f, err := i.offlineStandbyState(ctx, held)
+	if err != nil {
+		return Upstream{}, err
+	}
+	found, err := i.Settings(ctx, "primary_slot_name", "recovery_min_apply_delay")
+	if err != nil {
+		return Upstream{}, err
+	}
+	f.offline, f.complete, f.slot, f.needs = false, true, found["primary_slot_name"], held.Replayed
+	if pid, err := i.ReadPidFile(); err == nil {
+		f.started = time.Now().Add(-i.RunsFor(pid.PID))
+	}
+	u, err := i.askAs(ctx, f)
+	u.Delayed = found["recovery_min_apply_delay"] != "0" && held.Closed != Inconsistent && u.Refusal == ""
+	return u, err
+}
