@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/outsider"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/background"
@@ -41,7 +41,7 @@ func processes() []process {
 		},
 		{
 			name:    background.AwaitReplay,
-			timeout: 2 * server.ReplayWatchTimeout,
+			timeout: 2 * replay.WatchTimeout,
 			run:     (*agent).awaitReplay,
 		},
 		{

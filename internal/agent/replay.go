@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/background"
@@ -37,7 +37,7 @@ func (a *agent) watchReplay(ctx context.Context) {
 
 // awaitReplay is the process await-replay. It waits until the server accepts connections, and then offers it as a candidate.
 func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
-	ctx, cancel := context.WithTimeout(ctx, server.ReplayWatchTimeout)
+	ctx, cancel := context.WithTimeout(ctx, replay.WatchTimeout)
 	defer cancel()
 	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
 		return ocf.Success, nil //nolint:nilerr // the monitors report the problem

@@ -15,7 +15,7 @@ var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
 	{"action", "config"},
 	{"state", "journal", "peers", "validate"},
-	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim", "leftover"},
+	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim", "leftover", "server/replay"},
 	{"server"},
 	{"score", "judge", "promotion", "restart", "demoted"},
 	{"cause", "archive", "consumers", "slots", "outsider"},

@@ -125,7 +125,8 @@ func (a *Parts) Wire() {
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
 	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
 	a.Site = site.New(a.Conf.RemotePrimary, a.Log, a.DB)
-	a.Server = server.New(a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), a.Dir, a.Claim, a.Settings)
+	a.Server = server.New(
+		a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), state.Field(all, replayPart), a.Dir, a.Claim, a.Settings)
 	view := a.Server.View
 	a.Demoted = demoted.New(a.Req, a.Log, a.CRM, a.DB, state.Field(all, demotedPart), a.Server)
 	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)

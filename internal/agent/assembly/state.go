@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
@@ -35,6 +36,7 @@ import (
 type ActionState struct {
 	ScoreState
 	ServerState
+	ReplayState
 	PromotionState
 	RecordState
 	JudgeState
@@ -64,6 +66,7 @@ type ActionState struct {
 type (
 	ScoreState      = score.State
 	ServerState     = server.State
+	ReplayState     = replay.State
 	PromotionState  = promotion.State
 	RecordState     = record.State
 	JudgeState      = judge.State
@@ -93,6 +96,7 @@ type (
 
 func nodestatusPart(m *ActionState) *nodestatus.State { return &m.NodestatusState }
 func serverPart(m *ActionState) *server.State         { return &m.ServerState }
+func replayPart(m *ActionState) *replay.State         { return &m.ReplayState }
 func scorePart(m *ActionState) *score.State           { return &m.ScoreState }
 func recordPart(m *ActionState) *record.State         { return &m.RecordState }
 func storagePart(m *ActionState) *storage.State       { return &m.StorageState }

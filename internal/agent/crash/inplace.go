@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/parallel"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 )
@@ -37,9 +37,9 @@ func (h *Handler) recoverInPlace(ctx context.Context) bool {
 	launched, err := h.server.LaunchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's timeout. The monitors see whether it makes progress.
-		replay, cancel := context.WithTimeout(context.WithoutCancel(ctx), server.ReplayWatchTimeout)
+		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), replay.WatchTimeout)
 		defer cancel()
-		err = h.server.AwaitInPlace(replay, launched)
+		err = h.server.AwaitInPlace(wait, launched)
 	}
 	if err != nil {
 		h.log.Warnf("the crashed primary could not be started in place: %v", err)

@@ -1,8 +1,5 @@
 package server
 
-const (
-	OrphanTimeout      = orphanTimeout
-	ReplayStallTimeout = replayStallTimeout
-)
+const OrphanTimeout = orphanTimeout
 
 func (s *Server) NoteRestart() error { return s.restarted.set() }

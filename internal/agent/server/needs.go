@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
@@ -12,42 +13,33 @@ import (
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	replay.Postgres
 	WALSenders(ctx context.Context) ([]pg.WALSender, error)
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
 	AskPrimaryClosed(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
-	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
 	BackupLabel() (bool, error)
 	ClearStalePidFile() (bool, error)
 	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
 	ConfiguredStatus(ctx context.Context) (pg.Status, error)
 	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
 	Connect(ctx context.Context) (system.Conn, error)
-	Control(ctx context.Context) (pg.ControlData, error)
 	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSender(w pg.Worker) error
-	HasCopiedWAL(beyond wal.LSN) bool
 	History(t wal.Timeline) (wal.History, error)
 	KeepUnlogged(ctx context.Context) (needsHook bool, err error)
 	KillOrphans(ctx context.Context) error
 	Launch(ctx context.Context) (system.Launched, error)
-	PostmasterStatus() pg.PostmasterStatus
 	Processes() (pg.Processes, error)
 	Promoting(ctx context.Context) (bool, error)
 	PromotingByFiles() (bool, error)
 	Recovers() (bool, error)
-	Recovery() (pg.Recovery, error)
-	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
-	Replaying() (file string, err error)
 	RestoreHangs(patience time.Duration) string
 	RunningAs(uid uint32) ([]int, error)
 	SetStandby(ctx context.Context) error
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	Shutdown(ctx context.Context, mode pg.ShutdownMode) error
-	StandbySignal() (bool, error)
 	IsStandbyByFiles(ctx context.Context) (bool, error)
 	WALPosition(ctx context.Context) (pg.WALPosition, error)
-	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
-	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 	WithSetting(name, value string) system.Postgres
 	Workers() ([]pg.Worker, error)
 }

@@ -14,7 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
@@ -52,10 +52,10 @@ func TestRealCheckpointAfterAReplayIsWaitedFor(t *testing.T) {
 	a.Down(t, pg.Fast) // no process has a WAL file open
 	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20), "no replay was seen")
 	a.Remember(func(m *assembly.ActionState) {
-		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-server.ReplayStallTimeout/2)
+		m.ReplayFile, m.ReplayFileSince = "000000010000000000000007", time.Now().Add(-replay.StallTimeout/2)
 	})
 	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20))
-	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-server.ReplayStallTimeout) })
+	a.Remember(func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-replay.StallTimeout) })
 	require.False(t, a.Server.Replay.Advances(t.Context(), 16<<20))
 	require.NoError(t, a.Server.NoteRestart())
 	require.True(t, a.Server.Replay.Advances(t.Context(), 16<<20), "a replay in place may be over before a monitor sees it")

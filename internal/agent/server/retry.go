@@ -44,7 +44,7 @@ func (v *View) retryBriefly(ctx context.Context, ask func(context.Context) error
 func (v *View) startupErrors() (isTransient func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && !v.Replay.isRecorded() ||
+		return pg.IsStartingUp(err) && !v.Replay.IsRecorded() ||
 			pg.IsRefused(err) && time.Since(began) < listenTimeout && v.db.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/crash/claim"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
@@ -25,11 +26,11 @@ type setting struct{ name, value string }
 // New returns the Server of one action.
 func New(
 	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, open func(pg.Config) system.Postgres,
-	host Host, state state.Section[State], dir *state.Dir, claim *claim.Claim, settings Settings,
+	host Host, state state.Section[State], replayState state.Section[replay.State], dir *state.Dir, claim *claim.Claim, settings Settings,
 ) *Server {
 	restarted := restartMark{host: host, dir: dir}
-	replay := &Replay{log: log, db: db, host: host, state: state, restarted: restarted}
-	view := &View{Replay: replay, req: req, conf: conf, log: log, db: db, host: host, state: state, restarted: restarted}
+	tracker := replay.New(log, db, host, replayState, restarted.within)
+	view := &View{Replay: tracker, req: req, conf: conf, log: log, db: db, host: host, state: state, restarted: restarted}
 	return &Server{View: view, open: open, claim: claim, settings: settings}
 }
 

@@ -16,6 +16,14 @@ import (
 	"pgsqlms/metadata"
 )
 
+const (
+	// replayWait is how long a start waits for the replay to end. A failover takes a few seconds, too.
+	replayWait = 5 * time.Second
+
+	// replayCheckInterval is the pause between two checks of which file is being replayed.
+	replayCheckInterval = 200 * time.Millisecond
+)
+
 // StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections or needs a primary for that.
 func (s *Server) StartStandby(ctx context.Context) error {
 	_, err := s.startStandby(ctx, replayWait)

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
@@ -16,7 +17,7 @@ import (
 
 // View queries this node's PostgreSQL, and knows when it was last promoted or restarted. It cannot start or stop it.
 type View struct {
-	Replay *Replay
+	Replay *replay.Tracker
 
 	req       *action.Request
 	conf      *config.Config
@@ -46,10 +47,8 @@ func (v *View) IsPrimaryOn(ctx context.Context, node string) bool {
 }
 
 // StartupProcess returns the process that replays WAL, if there is one.
-func (v *View) StartupProcess() (pg.Worker, bool) { return startupProcess(v.db) }
-
-func startupProcess(db Postgres) (pg.Worker, bool) {
-	workers, _ := db.Workers()
+func (v *View) StartupProcess() (pg.Worker, bool) {
+	workers, _ := v.db.Workers()
 	for _, w := range workers {
 		if w.Kind == pg.Startup {
 			return w, true
@@ -79,7 +78,7 @@ func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 		return pos, nil
 	}
 	if pg.IsStartingUp(err) {
-		if s, closedErr := v.Replay.closed(ctx); closedErr == nil {
+		if s, closedErr := v.Replay.Closed(ctx); closedErr == nil {
 			return s.WALPosition, nil
 		}
 		return pos, err

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
@@ -26,7 +26,7 @@ type Holder struct {
 	host       Host
 	launcher   *background.Launcher
 	dir        *state.Dir
-	replay     *server.Replay
+	replay     *replay.Tracker
 	records    *record.Keeper
 	divergence *diverge.Judge
 	ballots    *ballot.Box
@@ -36,7 +36,7 @@ type Holder struct {
 // New returns the Holder of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
-	dir *state.Dir, replay *server.Replay, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
+	dir *state.Dir, replay *replay.Tracker, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
 	upstream *upstream.Router,
 ) *Holder {
 	return &Holder{

@@ -1,4 +1,5 @@
-package server
+// Package replay follows the replay of a server that accepts no connections, by its files and processes. It owns State.
+package replay
 
 import (
 	"context"
@@ -19,56 +20,70 @@ import (
 // the node votes with the WAL in its files, and is not promoted.
 
 const (
-	// replayWait is how long a start waits for the replay to end. A failover takes a few seconds, too.
-	replayWait = 5 * time.Second
+	// StallTimeout is how long the replay may stay at one WAL file, which usually has 16 MB.
+	StallTimeout = 2 * time.Minute
 
-	// replayCheckInterval is the pause between two checks of which file is being replayed.
-	replayCheckInterval = 200 * time.Millisecond
-
-	// replayStallTimeout is how long the replay may stay at one WAL file, which usually has 16 MB.
-	replayStallTimeout = 2 * time.Minute
-
-	// ReplayWatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
-	ReplayWatchTimeout = time.Hour
+	// WatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
+	WatchTimeout = time.Hour
 )
 
 // walEndShare is the share of a vote's time that reading the WAL to its end may take.
 const walEndShare = 0.5
 
-// Replay tracks the crash recovery of a server that accepts no connections yet.
-type Replay struct {
-	log       *ocf.Logger
-	db        Postgres
-	host      Host
-	state     state.Section[State]
-	restarted restartMark
+// Tracker tracks the crash recovery of a server that accepts no connections yet.
+type Tracker struct {
+	log             *ocf.Logger
+	db              Postgres
+	host            system.Clock
+	state           state.Section[State]
+	restartedWithin func(time.Duration) bool // whether the primary was restarted in place so recently
+}
+
+// New returns the Tracker of one action.
+func New(log *ocf.Logger, db Postgres, host system.Clock, state state.Section[State], restartedWithin func(time.Duration) bool) *Tracker {
+	return &Tracker{log: log, db: db, host: host, state: state, restartedWithin: restartedWithin}
+}
+
+// State is the package's part of the state file.
+type State struct {
+	// The replay of a server that accepts no connections yet: its current WAL file and since when it has been at that file; when
+	// a monitor first saw the replay, and how many bytes were left then.
+	ReplayFile         string    `json:"replays,omitempty"`
+	ReplayFileSince    time.Time `json:"moved,omitzero"`
+	ReplayFirstSeen    time.Time `json:"began,omitzero"`
+	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
+
+	ReplayEndedPID int `json:"replayEndedOf,omitempty"` // the startup process that was seen at the end of its local WAL
+
+	ReadTo    string `json:"readTo,omitempty"`   // how far the WAL of such a server has been read
+	ReadToPID int    `json:"readToOf,omitempty"` // the startup process for which that was done
 }
 
 // Record notes that a start leaves the server replaying.
-func (r *Replay) Record() {
+func (r *Tracker) Record() {
 	file, _ := r.db.Replaying()
 	r.state.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.host.Now() })
 	r.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 }
 
 // Forget notes that the server accepts connections.
-func (r *Replay) Forget() {
+func (r *Tracker) Forget() {
 	r.state.Update(func(m *State) {
 		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen = "", time.Time{}, 0, time.Time{}
 		m.ReplayEndedPID, m.ReadTo, m.ReadToPID = 0, "", 0
 	})
 }
 
-// isRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
-func (r *Replay) isRecorded() bool { return r.state.Get().ReplayFile != "" }
+// IsRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
+func (r *Tracker) IsRecorded() bool { return r.state.Get().ReplayFile != "" }
 
 // InProgress reports whether the server was left replaying, and has not come to the end of its local WAL.
-func (r *Replay) InProgress(ctx context.Context) bool {
-	return r.isRecorded() && r.db.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
+func (r *Tracker) InProgress(ctx context.Context) bool {
+	return r.IsRecorded() && r.db.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
 }
 
 // IsCrashRecovery reports whether such a server was a primary, and so cannot have had a WAL receiver yet.
-func (r *Replay) IsCrashRecovery(ctx context.Context) bool {
+func (r *Tracker) IsCrashRecovery(ctx context.Context) bool {
 	if !r.InProgress(ctx) {
 		return false
 	}
@@ -77,18 +92,18 @@ func (r *Replay) IsCrashRecovery(ctx context.Context) bool {
 }
 
 // Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
-// than replayStallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
-func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
+// than StallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
+func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 	file, err := r.db.Replaying()
 	if err != nil {
 		return false
 	}
 	m := r.state.Get()
 	if file == "" { // no WAL file is open during the end-of-recovery checkpoint
-		return system.Within(r.host, m.ReplayFileSince, replayStallTimeout) || r.restarted.within(replayStallTimeout)
+		return system.Within(r.host, m.ReplayFileSince, StallTimeout) || r.restartedWithin(StallTimeout)
 	}
 	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() {
-		return system.Within(r.host, m.ReplayFileSince, replayStallTimeout)
+		return system.Within(r.host, m.ReplayFileSince, StallTimeout)
 	}
 	now := r.host.Now()
 	if m.ReplayFirstSeen.IsZero() && segment != 0 && !filepath.IsAbs(file) {
@@ -103,7 +118,7 @@ func (r *Replay) Advances(ctx context.Context, segment uint64) bool {
 }
 
 // Describe returns how far the replay is, and how long it will take at its rate so far.
-func (r *Replay) Describe(ctx context.Context, segment uint64) string {
+func (r *Tracker) Describe(ctx context.Context, segment uint64) string {
 	m := r.state.Get()
 	if filepath.IsAbs(m.ReplayFile) {
 		return "replays its WAL when all files are written to the disk, now " + m.ReplayFile
@@ -120,13 +135,13 @@ func (r *Replay) Describe(ctx context.Context, segment uint64) string {
 }
 
 // BytesLeft returns the bytes of WAL after the file that the server was last seen to replay.
-func (r *Replay) BytesLeft(ctx context.Context, segment uint64) (uint64, error) {
+func (r *Tracker) BytesLeft(ctx context.Context, segment uint64) (uint64, error) {
 	return r.db.ToReplay(ctx, r.state.Get().ReplayFile, segment)
 }
 
 // WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be read in time, it
 // is the end of the last file.
-func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
+func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
 	control, err := r.db.Control(ctx)
 	if err != nil {
 		return wal.Position{}, err
@@ -144,7 +159,7 @@ func (r *Replay) WALEnd(ctx context.Context, roughly bool) (wal.Position, error)
 
 // exactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
 // their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
-func (r *Replay) exactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
+func (r *Tracker) exactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
 	now, _ := r.db.Recovery()
 	end, err := r.replayable(ctx, control, now.Startup)
 	if err != nil || end.LSN >= control.Replayed().LSN {
