@@ -104,7 +104,7 @@ func TestParseControlDataIgnoresTheRest(t *testing.T) {
 		case labelState, labelCheckpoint, labelTimeline:
 			needed.WriteString(line)
 			continue
-		case labelRedo, labelRecovery, labelRecoveryTLI, labelSegment, labelSystem:
+		case labelRedo, labelRecovery, labelRecoveryTLI, labelSegment, labelSystem, labelBackupStart:
 			continue // see TestWhatPgControlNeedNotHave
 		}
 		for _, other := range []string{label + ": \x00\xff\n", line + line, label + "\n"} {

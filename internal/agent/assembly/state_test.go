@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
@@ -53,7 +53,7 @@ func TestStateOfAnotherVersion(t *testing.T) {
 		},
 		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleHeldAt: 7},
 		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
-		ServerState: server.State{
+		ReplayState: replay.State{
 			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second),
 			ReplayBytesAtFirst: 8,
 		},

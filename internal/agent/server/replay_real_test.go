@@ -21,28 +21,21 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A server without hot_standby never accepts connections, like one whose replay outlasts any start.
+// Without hot_standby, a restore_command that takes a second for each file makes a replay that outlasts the start.
 func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
-	primary := agenttest.RealAgent(t, "wal_keep_size = '1GB'\n")
-	primary.Down(t, pg.Fast)
-	a := primary.Copied(t)
-	require.NoError(t, primary.Server.StartStandby(t.Context()))
-	primary.Promoted(t)
-	a.Configure(t, "hot_standby = off\nprimary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
-	a.Req.Request = agenttest.RecurringMonitor()
-	a.Req.Action = metadata.Start
-	started := make(chan error, 1)
-	var replaying bool
-	go func() {
-		var err error
-		replaying, err = a.Server.StartAfterCrash(t.Context(), false)
-		started <- err
-	}()
-	require.Eventually(t, func() bool {
-		primary.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
-		return len(started) > 0
-	}, time.Minute, 3*time.Second)
-	require.NoError(t, <-started)
+	a := agenttest.RealAgent(t, "wal_keep_size = '1GB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '16GB'\n")
+	a.Down(t, pg.Fast)
+	standby := a.Copied(t)
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a.Promoted(t)
+	for range 20 {
+		a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
+	}
+	standby.Configure(t, "hot_standby = off\nrestore_command = 'cp "+a.Conf.DataDir+"/pg_wal/%f %p && sleep 1'\n")
+	standby.Req.Request = agenttest.RecurringMonitor()
+	standby.Req.Action = metadata.Start
+	replaying, err := standby.Server.StartAfterCrash(t.Context(), false)
+	require.NoError(t, err)
 	require.True(t, replaying)
 }
 

@@ -36,7 +36,7 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 		return found && syscall.Kill(w.PID, syscall.SIGSTOP) == nil
 	}, time.Minute, time.Millisecond)
 	a.Remember(func(m *assembly.ActionState) { m.ReplayFile = "000000020000000000000001" })
-	require.True(t, a.Server.Replay.InProgress(), "the replay was over before it was stopped")
+	require.True(t, a.Server.Replay.InProgress(t.Context()), "the replay was over before it was stopped")
 
 	follows := pg.Upstream{Timeline: 3, Compared: true}
 	require.NoError(t, a.Receiver.Write(hold.Marker{}))
