@@ -21,22 +21,18 @@ import (
 	"pgsqlms/metadata"
 )
 
-// Without hot_standby, a restore_command that takes a second for each file makes a replay that outlasts the start.
+// With a handover, the start returns as soon as the crash recovery has moved on to another file.
 func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
-	a := agenttest.RealAgent(t, "wal_keep_size = '1GB'\ncheckpoint_timeout = '1h'\nmax_wal_size = '16GB'\n")
-	a.Down(t, pg.Fast)
-	standby := a.Copied(t)
-	require.NoError(t, a.Server.StartStandby(t.Context()))
+	a := agenttest.RealAgent(t, "checkpoint_timeout = '1h'\nmax_wal_size = '16GB'\n")
 	a.Promoted(t)
-	for range 20 {
-		a.SQL(t, "CREATE TABLE written (); DROP TABLE written; SELECT pg_switch_wal()")
-	}
-	standby.Configure(t, "hot_standby = off\nrestore_command = 'cp "+a.Conf.DataDir+"/pg_wal/%f %p && sleep 1'\n")
-	standby.Req.Request = agenttest.RecurringMonitor()
-	standby.Req.Action = metadata.Start
-	replaying, err := standby.Server.StartAfterCrash(t.Context(), false)
+	a.SQL(t, "CHECKPOINT; CREATE TABLE written AS SELECT generate_series(1, 3000000)")
+	a.Down(t, pg.Immediate)
+	a.Req.Request = agenttest.RecurringMonitor()
+	a.Req.Action = metadata.Start
+	replaying, err := a.Server.StartAfterCrash(t.Context(), true)
 	require.NoError(t, err)
 	require.True(t, replaying)
+	require.False(t, a.Server.Replay.HasEnded(t.Context()))
 }
 
 // The end-of-recovery checkpoint gets as much time as one WAL file.
