@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 )
 
@@ -113,7 +112,7 @@ func (p *Play) promotedOnlyWith(ctx context.Context, confirmed string) error {
 	if _, err := p.awaitPromotion(ctx, back, 60*time.Second); err != nil {
 		return err
 	}
-	if err := p.awaitWritesPossible(ctx); err != nil || confirmed == p.Primary {
+	if err := p.awaitWritesPossible(ctx); err != nil {
 		return err
 	}
 	return p.boot(ctx, p.Primary)
@@ -186,14 +185,7 @@ func staleStandby() Fault {
 			if err := p.showsAwaited(ctx, stale, p.Primary, other); err != nil {
 				return err
 			}
-			if p.shape().KeepList != metadata.SyncPrefer {
-				return p.promotedOnlyWith(ctx, other)
-			}
-			// Both standbys have booted: the primary may have gone on alone after them.
-			if err := p.boot(ctx, other); err != nil {
-				return err
-			}
-			return p.promotedOnlyWith(ctx, p.Primary)
+			return p.promotedOnlyWith(ctx, other)
 		},
 	}
 }
@@ -466,9 +458,6 @@ func lossOfAll() Fault {
 			}
 			if err := p.bootInTurn(ctx, booted); err != nil {
 				return err
-			}
-			if c.leftOut && !first && p.shape().KeepList == metadata.SyncPrefer { // it may have gone on alone after the others
-				return p.promotedOnlyWith(ctx, p.Primary)
 			}
 			if _, err := p.awaitPromotion(ctx, began, 120*time.Second); err != nil {
 				return err

@@ -83,9 +83,9 @@ func mutedCandidate() Fault {
 			candidate := p.Standbys[0]
 			p.Allow = losing(p)
 			p.Allow.Starts[candidate] = 2
-			p.Allow.Fencings[candidate] = 1 // Pacemaker's controller leaves the cluster when it waits for the attribute manager too long
-			p.Allow.Serve += 20 * time.Second
-			if p.Mode == Sync { // the candidate's vote settles it, or the old primary's, which is back after its reboot
+			p.Allow.Fencings[candidate] = 1   // Pacemaker's controller leaves the cluster when it waits for the attribute manager too long
+			p.Allow.Serve += 45 * time.Second // 25 s of them for the attribute manager, which may only be slow
+			if p.Mode == Sync {               // the candidate's vote settles it, or the old primary's, which is back after its reboot
 				p.Allow.Serve += 40 * time.Second
 				p.Allow.Starts[p.Standbys[1]] = 2
 			} else {
