@@ -400,7 +400,7 @@ func (p *Play) withQuorum(ctx context.Context, node string, argv []string) error
 }
 
 // keepKillingAgent ends every action of the agent that is under way on a node, again and again. Pacemaker keeps a node
-// on which a start has failed from starting again until a person has looked, as happens afterwards.
+// on which a start has failed from starting again until its failures are cleared: by the agents if they repair, and otherwise here.
 func (p *Play) keepKillingAgent(whole context.Context, node string) (undo func() error, err error) {
 	ctx, stop := context.WithCancel(whole)
 	done := make(chan int)
@@ -417,6 +417,9 @@ func (p *Play) keepKillingAgent(whole context.Context, node string) (undo func()
 	return func() error {
 		stop()
 		p.note("%d actions of the agent on %s were killed", <-done, node)
+		if p.shape().unaided() {
+			return nil
+		}
 		return p.anywhere(whole, "crm_resource", "--cleanup", "--resource", lab.Resource, "--node", node)
 	}, nil
 }

@@ -155,8 +155,7 @@ const longestStep = 20 * time.Second
 // DrawOverlapping makes the plan of a seed for a cluster that has to come back by itself: two or three faults. The first one
 // stops an instance, and each further one begins while the one before lasts, or while the cluster reacts to it.
 //
-// It leaves out what Pacemaker itself hands to a person: an agent that is killed again and again, which bans its node, and a
-// boot within a second, after which the node hears of its own fencing.
+// No node boots within a second: it would hear of its own fencing, and Pacemaker then stays down until a person starts it.
 func DrawOverlapping(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0x6f766572))
 	p := Plan{
@@ -168,7 +167,7 @@ func DrawOverlapping(seed uint64) Plan {
 	at := time.Duration(0)
 	for n := 2 + r.IntN(2); len(p.Steps) < n; {
 		s := drawStep(r, p.Mode)
-		if s.Kind == stepKillAgent || len(p.Steps) == 0 && effects[s.Kind].starts == 0 {
+		if len(p.Steps) == 0 && effects[s.Kind].starts == 0 {
 			continue
 		}
 		if s.Length > longestStep {

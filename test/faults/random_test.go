@@ -80,6 +80,5 @@ func TestOverlappingPlans(t *testing.T) {
 			}
 		}
 	}
-	assert.Len(t, kinds, len(draws)-1)
-	assert.NotContains(t, kinds, stepKillAgent)
+	assert.Len(t, kinds, len(draws))
 }
