@@ -195,6 +195,11 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if _, err := c.SQL(ctx, d.primary, "checkpoint"); err != nil {
 		return err
 	}
+	autoConf := c.PGData() + "/postgresql.auto.conf" // names the node's own slot, and pg_rewind replaces it
+	own, err := c.ReadFile(d.old, autoConf)
+	if err != nil {
+		return err
+	}
 	rewind := []string{c.PGBin() + "/pg_rewind", "--target-pgdata", c.PGData(), "--source-server", c.DSN(c.VIP()) + " user=" + c.ReplicationUser()}
 	if c.PGVersion() >= configFileMajor {
 		rewind = append(rewind, "--config-file", c.PGConf()+"/postgresql.conf")
@@ -206,7 +211,8 @@ func (c *cluster) rewindByHand(ctx context.Context, d divergence) error {
 	if result.Code != 0 {
 		return fmt.Errorf("pg_rewind ended with exit code %d: %s", result.Code, result.Stderr)
 	}
-	if err := c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"); err != nil {
+	err = errors.Join(c.WriteFile(d.old, autoConf, own, 0o600, "postgres"), c.WriteFile(d.old, c.PGData()+"/standby.signal", nil, 0o600, "postgres"))
+	if err != nil {
 		return err
 	}
 	return c.PgCtl(ctx, d.old, "start")
