@@ -93,7 +93,8 @@ func (c *cluster) expectPrimary() {
 		if c.pendingFences > 0 {
 			c.lastFault = c.world.Elapsed()
 		}
-		if c.world.Elapsed() < c.lastFault+noticedWithin || c.owesWrites() {
+		mayComeBack := c.unattended() && c.primary() == nil && c.world.Elapsed() < c.lastFault+writesWithin // a fenced node boots again
+		if c.world.Elapsed() < c.lastFault+noticedWithin || mayComeBack || c.owesWrites() {
 			return false
 		}
 		return c.primary() != nil && c.pacemaker.Idle() || c.awaitsAbsentNode() || c.awaitsEligibleNode() || c.nothingCanRun() ||

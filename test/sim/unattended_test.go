@@ -1,0 +1,51 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// TestAClusterMadeByInitComesBack keeps a node away until the end, so that the others must have a primary without it.
+func TestAClusterMadeByInitComesBack(t *testing.T) {
+	calm := Trigger{Calm: true, Delay: 15 * time.Second}
+	lostPrimary := Fault{When: calm, Kind: PowerLoss, Target: Primary, For: Forever}
+	for name, faults := range map[string][]Fault{
+		"two lose power, and the standby returns": {lostPrimary, {Kind: PowerLoss, Target: Standby, For: 10 * time.Second}},
+		"all lose power, and the standbys return": {lostPrimary, {Kind: Blackout, For: 10 * time.Second}},
+		"a slow resource precedes the promotion":  {{Kind: SlowResource, For: Forever}, {When: calm, Kind: PowerLoss, Target: Primary, For: time.Second, From: NextPrimary}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			for seed := range uint64(6) {
+				plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init"))}
+				plan.Setup.Nodes = 3
+				for _, f := range faults {
+					f.Choice = seed
+					plan.Faults = append(plan.Faults, f)
+				}
+				r := Play(t, plan, Brief)
+				require.Nil(t, r.Violation, r.Report(reportLines))
+				assert.Equal(t, 1, r.Failovers, r.Report(reportLines))
+			}
+		})
+	}
+}
+
+// The primary has the node in standby mode probed, so that half of the nodes know before it goes on alone.
+func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
+	for seed := range uint64(4) {
+		plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init")), Faults: []Fault{
+			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: StandbyMode, Target: Running, For: 2 * time.Minute, Choice: seed},
+			{When: Trigger{Delay: 20 * time.Second}, Kind: PowerLoss, Target: Running, For: time.Minute},
+			{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure},
+		}}
+		plan.Setup.Nodes = 3
+		r := Play(t, plan, Brief)
+		require.Nil(t, r.Violation, r.Report(reportLines))
+		assert.Less(t, r.LongestGap, 12*time.Second, r.Report(reportLines))
+	}
+}
