@@ -12,6 +12,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -110,6 +112,23 @@ func TestRealClosedStandbyLeavesAMissingSlotAndOpens(t *testing.T) {
 	primary.SQL(t, "CHECKPOINT")
 	require.Eventually(t, func() bool { return standby.DB.PostmasterStatus() == pg.StatusReady }, time.Minute, timing.ConnectInterval)
 	require.Equal(t, "100", standby.SQL(t, "SELECT count(*) FROM job"))
+}
+
+func TestRealClosedStandbyWhoseReplayHangsIsNoLongerAnsweredFor(t *testing.T) {
+	primary, standby := closedPair(t)
+	standby.Since(t, 14, "a reload changes restore_command")
+	longAgo := func(m *assembly.ActionState) { m.ReplayFileSince = time.Now().Add(-replay.StallTimeout) }
+	standby.Remember(longAgo)
+	require.Eventually(t, func() bool { return standby.Server.Replay.HasEnded(t.Context()) }, time.Minute, timing.PollInterval, "it may wait for ever")
+
+	require.NoError(t, standby.DB.ChangeSetting(t.Context(), "restore_command", "sleep 30"))
+	primary.Down(t, pg.Immediate)
+	require.Eventually(t, func() bool { return standby.DB.RestoreHangs(0) != "" }, time.Minute, timing.ConnectInterval)
+	require.True(t, standby.Server.Replay.HasEnded(t.Context()))
+	standby.Remember(longAgo)
+	_, err := standby.Server.Status(t.Context())
+	require.True(t, pg.IsStartingUp(err), "%v", err)
+	standby.Down(t, pg.Immediate)
 }
 
 func TestRealInconsistentStandbyRunsAndVotesButIsNotPromoted(t *testing.T) {

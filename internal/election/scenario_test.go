@@ -208,7 +208,7 @@ func (s *scenario) confirmed(v string) {
 	s.record = &r
 }
 
-// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 serial 3 paf witness replays".
+// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 serial 3 paf witness replays inconsistent".
 func (s *scenario) vote(node string, words []string) {
 	v := Vote{Node: node, Position: s.position(words)}
 	if s.record != nil {
@@ -226,6 +226,8 @@ func (s *scenario) vote(node string, words []string) {
 			v.Witness = true
 		case "replays":
 			v.Replays = true
+		case "inconsistent":
+			v.Replays, v.Inconsistent = true, true
 		case "primary":
 			v.IsPrimary = true
 		case "from":

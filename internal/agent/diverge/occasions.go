@@ -43,7 +43,7 @@ func (j *Judge) awaitLocalWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return j.db.ReplayedLocalWAL(wait) })
-	if err != nil {
+	if err != nil && (!pg.IsStartingUp(err) || !j.server.Replay.HasEnded(ctx)) {
 		j.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}
 }

@@ -95,6 +95,28 @@ func TestAcrossTimelines(t *testing.T) {
 	catchesUp(t, behind, source, "100000")
 }
 
+// Without hot_standby a standby is closed, like one that lacks a snapshot.
+func TestAClosedStandbyIsRestartedToReplayWhatItHasFetched(t *testing.T) {
+	source, behind := pair(t)
+	write(t, source)
+	halted(t, source)
+	behind.Configure(t, "hot_standby = off\nwal_retrieve_retry_interval = '1h'\n")
+	start(t, behind)
+	before, _ := behind.Server.StartupProcess()
+
+	until := position(t, source).End
+	require.NoError(t, behind.CatchUp.Run(t.Context(), catchup.Job{Fetch: fetch(behind, source, until)}))
+	after, err := behind.Server.WALPosition(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, until, after.End)
+	assert.False(t, after.Unreplayed)
+	restarted, _ := behind.Server.StartupProcess()
+	assert.NotEqual(t, before.PID, restarted.PID)
+	behind.Receiver.Release()
+	behind.Promoted(t)
+	assert.Equal(t, "50000", behind.SQL(t, "SELECT count(*) FROM t"))
+}
+
 func TestFromADelayedStandbyThatWasRestarted(t *testing.T) {
 	source, behind := pair(t)
 	delayed := source.Copied(t)
