@@ -153,7 +153,7 @@ func (j *rejoinChecker) notCompared() string {
 	switch {
 	case j.Stopped() && j.Data > pg.NewestMajor:
 		return fmt.Sprintf("this version of pgsqlms cannot read the WAL files of PostgreSQL %d with certainty", j.Data)
-	case j.Stopped() && j.Upstream.Compared, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
+	case (j.Stopped() || j.IsClosed()) && j.Upstream.Compared && j.Data <= pg.NewestMajor, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
 		return ""
 	case j.Stopped():
 		return strangers
@@ -173,7 +173,7 @@ func (j *rejoinChecker) archiveMayHelp(refusal string) bool {
 		return false
 	case j.Stopped():
 		todo = Cleanup(j.Resource.Name, j.Node) + " starts it"
-	case j.Local.OK() && j.Asked.Replaying:
+	case j.Local.OK() && j.Asked.Replaying, j.IsClosed():
 		todo = "wait for its replay (pgsqlms status)"
 	default:
 		return false

@@ -37,7 +37,7 @@ type RejoinFacts struct {
 	DataDirStateErr error
 	Disk            pg.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
-	End             wal.Position // the end of WAL of a stopped instance; zero if unknown
+	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error
@@ -74,13 +74,7 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 	if f.Source == "" || f.Source == f.Node {
 		return f
 	}
-	var replayed wal.Position
-	if f.Stopped() && f.DiskErr == nil && !f.DataDirState.Changed {
-		bounded, cancel := context.WithTimeout(ctx, endWait)
-		replayed, f.End = i.StoppedEnd(bounded, f.Disk)
-		cancel()
-	}
-	f.askSource(ctx, i, replayed)
+	f.askSource(ctx, i, f.ReadWAL(ctx, i))
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
 		f.Asked, f.AskedErr = Bounded(ctx, SourceWait, i.AskPrimary)
 	}
@@ -132,7 +126,7 @@ func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 }
 
 // askSource connects to the primary by its node name, or else by the address in primary_conninfo.
-func (f *RejoinFacts) askSource(ctx context.Context, i Instance, replayed wal.Position) {
+func (f *RejoinFacts) askSource(ctx context.Context, i Instance, held HeldWAL) {
 	ctx, cancel := context.WithTimeout(ctx, 4*SourceWait) // for primary_conninfo, either server, and SQL
 	defer cancel()
 	conninfo, err := f.Instance.RejoinConninfo(ctx)
@@ -144,7 +138,7 @@ func (f *RejoinFacts) askSource(ctx context.Context, i Instance, replayed wal.Po
 	}
 	for _, from := range []pg.Conninfo{conninfo.At(f.Source), conninfo} {
 		bounded, cancel := context.WithTimeout(ctx, SourceWait)
-		up, err := i.AskSource(bounded, from, replayed, f.End)
+		up, err := held.CompareWith(bounded, i, from)
 		cancel()
 		if err == nil && up.Standby {
 			err = fmt.Errorf("what answers there is a standby, expected the primary on %s", f.Source)
@@ -186,13 +180,18 @@ func (f *RejoinFacts) Stopped() bool {
 	return !f.Local.OK() && !errors.Is(f.Local.Err, ErrNotAsked) && f.ProcessesErr == nil && !f.Processes.Running()
 }
 
+// IsClosed reports whether this node's instance runs, and accepts no connections because it recovers.
+func (f *RejoinFacts) IsClosed() bool {
+	return pg.IsStartingUp(f.Local.Err) && f.ProcessesErr == nil && f.Processes.Postmaster != 0
+}
+
 // Streams reports whether this node's instance is a standby that streams from the primary. If not, doubt says why a WAL
 // receiver that claims to stream is not believed; if so, it says what could not be checked. A standby that receives WAL
 // behind its replay position has diverged: PostgreSQL streams the end of the common timeline again and again.
 func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 	r := f.Local.Report
 	streams, again := r.Streams()
-	if !f.Local.OK() && f.ProcessesErr == nil && f.Processes.Postmaster != 0 && pg.IsStartingUp(f.Local.Err) {
+	if f.IsClosed() {
 		return f.streamsClosed(), ""
 	}
 	if !f.Local.OK() || !r.InRecovery || !streams && !again {

@@ -12,7 +12,6 @@ import (
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
-	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -73,17 +72,14 @@ func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f 
 
 func (r *repairNode) askSource(ctx context.Context, f *survey.RejoinFacts) {
 	data := r.data()
-	var replayed wal.Position
-	if f.Stopped() && f.DiskErr == nil && !f.DataDirState.Changed {
-		replayed, f.End = data.StoppedEnd(f.Disk)
-	}
+	held := f.ReadWAL(ctx, data)
 	conninfo, err := r.db.ConfiguredConninfo(ctx)
 	if f.FromErr = err; err != nil {
 		return
 	}
 	f.From = conninfo.At(f.Source)
 	f.Upstream, f.FromErr = survey.Bounded(ctx, survey.SourceWait, func(ctx context.Context) (pg.Source, error) {
-		return data.AskSource(ctx, f.From, replayed, f.End)
+		return held.CompareWith(ctx, data, f.From)
 	})
 	if f.FromErr == nil && f.Upstream.Standby {
 		f.Upstream, f.FromErr = pg.Source{}, errors.New("what answers there is a standby")

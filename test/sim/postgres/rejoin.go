@@ -71,8 +71,7 @@ func (r *Rejoin) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
 	return pg.RejoinControl{ControlData: c, System: c.SystemIdentifier, Hints: true, Minimum: c.MinRecovery}, err
 }
 
-// StoppedEnd is pg.Instance.StoppedEnd.
-func (r *Rejoin) StoppedEnd(c pg.RejoinControl) (replayed, end wal.Position) {
+func (r *Rejoin) StoppedEnd(_ context.Context, c pg.RejoinControl) (replayed, end wal.Position) {
 	end, _ = look(r.instance, "StoppedEnd", func() wal.Position { end, _ := r.data.readFrom(c.Replayed()); return end })
 	return c.ReplayedBeforeStreaming(end), end
 }
