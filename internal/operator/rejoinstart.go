@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -69,6 +70,10 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 			r.say("%s", strings.TrimSuffix("it streams; "+doubt, "; "))
 			return nil, nil
 		}
+		if r.v.promoted = r.wasPromoted(ctx); r.v.promoted {
+			r.say("it has taken over from %s", r.v.Primary)
+			return nil, nil
+		}
 		if r.awaitsOnlyDelay(ctx) {
 			r.say("it is delayed, and streams when it has replayed the WAL that it holds")
 			return nil, nil
@@ -87,6 +92,15 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
 	}
 	return err
+}
+
+// wasPromoted reports whether Pacemaker has made the instance the primary, as it may if the source is lost just after the rejoin.
+func (r *rejoiner) wasPromoted(ctx context.Context) bool {
+	if !r.last.OK() || r.last.Report.InRecovery {
+		return false
+	}
+	state, err := r.state(ctx)
+	return err == nil && slices.Equal(state.Promoted(r.found.Resource.Name), []string{r.v.Node})
 }
 
 // awaitsOnlyDelay reports whether nothing but its delay keeps the standby from streaming.

@@ -39,6 +39,7 @@ type rejoinView struct {
 
 	keptWayBack bool // Kept is a way back, which the repair process cuts down once the node streams
 
+	promoted   bool // the instance has become the primary before it streamed
 	unchanged  bool // the rejoin ended before it changed anything
 	prevented  bool // it has begun, and met an obstacle before its first change; see errPrevented
 	sourceLost bool // it has failed because the primary was gone
@@ -149,6 +150,8 @@ func (v rejoinView) outcomeText(e *console.Ending) {
 	case writeNothingDone(e, v.Outcome, v.Checks):
 	case v.Outcome == outcomeNothing:
 		e.Line("%s streams from %s: nothing to repair", v.Node, v.Primary)
+	case v.Outcome == outcomeDone && v.promoted:
+		e.Line("%s is repaired, and has taken over from %s, after %s%s", v.Node, v.Primary, took, v.used())
 	case v.Outcome == outcomeDone:
 		e.Line("%s streams from %s, after %s%s", v.Node, v.Primary, took, v.used())
 	case v.Outcome == outcomeNotStreaming:

@@ -178,6 +178,23 @@ func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 	}
 }
 
+// promotedHere is a cluster that has promoted n1.
+type promotedHere struct{ RejoinCluster }
+
+func (promotedHere) State(context.Context) (crm.State, error) {
+	return crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted}}}, nil
+}
+
+func TestARejoinIsDoneWhenItsNodeIsPromoted(t *testing.T) {
+	w := newRejoinFixture(t)
+	w.r.askSelf = func(context.Context) (pg.Report, error) { return primaryAt(at(4, 0x1742340)).Report, nil }
+	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+	defer cancel()
+	require.ErrorContains(t, w.r.awaitStreaming(ctx), "runs as a primary", "by hand")
+	w.r.crm = promotedHere{}
+	require.NoError(t, w.r.awaitStreaming(t.Context()))
+}
+
 func TestACommandNotesItsConstraint(t *testing.T) {
 	const name = "pgsqlms.command-pgsqlms-rejoin-pgsqld-clone-on-n1"
 	w := newRejoinFixture(t)
