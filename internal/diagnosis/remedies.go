@@ -150,7 +150,7 @@ func NameOf(f *survey.Survey, l crm.Location) (name string, of crm.Resource) {
 // notLive describes a Pacemaker that did not answer. It distinguishes a timeout, with its length, from a refusal.
 func notLive(f *survey.Survey) string {
 	if errors.Is(f.StateErr, context.DeadlineExceeded) {
-		return "Pacemaker has not answered on this node within " + console.Duration(f.Waited)
+		return "Pacemaker has not answered on this node within " + console.Duration(f.Waited) + " (see --query-timeout)"
 	}
 	return "Pacemaker does not answer on this node (" + console.FirstLine(f.StateErr) + ")"
 }

@@ -105,7 +105,6 @@ func runAlert(ctx context.Context, c *call) (ExitCode, error) {
 		return ExitUsage, usagef("found root, expected hacluster, as which Pacemaker runs alert agents and their hooks")
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	a := alerter{Surveyor: s, marks: marksDir, wait: recordWait, top: "/", event: e}
 	a.log = ocf.NewLogger(crm.AgentType, e.resource, c.Environ, c.Stderr, c.Terminal)
 	defer a.log.Close()
@@ -170,7 +169,7 @@ func (a *alerter) skipSuperseded(hook string, c roleChange, by string) ExitCode 
 }
 
 func (a *alerter) readCIB(ctx context.Context) (crm.CIB, error) {
-	return survey.Bounded(ctx, a.ToolWait(), a.Cluster.CIB)
+	return survey.Bounded(ctx, survey.ToolWait, a.Cluster.CIB)
 }
 
 // roleChange is the promotion that is reported to the hook.

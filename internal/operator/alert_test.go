@@ -51,7 +51,7 @@ func newAlertFixture(t *testing.T, inCIB, then string) *alertFixture {
 	a.told = filepath.Join(a.top, "told")
 	hook := a.file("hook", "#!/bin/sh\nenv | grep ^PGSQLMS | sort >>"+a.told+"\necho moved the pool\necho more\n", 0o755)
 	a.alerter = alerter{
-		Surveyor: survey.Surveyor{Patient: true, Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent"},
+		Surveyor: survey.Surveyor{Cluster: crm.New(filepath.Join(a.top, "sbin"), nil), CIBFile: "/nonexistent"},
 		marks:    filepath.Join(a.top, "marks"), top: a.top,
 		log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &a.said, true), wait: time.Minute, event: eventOf(alertEnv(hook), time.Now()),
 	}
@@ -394,5 +394,5 @@ func TestHookTimeoutOption(t *testing.T) {
 		require.Error(t, err, text)
 		require.Equal(t, defaultHookTimeout, got)
 	}
-	require.Less(t, survey.PatientTool+recordWait+markWait+lastRecordWait+defaultHookTimeout, 30*time.Second, "Pacemaker's default")
+	require.Less(t, survey.ToolWait+recordWait+markWait+lastRecordWait+defaultHookTimeout, 30*time.Second, "Pacemaker's default")
 }

@@ -46,7 +46,6 @@ type checkView struct {
 
 func check(ctx context.Context, c *call, verbose bool) (ExitCode, error) {
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	found, err := s.Look(ctx, c.now())
 	if ctx.Err() != nil {
 		return ExitUnknown, errInterrupted

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -62,9 +63,12 @@ func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
 	}
 }
 
+// completionWait is how long a person waits for the names of the nodes after a key press.
+const completionWait = 3 * time.Second
+
 // completeNodes returns the cluster's nodes, or none if Pacemaker does not answer.
 func (c *call) completeNodes(branch *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(branch.Context(), survey.SurveyWait)
+	ctx, cancel := context.WithTimeout(branch.Context(), completionWait)
 	defer cancel()
 	nodes, _ := survey.NewSurveyor(c.Environ, c.resource).Cluster.KnownNodes(ctx)
 	return nodes, cobra.ShellCompDirectiveNoFileComp

@@ -69,7 +69,6 @@ func configSetup(read func(*configOptions, []string) error) func(*pflag.FlagSet)
 				return ExitUsage, err
 			}
 			s := survey.NewSurveyor(c.Environ, c.resource)
-			s.Patient = true
 			return runProcedure(ctx, c, o.consent, &configurer{runner: newRunner(c), s: s, o: o})
 		}
 	}

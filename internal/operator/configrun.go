@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/settings"
@@ -91,7 +92,7 @@ func (r *configurer) execute(ctx context.Context) (ExitCode, error) {
 
 // change sets the parameter, and waits until each running node has applied or refused the change.
 func (r *configurer) change(ctx context.Context) outcome {
-	setting, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait) // an interrupt must not leave it unknown
+	setting, cancel := command.WithTimeout(context.WithoutCancel(ctx), constraintWait) // an interrupt must not leave it unknown
 	defer cancel()
 	if err := r.s.Cluster.SetParameter(setting, r.v.Resource, metadata.Settings, r.v.wanted.String()); err != nil {
 		r.v.Reason, r.v.ToDo = "the parameter could not be set: "+console.FirstLine(err), "pgsqlms config show"

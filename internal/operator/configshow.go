@@ -46,7 +46,6 @@ func showConfig(ctx context.Context, c *call) (ExitCode, error) {
 		return ExitUsage, err
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	found, err := s.Look(ctx, c.now())
 	if err == nil {
 		found.Configurations = found.AskConfigurations(ctx)

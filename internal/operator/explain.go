@@ -38,7 +38,6 @@ func explain(ctx context.Context, c *call, last int) (ExitCode, error) {
 		return ExitUsage, usagef("--last %d: expected a number from 0 to %d", last, maxChanges)
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	f, err := surveyToExplain(ctx, s, survey.SystemJournals(c.Environ), c.now())
 	if ctx.Err() != nil {
 		return ExitUnknown, errInterrupted

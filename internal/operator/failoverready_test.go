@@ -29,7 +29,7 @@ func TestFailoverReadyWithoutRoot(t *testing.T) {
 		script := "#!/bin/sh\n: >$0.called\nprintf 'Total votes: " + c.votes + "\\nQuorum: 3\\nFlags: Quorate Qdevice\\n'\n"
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "corosync-quorumtool"), []byte(script), 0o755))
 		s := survey.NewSurveyor([]string{"HA_SBIN_DIR=" + dir}, "")
-		s.Patient, s.CorosyncFile = true, filepath.Join(dir, "corosync.conf")
+		s.CorosyncFile = filepath.Join(dir, "corosync.conf")
 		require.NoError(t, os.WriteFile(s.CorosyncFile, []byte(c.conf), 0o644))
 		f := situation(t, "healthy")
 		(&call{uid: func() int { return c.uid }}).askForMetrics(t.Context(), s, &f)

@@ -61,6 +61,7 @@ func (o outputFlag) list() string {
 // declareFlags declares all flags of a command, and returns its action.
 func (cmd subcommand) declareFlags(c *call, flags *pflag.FlagSet) action {
 	flags.StringVar(&c.resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
+	flags.DurationVar(&c.patience, "query-timeout", 0, "`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
 	forms := cmd.formats
 	if forms == nil {
 		forms = defaultFormats

@@ -79,8 +79,6 @@ func exitOf(err error) (ExitCode, error) {
 // localSource returns the source for a resource on this node. An empty name means the only resource.
 func (c *call) localSource(resource string) *health.Local {
 	s := survey.NewSurveyor(c.Environ, resource)
-	patient := s
-	patient.Patient = true // no request waits for it longer than probeWait
 	name := "pgsqlms-http"
 	if resource != "" {
 		name += "-" + past.FileName(resource)
@@ -89,7 +87,7 @@ func (c *call) localSource(resource string) *health.Local {
 		return &health.Cache{Dir: c.runtimeDir(), Name: name + "." + of, Fresh: fresh, Wait: wait, First: firstProbeWait}
 	}
 	return &health.Local{
-		Prober:       health.Prober{Surveyor: patient, Now: c.now, Environ: c.Environ},
+		Prober:       health.Prober{Surveyor: s, Now: c.now, Environ: c.Environ},
 		Clusters:     shelf("cluster", snapshotMaxAge, probeWait),
 		Databases:    shelf("database", snapshotMaxAge, probeWait),
 		Measure:      func(ctx context.Context) []byte { return c.metrics(ctx, s) },

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/health"
 	"pgsqlms/internal/survey"
@@ -69,7 +70,7 @@ func (s *sources) exists(ctx context.Context, resource string) bool {
 			return true
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, survey.PatientTool)
+	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
 	s.asking.Lock()
 	defer s.asking.Unlock()

@@ -62,7 +62,7 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 	r := runner{every: pollInterval, eager: time.Now()}
 	r.pause(ctx)
 	_, _ = r.poll(ctx, func(ctx context.Context) (missing, fatal error) { // the caller looks again in any case
-		state, err := survey.Bounded(ctx, survey.PatientTool, w.cluster.State)
+		state, err := survey.Bounded(ctx, survey.ToolWait, w.cluster.State)
 		if err != nil || len(state.UnderWay(resource)) > 0 {
 			return errNotYet, nil
 		}

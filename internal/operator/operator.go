@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -76,9 +77,10 @@ type call struct {
 	Process
 	name       string // of the command, as in "status" or "config set"
 	flags      *pflag.FlagSet
-	args       []string // the arguments that are not flags
-	resource   string   // --resource
-	output     output   // --output
+	args       []string      // the arguments that are not flags
+	resource   string        // --resource
+	patience   time.Duration // --query-timeout
+	output     output        // --output
 	now        func() time.Time
 	uid        func() int
 	constraint atomic.Pointer[activeConstraint]
@@ -167,9 +169,14 @@ func Run(ctx context.Context, p Process) ExitCode {
 		return c.usage(err)
 	case c.run == nil: // the help was printed
 		return ExitWell
+	case c.patience < 0 || c.patience > maxPatience:
+		return c.usage(usagef("--query-timeout: found %s, expected a time up to %s, as in 20s", c.patience, console.Duration(maxPatience)))
 	}
-	return c.runAction(ctx, c.name, c.run)
+	return c.runAction(command.WithPatience(ctx, c.patience), c.name, c.run)
 }
+
+// maxPatience limits --query-timeout.
+const maxPatience = time.Hour
 
 // runAction runs a command's action until it returns, or until a second interrupt.
 func (c *call) runAction(ctx context.Context, name string, run action) ExitCode {

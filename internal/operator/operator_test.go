@@ -203,7 +203,7 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 	require.Empty(t, errout.String())
 }
 
-// switchover, check and rejoin wait for slow tools; status says how long it has waited.
+// The commands wait for slow tools, and longer if they are told to. They say how long they have waited.
 func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	mon, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
@@ -212,19 +212,19 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
-	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 2\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
-	var status, check, move, rejoin runResult
+	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
+	var hasty, status, check, move, rejoin runResult
 	var all sync.WaitGroup // each of them waits for crm_mon
-	all.Go(func() { status = runCommand(t, environ, "status") })
-	all.Go(func() { check = runCommand(t, environ, "check", "--verbose") })
-	all.Go(func() { move = runCommand(t, environ, "switchover", "n2", "--dry-run") })
-	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run") })
+	all.Go(func() { hasty = runCommand(t, environ, "status") })
+	all.Go(func() { status = runCommand(t, environ, "status", "--query-timeout", "1m") })
+	all.Go(func() { check = runCommand(t, environ, "check", "--verbose", "--query-timeout", "1m") })
+	all.Go(func() { move = runCommand(t, environ, "switchover", "n2", "--dry-run", "--query-timeout", "1m") })
+	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run", "--query-timeout", "1m") })
 	all.Wait()
-	for name, got := range map[string]runResult{"status": status, "check": check, "switchover": move} {
-		patient := name != "status"
-		require.Equal(t, !patient, strings.Contains(got.out, "Pacemaker has not answered on this node within 1.2 s"), got.out)
-		require.NotContains(t, got.out, "Pacemaker does not answer", name)
-		require.Equal(t, patient, strings.Contains(got.out, "quorum yes"), got.out)
+	require.Contains(t, hasty.out, "Pacemaker has not answered on this node within 5.0 s")
+	for name, got := range map[string]runResult{"status": status, "check": check, "switchover": move, "rejoin": rejoin} {
+		require.NotContains(t, got.out, "Pacemaker has not answered", name)
+		require.Contains(t, got.out, "quorum yes", name)
 	}
-	require.Contains(t, rejoin.out, "quorum yes", rejoin)
+	require.Equal(t, ExitUsage, runCommand(t, environ, "status", "--query-timeout", "-1s").code)
 }

@@ -240,7 +240,7 @@ func (k *poolKeeper) awaitPrimary(left context.Context) {
 	}
 	var quiet time.Time // since when a node other than the target has been the primary, with no pending action
 	for ctx.Err() == nil {
-		state, err := survey.Bounded(ctx, survey.PatientTool, k.crm.State)
+		state, err := survey.Bounded(ctx, survey.ToolWait, k.crm.State)
 		primary := ""
 		if err == nil {
 			primary = k.writable(state)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/survey"
@@ -39,7 +40,7 @@ func rejoin(ctx context.Context, c *call, a consent, o rejoinOptions) (ExitCode,
 		return ExitUsage, err
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient, s.Certain = true, true
+	s.Certain = true
 	return rejoinBy(ctx, c, a, o, s)
 }
 
@@ -137,12 +138,12 @@ func planOnce(ctx context.Context, s RejoinSystem, o rejoinOptions, now time.Tim
 		p.plan = planRejoin(p.facts, o)
 	}
 	if o.automatic && p.plan.fetches() && p.plan.Way == diagnosis.ByClone { // a person's rejoin may free its own connection first
-		bounded, cancel := context.WithTimeout(ctx, survey.SourceWait)
+		bounded, cancel := command.WithTimeout(ctx, survey.SourceWait)
 		p.facts.BackupErr = s.Node.Queries(p.facts.Instance).TryBackup(bounded, p.facts.From)
 		cancel()
 	}
 	if p.plan.BySize && p.facts.SQLErr == nil {
-		bounded, cancel := context.WithTimeout(ctx, survey.SizeWait)
+		bounded, cancel := command.WithTimeout(ctx, survey.SizeWait)
 		p.facts.UpstreamSize, _ = s.Node.Queries(p.facts.Instance).AskSize(bounded, p.facts.From)
 		cancel()
 	}

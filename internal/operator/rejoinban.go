@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sync"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/metadata"
@@ -17,7 +18,7 @@ import (
 // because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is reused.
 func (r *rejoiner) ban(ctx context.Context) error {
 	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.v.Node)
-	ctx, cancel := context.WithTimeout(ctx, constraintWait)
+	ctx, cancel := command.WithTimeout(ctx, constraintWait)
 	defer cancel()
 	var cib crm.CIB
 	var cibErr error

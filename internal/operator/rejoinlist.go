@@ -22,7 +22,7 @@ func (r *rejoiner) awaitOffList(ctx context.Context) {
 	}
 	r.say("waits until %s has left the synchronous list", r.v.Node)
 	missing, _ := r.await(ctx, listWait, func(ctx context.Context) (missing, fatal error) {
-		cib, err := survey.Bounded(ctx, survey.PatientTool, r.crm.CIB)
+		cib, err := survey.Bounded(ctx, survey.ToolWait, r.crm.CIB)
 		if err != nil || electionNeeds(cib.Record(r.found.Resource.Name), r.v.Node, others) {
 			return errNotYet, nil
 		}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -39,7 +40,7 @@ func isSourceLost(err error) bool {
 // verifySource returns an error unless the planned primary is reachable and unchanged. It is called before old data are
 // modified or removed.
 func (r *rejoiner) verifySource(ctx context.Context) error {
-	state, err := survey.Bounded(ctx, survey.PatientTool, r.crm.State)
+	state, err := survey.Bounded(ctx, survey.ToolWait, r.crm.State)
 	if err == nil {
 		err = r.stillPrimary(state)
 	}
@@ -146,7 +147,7 @@ func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (c
 	case r.checkpoint && r.found.Site.Host != "":
 		hint = "the role in primary_conninfo may not ask for it"
 	case r.checkpoint:
-		ctx, cancel := context.WithTimeout(ctx, constraintWait)
+		ctx, cancel := command.WithTimeout(ctx, constraintWait)
 		defer cancel()
 		if err := r.crm.SetPrivate(ctx, r.v.Node, crm.CheckpointAttribute(r.found.Resource.Name), source.Timeline.String()); err != nil {
 			hint = "the agent there cannot be asked for it: " + console.FirstLine(err)

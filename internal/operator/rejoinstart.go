@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -25,7 +26,7 @@ func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 	if !r.automatic && survey.Parameters(r.found.Resource).Repair != metadata.RepairOff {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, survey.ToolWait)
+	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
 	_ = r.crm.Cleanup(ctx, r.found.Resource.Name, r.v.Node)
 }
@@ -34,7 +35,7 @@ func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 // has ended, because they would prevent the start.
 func (r *rejoiner) bringUp(ctx context.Context) error {
 	resource := r.found.Resource
-	bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
+	bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), constraintWait)
 	err := r.crm.Cleanup(bounded, resource.Name, r.v.Node)
 	cancel()
 	if err != nil {
@@ -45,7 +46,7 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 		return err
 	}
 	// Clear the status now. Until the next monitor does, the node would still be shown as diverged.
-	bounded, cancel = context.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
+	bounded, cancel = command.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
 	defer cancel()
 	_ = r.crm.SetStatus(bounded, r.v.Node, resource.Name, "")
 	return nil
@@ -132,13 +133,13 @@ func (r *rejoiner) primaryRefusal(ctx context.Context) string {
 // checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that finds
 // nothing to repair (survey.RejoinFacts.Streams). If it streams, doubt says what could not be verified.
 func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing error) {
-	bounded, cancel := context.WithTimeout(ctx, survey.InstanceWait)
+	bounded, cancel := command.WithTimeout(ctx, survey.InstanceWait)
 	defer cancel()
 	now := r.found
 	now.Local.Report, now.Local.Err = r.askSelf(bounded)
 	r.last = now.Local
 	if now.Local.OK() && now.Local.Report.Receiver != nil || pg.IsStartingUp(now.Local.Err) {
-		asked, stop := context.WithTimeout(ctx, survey.NeighbourWait)
+		asked, stop := command.WithTimeout(ctx, survey.NeighbourWait)
 		defer stop()
 		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{Err: survey.ErrNotAsked}
 	}

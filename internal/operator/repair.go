@@ -68,7 +68,7 @@ func repairStandby(ctx context.Context, c *call) (ExitCode, error) {
 	log := ocf.NewLogger(metadata.Name, resource, c.Environ, c.Stderr, c.Terminal)
 	defer log.Close()
 	s := survey.NewSurveyor(c.Environ, resource)
-	s.Patient, s.Certain = true, true
+	s.Certain = true
 	journal := journalFiles{past.Path(journals.Dir, resource), past.RecentPath(journals.Recent, resource)}
 	return c.repair(ctx, RepairSystem{RejoinSystem: localSystem(s), Journal: journal, Log: log, Request: request}), nil
 }
@@ -212,7 +212,7 @@ func (r *repairer) removeStaleBan(ctx context.Context, found repairSurvey) bool 
 		return false // a manual rejoin has taken over
 	}
 	defer work.Close()
-	ctx, cancel := context.WithTimeout(ctx, constraintWait)
+	ctx, cancel := command.WithTimeout(ctx, constraintWait)
 	defer cancel()
 	id := crm.RejoinID(found.Resource.Clone, found.Node)
 	if err := r.s.Cluster.UnbanAfterRejoin(ctx, found.Resource.Clone, found.Node); err != nil {
@@ -320,7 +320,7 @@ func (r *repairer) record(ctx context.Context, found repairSurvey, entry past.En
 // noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because the
 // journal may be on a new disk, and includes any that an earlier call failed to write.
 func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.Entry) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.PatientTool) // an interrupted repair is noted, too
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.ToolWait) // an interrupted repair is noted, too
 	defer cancel()
 	cib, err := r.s.Cluster.CIB(ctx)
 	if err != nil {
@@ -383,7 +383,7 @@ func (r *repairer) setStatus(ctx context.Context, found repairSurvey, text strin
 	if text == r.shown || found.Node == "" || found.Resource.Name == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, survey.PatientTool)
+	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
 	if err := r.s.Cluster.SetStatus(ctx, found.Node, found.Resource.Name, text); err != nil {
 		r.log.Infof("repair: the node's status cannot be shown (%s): %v", text, err)

@@ -53,7 +53,7 @@ func (e repairEvent) environment(cluster, resource string) []string {
 
 // runHooks runs the hooks of all alerts, as for a promotion. Errors are only logged.
 func (r *repairer) runHooks(ctx context.Context, found repairSurvey, e repairEvent) {
-	cib, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.CIB)
+	cib, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.CIB)
 	if err != nil {
 		r.log.Infof("repair: the hooks of the alerts are not known: %v", err)
 		return

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/survey"
 )
@@ -32,7 +33,7 @@ func (r *repairer) showLife(ctx context.Context) (stop func()) {
 
 // setLife sets the attribute, or deletes it for an empty value. A failure costs no more than a probe.
 func (r *repairer) setLife(ctx context.Context, value string) {
-	ctx, cancel := context.WithTimeout(ctx, survey.ToolWait)
+	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
 	if name := crm.RepairingAttribute(r.resource); value == "" {
 		_ = r.s.Cluster.DeletePrivate(ctx, r.node, name)
@@ -62,7 +63,7 @@ func (r *repairer) startAgain(ctx context.Context, found repairSurvey) {
 	if r.c.now().Sub(r.starts.last) < r.starts.pause {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, constraintWait)
+	ctx, cancel := command.WithTimeout(ctx, constraintWait)
 	defer cancel()
 	if err := r.s.Cluster.Cleanup(ctx, found.Resource.Name, found.Node); err != nil {
 		r.log.Infof("repair: the failures here cannot be cleared: %v", err)

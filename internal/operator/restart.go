@@ -51,7 +51,6 @@ func restart(ctx context.Context, c *call, o restartOptions) (ExitCode, error) {
 	}
 	o.nodes = c.args
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	return runProcedure(ctx, c, o.consent, newRestarter(c, s, o))
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -59,7 +60,7 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 	gap := startGap(asked, r.c, r.restartProbes(ctx, found, i.Node, before.Started))
 	name := crm.RestartAttribute(found.Resource.Name)
 	defer func() {
-		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
+		bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), constraintWait)
 		defer cancel()
 		_ = r.s.Cluster.DeletePrivate(bounded, i.Node, name) // if this fails, the agent has deleted it, or ignores it after five minutes
 	}()

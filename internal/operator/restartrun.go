@@ -61,7 +61,7 @@ func (r *restarter) execute(ctx context.Context) (ExitCode, error) {
 }
 
 func (r *restarter) primary(ctx context.Context) string {
-	state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
+	state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
 	if err != nil {
 		return ""
 	}
@@ -171,7 +171,7 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 // stillStandby returns an error unless the node is an idle standby. It is called right before the constraint is created,
 // which would stop a node that was promoted since the last survey.
 func (r *restarter) stillStandby(ctx context.Context, resource, node string) error {
-	state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
+	state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
 	placed, _ := state.On(resource, node)
 	switch {
 	case err != nil:
@@ -188,7 +188,7 @@ const haltWait = 90 * time.Second
 // awaitHalted waits until Pacemaker has begun to stop the instance.
 func (r *restarter) awaitHalted(ctx context.Context, resource, node string) error {
 	missing, _ := r.await(ctx, haltWait, func(ctx context.Context) (missing, fatal error) {
-		state, err := survey.Bounded(ctx, survey.PatientTool, r.s.Cluster.State)
+		state, err := survey.Bounded(ctx, survey.ToolWait, r.s.Cluster.State)
 		if placed, runs := state.On(resource, node); runs && placed.Role != crm.RoleStopped && placed.Pending != crm.Stopping {
 			return errNotYet, nil
 		}

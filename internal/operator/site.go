@@ -71,7 +71,6 @@ func changeSite(ctx context.Context, c *call, o siteOptions) (ExitCode, error) {
 		return ExitUsage, err
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	return runProcedure(ctx, c, o.consent, &siteChanger{runner: newRunner(c), s: s, o: o})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -145,7 +146,7 @@ type siteStep func(context.Context) error
 // change makes changes in Pacemaker, up to the first error. An interrupt does not end them, so that it is known what was done.
 func (r *siteChanger) change(ctx context.Context, changes ...siteStep) error {
 	for _, change := range changes {
-		bounded, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
+		bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), constraintWait)
 		err := change(bounded)
 		cancel()
 		if err != nil {

@@ -48,7 +48,6 @@ func switchover(ctx context.Context, c *call, a consent, conninfos []string) (Ex
 		target = c.args[0]
 	}
 	s := survey.NewSurveyor(c.Environ, c.resource)
-	s.Patient = true
 	look := func(ctx context.Context, target string) (survey.Survey, switchoverPlan, error) {
 		idle := &idleWait{cluster: s.Cluster, allResources: true, say: c.say}
 		if a.dryRun {

@@ -152,7 +152,7 @@ func (m *mover) outcomeOf(ctx context.Context, state crm.State) (outcome, string
 
 // queryState queries Pacemaker once, and prints the steps that are new.
 func (m *mover) queryState(ctx context.Context) (crm.State, error) {
-	state, err := survey.Bounded(ctx, survey.PatientTool, m.crm.State)
+	state, err := survey.Bounded(ctx, survey.ToolWait, m.crm.State)
 	if err != nil {
 		return state, err
 	}
@@ -165,7 +165,7 @@ func (m *mover) queryState(ctx context.Context) (crm.State, error) {
 // targetHasBestScore reports whether the new primary's promotion score is written. The constraint must stay until then: with
 // neither, Pacemaker would demote it again.
 func (m *mover) targetHasBestScore(ctx context.Context) bool {
-	cib, err := survey.Bounded(ctx, survey.PatientTool, m.crm.CIB)
+	cib, err := survey.Bounded(ctx, survey.ToolWait, m.crm.CIB)
 	return err == nil && bestScored(cib, m.found.Resource, m.v.Target)
 }
 

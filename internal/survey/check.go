@@ -68,9 +68,9 @@ type ReplicationTest struct {
 // ForCheck concurrently queries what a check needs beyond the survey.
 func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version string) CheckFacts {
 	f := CheckFacts{Survey: s, Version: version}
-	longer, cancelLonger := context.WithTimeout(ctx, outsiderWait)
+	longer, cancelLonger := command.WithTimeout(ctx, outsiderWait)
 	defer cancelLonger()
-	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	ctx, cancel := command.WithTimeout(ctx, checkWait)
 	defer cancel()
 	var asked sync.WaitGroup
 	if s.StateErr == nil {

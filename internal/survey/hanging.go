@@ -98,7 +98,7 @@ func within[T any](ctx context.Context, h *Hanging, where string, question func(
 
 // look is like ask for a query that takes no context, and needs only a few system calls.
 func look[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, InstanceWait)
+	ctx, cancel := command.WithTimeout(ctx, InstanceWait)
 	defer cancel()
 	return ask(ctx, i, question)
 }

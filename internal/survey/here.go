@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -12,7 +13,7 @@ import (
 // Here returns the part of a survey that concerns only this node. It queries Pacemaker once, or twice if node is empty,
 // and no database.
 func (s Surveyor) Here(ctx context.Context, node string) (Survey, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	f := Survey{Taken: time.Now(), Node: node, StateErr: ErrNotAsked}
 	var err error

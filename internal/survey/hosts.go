@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
@@ -40,7 +41,7 @@ func (r Resolved) Among(hosts []string, host string) bool {
 
 // with returns a copy that also has these hosts, as far as they resolve in time.
 func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) Resolved {
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel := command.WithTimeout(ctx, wait)
 	defer cancel()
 	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == "" || len(r.addressesOf(host)) > 0 })
 	all := Resolved{}

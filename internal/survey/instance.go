@@ -52,7 +52,7 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 			return Instance{}, wrongParameter(r, w.Name, fmt.Errorf("found %q, expected %s", w.Value, parameters.Expected(w.Name)))
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, LookWait)
+	ctx, cancel := command.WithTimeout(ctx, LookWait)
 	defer cancel()
 	user, err := command.LookupUser(ctx, p.SystemUser)
 	if err != nil {

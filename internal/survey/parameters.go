@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 )
 
@@ -18,7 +19,7 @@ func (s Surveyor) askParameters(ctx context.Context, f *Survey) {
 	if f.FromDisk || f.Node == "" || !f.Resource.ByRule && !s.Certain {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	if given, err := s.Cluster.Parameters(ctx, f.Resource.Name, f.Node); err == nil {
 		f.Resource.Params, f.Resource.Undecided = given, nil

@@ -72,7 +72,7 @@ func SystemJournals(environment []string) Journals {
 
 // TakePast queries Pacemaker, and reads all that this node knows about the past.
 func TakePast(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past, error) {
-	bounded, cancel := context.WithTimeout(ctx, s.surveyWait())
+	bounded, cancel := forWholeSurvey(ctx)
 	defer cancel()
 	found, err := s.Begin(bounded, now)
 	if err != nil {
@@ -84,7 +84,7 @@ func TakePast(ctx context.Context, s Surveyor, j Journals, now time.Time) (Past,
 // ReadPast adds the history files, the journal, and the published divergences and crashes to a survey.
 func (s Surveyor) ReadPast(ctx context.Context, found Survey, j Journals) Past {
 	f := Past{Survey: found, JournalPath: past.Path(j.Dir, found.Resource.Name), recentJournal: past.RecentPath(j.Recent, found.Resource.Name)}
-	ctx, cancel := context.WithTimeout(ctx, SurveyWait)
+	ctx, cancel := command.WithTimeout(ctx, SurveyWait)
 	defer cancel()
 	f.ReadFiles(ctx)
 	f.ReadJournal(ctx, &Hanging{}) // it may be on different storage than the data
@@ -111,14 +111,14 @@ func (f *Past) ReadJournal(ctx context.Context, h *Hanging) {
 
 // askCrashes reads the published crashes that were recovered in place, on any node.
 func (s Surveyor) askCrashes(ctx context.Context, resource string) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	return s.Cluster.PrivateOfAllStrict(ctx, crm.CrashesAttribute(resource))
 }
 
 // askDiverged reads how much WAL each diverged node has, and whether it ran without a standby.
 func (s Surveyor) askDiverged(ctx context.Context, resource string) (map[string]past.Divergence, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	values, err := s.Cluster.PrivateOfAllStrict(ctx, crm.DivergedAttribute(resource))
 	var alone map[string]string

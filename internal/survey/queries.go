@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
@@ -13,7 +14,7 @@ import (
 
 // Bounded calls ask with a context that expires after wait.
 func Bounded[T any](ctx context.Context, wait time.Duration, ask func(context.Context) (T, error)) (T, error) {
-	ctx, cancel := context.WithTimeout(ctx, wait)
+	ctx, cancel := command.WithTimeout(ctx, wait)
 	defer cancel()
 	return ask(ctx)
 }
@@ -48,9 +49,9 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 	if s.Instance.Instance == nil {
 		return nil
 	}
-	local, cancelLocal := context.WithTimeout(ctx, NeighbourWait+pg.RestoreTimeout)
+	local, cancelLocal := command.WithTimeout(ctx, NeighbourWait+pg.RestoreTimeout)
 	defer cancelLocal()
-	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
+	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	var nodes []string
 	if s.Local.OK() {
@@ -88,7 +89,7 @@ func (s *Survey) DCClockAhead(ctx context.Context) time.Duration {
 	if other, asked := s.Others[s.State.DC]; !asked || !other.OK() { // Others never contains this node
 		return 0
 	}
-	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
+	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	conninfo, err := s.Instance.Conninfo(ctx)
 	if err != nil {

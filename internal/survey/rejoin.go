@@ -8,6 +8,7 @@ import (
 	"net"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
@@ -56,7 +57,7 @@ type RejoinFacts struct {
 // The timeouts for what a rejoin inspects before it asks for confirmation.
 const (
 	SizeWait   = time.Minute     // for the size of the data, here and on the primary, with very many files
-	dataWait   = 2 * PatientTool // for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
+	dataWait   = 2 * ToolWait    // for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
 	endWait    = 6 * time.Second // for reading the local WAL to its end; see pg.StoppedEnd
 	SourceWait = 5 * time.Second // for the primary to answer
 )
@@ -114,7 +115,7 @@ func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 	f.Disk, f.DiskErr = Bounded(ctx, dataWait, i.RejoinControl)
 	f.Data, f.DataErr = i.RejoinVersion(ctx)
 	f.ToolsErr = i.HasRejoinTools(ctx)
-	bounded, cancel := context.WithTimeout(ctx, dataWait)
+	bounded, cancel := command.WithTimeout(ctx, dataWait)
 	defer cancel()
 	const restore, slot, archive, list = "restore_command", "primary_slot_name", "archive_mode", "synchronous_standby_names"
 	settings, err := i.RejoinSettings(bounded, restore, slot, archive, list)
@@ -127,7 +128,7 @@ func (f *RejoinFacts) lookAtData(ctx context.Context, i Instance) {
 
 // askSource connects to the primary by its node name, or else by the address in primary_conninfo.
 func (f *RejoinFacts) askSource(ctx context.Context, i Instance, held HeldWAL) {
-	ctx, cancel := context.WithTimeout(ctx, 4*SourceWait) // for primary_conninfo, either server, and SQL
+	ctx, cancel := command.WithTimeout(ctx, 4*SourceWait) // for primary_conninfo, either server, and SQL
 	defer cancel()
 	conninfo, err := f.Instance.RejoinConninfo(ctx)
 	if err == nil && conninfo.Empty() {
@@ -137,7 +138,7 @@ func (f *RejoinFacts) askSource(ctx context.Context, i Instance, held HeldWAL) {
 		return
 	}
 	for _, from := range []pg.Conninfo{conninfo.At(f.Source), conninfo} {
-		bounded, cancel := context.WithTimeout(ctx, SourceWait)
+		bounded, cancel := command.WithTimeout(ctx, SourceWait)
 		up, err := held.CompareWith(bounded, i, from)
 		cancel()
 		if err == nil && up.Standby {
@@ -150,7 +151,7 @@ func (f *RejoinFacts) askSource(ctx context.Context, i Instance, held HeldWAL) {
 			continue
 		}
 		f.From, f.FromErr, f.Upstream = from, nil, up
-		bounded, cancel = context.WithTimeout(ctx, SourceWait)
+		bounded, cancel = command.WithTimeout(ctx, SourceWait)
 		f.UpstreamSQL, f.SQLErr = f.Instance.AskRewindSource(bounded, from)
 		cancel()
 		return

@@ -3,6 +3,7 @@ package survey
 import (
 	"context"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/settings"
@@ -24,7 +25,7 @@ func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Co
 	if s.Instance.Instance == nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkWait)
+	ctx, cancel := command.WithTimeout(ctx, checkWait)
 	defer cancel()
 	var nodes []string
 	for _, node := range s.NodeNames() {
@@ -69,11 +70,11 @@ func (s *Survey) Snapshots(nodes ...string) settings.Snapshots {
 }
 
 // validationWait limits the trial starts for one change of the settings. Each takes some 20 ms.
-const validationWait = patientSurvey
+const validationWait = SurveyWait
 
 // ValidateSettings returns the reasons, by name, for which this node would refuse wanted settings.
 func (i Instance) ValidateSettings(ctx context.Context, wanted settings.List) (settings.List, error) {
-	ctx, cancel := context.WithTimeout(ctx, validationWait)
+	ctx, cancel := command.WithTimeout(ctx, validationWait)
 	defer cancel()
 	return ask(ctx, i, func(of *pg.Instance) (settings.List, error) { return settings.Validate(ctx, of.Config(), wanted) })
 }

@@ -20,22 +20,19 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-// The timeouts of a survey. Together they limit how long a person waits; a healthy cluster answers in a tenth of the time.
+// The timeouts of a survey. Together they limit how long a person waits; a healthy cluster answers in a tenth of the time. Each
+// stretches to the patience of its context, which the flag --query-timeout sets.
 const (
-	SurveyWait    = 3 * time.Second         // for the whole survey
-	ToolWait      = 1200 * time.Millisecond // for one of Pacemaker's tools, which normally takes some 50 ms
+	SurveyWait    = 8 * time.Second         // for the whole survey
+	ToolWait      = 5 * time.Second         // for one of Pacemaker's tools, which normally takes some 50 ms, and seconds on a loaded machine
 	InstanceWait  = 1200 * time.Millisecond // for the local instance to answer
 	LookWait      = 500 * time.Millisecond  // for a user, a setting, pg_controldata
 	trialWait     = 2 * time.Second         // for postgres to read its configuration, concurrently with the rest
 	NeighbourWait = 1200 * time.Millisecond // for the other nodes, concurrently
 )
 
-// Longer timeouts for unattended use, where an answer matters more than speed: on a loaded machine Pacemaker's tools take
-// seconds.
-const (
-	patientSurvey = 8 * time.Second
-	PatientTool   = 5 * time.Second
-)
+// queriesInSequence is how many slow queries a survey has time for, one after the other.
+const queriesInSequence = 4
 
 // Survey is the raw facts about the cluster. The basic sources have their error in a field next to them. A new probe
 // should be a probe.Result, with an entry in diagnosis.unansweredConditions.
@@ -107,25 +104,15 @@ type Surveyor struct {
 	resource     string // the resource to look at; empty for the only one
 	CIBFile      string
 	CorosyncFile string
-	Patient      bool
 	Certain      bool     // get the parameters from Pacemaker itself, if it can supply them
 	Hanging      *Hanging // the queries that hung storage has not returned
 
 	trial *rejoin.Trial // remembers from one survey to the next
 }
 
-func (s Surveyor) surveyWait() time.Duration {
-	if s.Patient {
-		return patientSurvey
-	}
-	return SurveyWait
-}
-
-func (s Surveyor) ToolWait() time.Duration {
-	if s.Patient {
-		return PatientTool
-	}
-	return ToolWait
+// forWholeSurvey returns the context for all queries of a survey.
+func forWholeSurvey(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeout(ctx, max(SurveyWait, queriesInSequence*command.Patience(ctx)))
 }
 
 // NewSurveyor returns a Surveyor for a resource, or for the only one if the name is empty.
@@ -155,7 +142,7 @@ func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock
 
 // lookWith is Look, and calls prepare before any query of this node's instance.
 func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Instance)) (Survey, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.surveyWait())
+	ctx, cancel := forWholeSurvey(ctx)
 	defer cancel()
 	f, err := s.Begin(ctx, now)
 	if err != nil || !f.NoInstance && !errors.Is(f.Local.Err, ErrNotAsked) {
@@ -180,7 +167,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	var site []SiteAnswer
 	if address := f.FollowedSite(); address != "" {
 		asked.Go(func() {
-			ctx, cancel := context.WithTimeout(ctx, SiteWait)
+			ctx, cancel := command.WithTimeout(ctx, SiteWait)
 			defer cancel()
 			site = f.askHosts(ctx, address)
 		})
@@ -195,7 +182,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 // Begin takes the part of a survey that needs no PostgreSQL: Pacemaker's status, the resource, and the location of its
 // local instance. An error in the latter is put into Local.Err.
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
-	f := Survey{Taken: now, Waited: s.ToolWait(), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
+	f := Survey{Taken: now, Waited: max(ToolWait, command.Patience(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
 	s.askQdevice(&f)
 	var err error
@@ -217,7 +204,7 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 }
 
 func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	var asked sync.WaitGroup
 	asked.Go(func() { f.State, f.StateErr = s.Cluster.State(ctx) })
@@ -242,7 +229,7 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 
 // privateAttribute returns the values of a private attribute, by node.
 func (s Surveyor) privateAttribute(ctx context.Context, attribute string) (map[string]string, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.ToolWait())
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	return s.Cluster.PrivateOfAllStrict(ctx, attribute)
 }
@@ -253,7 +240,7 @@ func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
 	switch {
 	case f.StateErr != nil:
 	case uid == 0:
-		f.Corosync = probe.Of(Bounded(ctx, s.ToolWait(), s.Cluster.Quorum))
+		f.Corosync = probe.Of(Bounded(ctx, ToolWait, s.Cluster.Quorum))
 	default:
 		f.Corosync = probe.Of(crm.QuorumByFile(s.CorosyncFile, f.State))
 	}
@@ -323,7 +310,7 @@ func (s *Survey) askLocal(ctx context.Context) {
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askOtherNodes(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.conninfo)
-	ctx, cancel := context.WithTimeout(ctx, NeighbourWait)
+	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	var asked sync.WaitGroup
 	if err == nil && (!s.Local.OK() || s.Local.Report.InRecovery) {

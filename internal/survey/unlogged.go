@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
@@ -15,7 +16,7 @@ const unloggedWait = 3 * time.Second
 // AskUnlogged lists the unlogged relations. It prefers this node's instance: a standby has the same catalogs, and the primary's
 // pg_hba.conf may open only one database to other nodes.
 func (s *Survey) AskUnlogged(ctx context.Context) probe.Result[unlogged.List] {
-	ctx, cancel := context.WithTimeout(ctx, unloggedWait)
+	ctx, cancel := command.WithTimeout(ctx, unloggedWait)
 	defer cancel()
 	primary := s.PromotedNode()
 	other, asked := s.Others[primary]

@@ -9,9 +9,9 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// answerShare is the share of a promotion's time in which the candidate must answer. With the suggested timeouts that is as long
-// as a monitor waits. No other node is promoted until this one has failed.
-const answerShare = 0.2
+// answerShare is the share of a promotion's time in which the candidate must answer. The rest is for the election. No other node is
+// promoted until this one has failed.
+const answerShare = 0.4
 
 // Connect connects to the candidate and returns its status. It retries for answerShare while the server starts up: when a backend
 // dies, PostgreSQL ends all sessions and recovers by itself, which should not fail a promotion. A closed standby has a status, but no
