@@ -66,7 +66,7 @@ func (j *rejoinChecker) risk() {
 		j.warn(commitsAtRisk, "commits", j.Node, RiskText(j.Risk), "only WAL that no client was told of", SaveFirst(j.Node))
 		return
 	}
-	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(d) && sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
+	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(j.Node, d) && sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
 		j.Unseen = unseen
 	}
 }

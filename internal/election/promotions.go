@@ -20,6 +20,20 @@ type Promotion struct {
 	Cause    Cause        // why From lost the role; empty if not recorded
 	Subject  string       // the operation or constraint that Cause refers to; usually empty
 	Lost     Loss
+
+	// GivenUp are the unfinished promotions before it that the lineage does not continue. Lost covers what they have acknowledged.
+	GivenUp []GivenUp
+}
+
+// GivenUp is a promotion that was begun, and whose node was lost before the record named its timeline.
+type GivenUp struct {
+	Node string
+	At   wal.Position // see Attempt.At
+}
+
+// Explains reports whether a node whose WAL has left the lineage at this place is on that promotion's timeline.
+func (g GivenUp) Explains(node string, left wal.Position) bool {
+	return left == g.At || node == g.Node && left.Timeline == g.At.Timeline && left.LSN < g.At.LSN
 }
 
 // Cause is why a node was promoted: what happened to the previous primary, or what an administrator asked for.
@@ -76,9 +90,16 @@ func parseLoss(s string) (l Loss, ok bool) {
 // maxPastText limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
 const maxPastText = 1600
 
+// maxGivenUp is how many of the latest promotions that it has given up an entry names.
+const maxGivenUp = 4
+
 // text formats the promotion as it is stored in the record.
 func (p Promotion) text() string {
-	return fmt.Sprintf("%d:%d:%s:%s:%s:%s:%s", p.Timeline, p.Time, escape(p.From), escape(p.To), escape(string(p.Cause)), escape(p.Subject), p.Lost)
+	text := fmt.Sprintf("%d:%d:%s:%s:%s:%s:%s", p.Timeline, p.Time, escape(p.From), escape(p.To), escape(string(p.Cause)), escape(p.Subject), p.Lost)
+	for _, g := range p.GivenUp[max(0, len(p.GivenUp)-maxGivenUp):] {
+		text += ":" + escape(g.Node) + "@" + g.At.String()
+	}
+	return text
 }
 
 // pastText returns the value of the label "past". It holds all promotions, the latest first, because older agents accept
@@ -125,7 +146,20 @@ func readPromotion(s string) (Promotion, bool) {
 	lost, ok := parseLoss(parts[6])
 	return Promotion{
 		Timeline: wal.Timeline(timeline), Time: at, From: names[0], To: names[1], Cause: Cause(names[2]), Subject: names[3], Lost: lost,
+		GivenUp: readGivenUp(parts[7:]),
 	}, ok && err == nil && err2 == nil
+}
+
+// readGivenUp parses the further fields of an entry, such as n1@6#83889816, and skips those of another form.
+func readGivenUp(fields []string) (all []GivenUp) {
+	for _, field := range fields {
+		name, position, _ := strings.Cut(field, "@")
+		node, ok := unescape(name)
+		if at, err := wal.ParsePosition(position); ok && err == nil {
+			all = append(all, GivenUp{Node: node, At: at})
+		}
+	}
+	return all
 }
 
 // WithPromotion returns r with p added to Past. The promotion is about to begin, so its timeline is not known yet.
@@ -146,7 +180,7 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 			switch {
 			case p.Timeline != 0:
 			case p.To == node && !containsTimeline(past, h.Timeline):
-				p.Timeline = h.Timeline
+				p.Timeline, p.GivenUp = h.Timeline, r.givenUpBy(node, h)
 			default:
 				p.Timeline = r.timelineOfPromoted(p.To, h)
 			}
@@ -164,6 +198,16 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 	}
 	slices.SortStableFunc(past, func(a, b Promotion) int { return cmp.Compare(b.Timeline, a.Timeline) })
 	return past
+}
+
+// givenUpBy returns the unfinished promotions of other nodes that have begun no ancestor of node's timeline, which has the history h.
+func (r *Record) givenUpBy(node string, h wal.History) (all []GivenUp) {
+	for _, a := range r.Next {
+		if other := a.Rule.Primary; other != node && r.timelineOfPromoted(other, h) == 0 {
+			all = append(all, GivenUp{Node: other, At: a.At})
+		}
+	}
+	return all
 }
 
 func containsTimeline(past []Promotion, t wal.Timeline) bool {

@@ -56,6 +56,19 @@ func TestPromotionsBegunAndLost(t *testing.T) {
 	assert.Equal(t, names("5n1n1", "4n1n3", "2n1"), shown)
 }
 
+func TestAPromotionNamesThoseThatItHasGivenUp(t *testing.T) {
+	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
+	r := (*Record)(nil).Promoted("n1", h, Rule{})
+	for n, node := range names("n2", "n1") {
+		r, _ = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(n)<<24}, History: h}, Rule{})
+		r = r.WithPromotion(Promotion{Time: 7, To: node})
+	}
+	read, err := ParseRecord(r.Promoted("n1", h.After(4, 0x3000000), Rule{}).String())
+	require.NoError(t, err)
+	assert.Equal(t, []GivenUp{{Node: "n2", At: wal.Position{Timeline: 2, LSN: 0x2000000}}}, read.Past[0].GivenUp)
+	assert.Empty(t, r.Promoted("n1", h.After(3, 0x2000000).After(4, 0x3000000), Rule{}).Past[0].GivenUp, "n1 continues its timeline")
+}
+
 func TestPastIsBounded(t *testing.T) {
 	h := history(1)
 	var r Record

@@ -69,23 +69,27 @@ func (c fork) found(t *testing.T) (found repairSurvey) {
 func TestCommitsAtRisk(t *testing.T) {
 	alone := unacknowledged
 	alone.Alone = past.WasAlone
+	beforeFork := past.Divergence{Left: at(2, 0x1742200), Bytes: 8}
 	const repaired = "node=n2 time=2020-01-01T12:00:00Z way=rewind ended=true streams=true diverged="
 	for name, c := range map[string]struct {
 		fork
 		risk string
 	}{
-		"settled":                  {fork{record: settledRecord, n1: unacknowledged}, ""},
-		"asynchronous":             {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
-		"another, older fork":      {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
-		"alone":                    {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
-		"forced":                   {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
-		"most nodes, with a proof": {fork{record: settledRecord, n1: unacknowledged, n2: true, notes: repaired + unacknowledged.String()}, ""},
-		"most nodes":               {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
-		"the other was repaired":   {fork{record: silentRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
-		"the other was rejoined":   {fork{record: silentRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
-		"the present timeline":     {fork{record: settledRecord, n1: past.Divergence{Left: at(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
-		"before the fork":          {fork{record: settledRecord, n1: past.Divergence{Left: at(2, 0x1742200), Bytes: 8}}, "the primary has lost WAL"},
-		"recovered with less":      {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
+		"settled":                    {fork{record: settledRecord, n1: unacknowledged}, ""},
+		"asynchronous":               {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-", n1: unacknowledged}, ""},
+		"another, older fork":        {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
+		"alone":                      {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
+		"forced":                     {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
+		"most nodes, with a proof":   {fork{record: settledRecord, n1: unacknowledged, n2: true, notes: repaired + unacknowledged.String()}, ""},
+		"most nodes":                 {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
+		"the other was repaired":     {fork{record: silentRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},
+		"the other was rejoined":     {fork{record: silentRecord, n1: unacknowledged, others: map[string]past.Divergence{"n2": unacknowledged}}, "2 of the 3 nodes"},
+		"the present timeline":       {fork{record: settledRecord, n1: past.Divergence{Left: at(3, 0x1742300), Bytes: 8}}, "the primary has lost WAL"},
+		"before the fork":            {fork{record: settledRecord, n1: beforeFork}, "the primary has lost WAL"},
+		"its promotion was given up": {fork{record: settledRecord + ":n1@2#24388096", n1: beforeFork}, ""},
+		"given up without a proof":   {fork{record: forcedRecord + ":n1@2#24388096", n1: beforeFork}, "no votes proved"},
+		"another's was given up":     {fork{record: settledRecord + ":n2@2#24388104", n1: beforeFork}, "the primary has lost WAL"},
+		"recovered with less":        {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, atRisk := c.found(t), c.risk != ""
@@ -107,7 +111,7 @@ func TestCommitsAtRisk(t *testing.T) {
 			history := historyOf(survey.Past{Survey: found.Survey})
 			last := history.Promotions[len(history.Promotions)-1]
 			contradicted := atRisk && c.n1.Left.Timeline == last.Parent
-			assert.Equal(t, !contradicted && strings.HasSuffix(c.record, "+"), last.Settled)
+			assert.Equal(t, !contradicted && strings.Contains(c.record, "+"), last.Settled)
 			text := history.text(console.Style{Columns: console.LeastColumns})
 			assert.Equal(t, contradicted, strings.Contains(text, "commits at risk"), text)
 			assert.Equal(t, contradicted, strings.Contains(strings.Join(explainAll(survey.Past{Survey: found.Survey}, "", 1).Notes, ""), "may lack acknowledged commits"))

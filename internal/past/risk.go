@@ -74,7 +74,7 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 	default:
 		return "it may have run without a standby (its synchronous_standby_names cannot be read)"
 	}
-	if risk, proved := s.riskByRecord(d); risk != "" || proved {
+	if risk, proved := s.riskByRecord(node, d); risk != "" || proved {
 		return risk
 	}
 	return s.majorityRisk(node, diverged)
@@ -82,17 +82,22 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 
 // IsProvedHarmless reports whether votes have proved that the WAL beyond a divergence has no acknowledged commit. It does not matter
 // then how many other nodes have diverged.
-func (s Sources) IsProvedHarmless(d Divergence) bool {
-	_, proved := s.riskByRecord(d)
+func (s Sources) IsProvedHarmless(node string, d Divergence) bool {
+	_, proved := s.riskByRecord(node, d)
 	return proved && d.Alone == NotAlone
 }
 
 // riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
 // acknowledged commit. It returns neither a risk nor a proof if the record cannot tell.
-func (s Sources) riskByRecord(d Divergence) (risk Risk, proved bool) {
+func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool) {
 	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
 	if err != nil {
 		return "", false
+	}
+	for _, p := range r.Past {
+		if p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) }) {
+			return "", true
+		}
 	}
 	unexplained := Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 	if d.Left.Timeline == r.History.Timeline && len(r.Next) == 0 { // a promotion that is under way may still explain it
