@@ -179,6 +179,8 @@ func (r *repairer) withoutAttempt(ctx context.Context, found repairSurvey, now r
 	switch {
 	case r.putBack(ctx, found):
 		return repair.Verdict{Reason: "the data of an interrupted repair was put back"}
+	case r.clearUp(found):
+		return repair.Verdict{Reason: "the work directory of an interrupted repair was removed"}
 	case now.Repair:
 		if why := r.lastingFailure(ctx, found); why != "" {
 			return repair.Verdict{Reason: why}

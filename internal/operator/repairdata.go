@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"strings"
@@ -36,6 +37,41 @@ func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 		r.log.Infof("repair: putting the data back from %s has failed: %v", back, err)
 	}
 	return done
+}
+
+// clearUp ends an interrupted repair that has not changed the data, or has only to put this node's own files back. It reports whether
+// it did, and needs no primary.
+func (r *repairer) clearUp(found repairSurvey) bool {
+	if !repair.CanClearUp(found.Facts) {
+		return false
+	}
+	lock, err := r.s.Node.Lock(found.Instance)
+	if err != nil {
+		return false // a manual rejoin has taken over
+	}
+	defer lock.Close()
+	work := lock.InPlace()
+	if found.DataDirState.Filled {
+		err = r.finish(found, work)
+	}
+	unfinished, left := work.Abandon()
+	if err = errors.Join(err, left); err != nil || unfinished {
+		r.log.Infof("repair: %s stays: %v", lock.Dir(), cmp.Or(err, errors.New("the data are not whole")))
+		return false
+	}
+	r.log.Infof("repair: has removed %s, so that PostgreSQL can be started without a primary", lock.Dir())
+	return true
+}
+
+// finish completes the new data of the last repair, and adds to its entry what is kept of the old data.
+func (r *repairer) finish(found repairSurvey, work InPlaceWork) error {
+	all, hasWayBack := past.Repairs(found.Journal), work.WayBack() != ""
+	kept, err := work.Finish(r.c.now())
+	if last := all[len(all)-1]; kept != "" {
+		last.Repair.Kept, last.Repair.OnlyWAL = kept, !hasWayBack
+		err = errors.Join(err, r.journal.Append(last))
+	}
+	return err
 }
 
 // lastingFailure returns why the planned repair would fail as the last one did; "" if there is no sign of that.

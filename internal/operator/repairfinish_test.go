@@ -178,6 +178,31 @@ func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 	}
 }
 
+// The election may wait for this node, whose start the work directory prevents.
+func TestWithoutAPrimaryWholeDataAreMadeReadyToStart(t *testing.T) {
+	for name, c := range map[string]struct {
+		source          string
+		automatic, gone bool
+	}{
+		"no primary":        {"", true, true},
+		"a primary":         {"n3", true, false},
+		"a person's rejoin": {"", false, false},
+	} {
+		w := newSoleCopy(t, metadata.RepairRewind)
+		lock, err := w.r.node.Lock(w.r.found.Instance)
+		require.NoError(t, err)
+		require.NoError(t, lock.InPlace().Begin(t.Context(), pgrejoin.WALSelection{}, nil))
+		lock.Close()
+		found := w.survey()
+		if found.Source = c.source; c.automatic {
+			found.Journal = []past.Entry{attempt(time.Now(), past.Repair{})}
+		}
+		w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{})
+		assert.Equal(t, c.gone, !w.survey().DataDirState.Unfinished, name)
+		w.requireOldData(w.data)
+	}
+}
+
 // promotedHere is a cluster that has promoted n1.
 type promotedHere struct{ RejoinCluster }
 

@@ -149,6 +149,13 @@ func CanPutBack(f Facts) bool {
 	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.WayBack != ""
 }
 
+// CanClearUp reports whether only the work directory of the last repair keeps whole data from being started, while there is no primary.
+// The election may wait for this node.
+func CanClearUp(f Facts) bool {
+	d := f.DataDirState
+	return f.Source == "" && f.Stopped() && d.Unfinished && (d.Filled || !d.Changed) && isUnfinished(f.Journal)
+}
+
 // rejoinElsewhere returns another node whose data are being rebuilt; empty for none. A node that has left the cluster does
 // not count: nothing runs there, and it may never come back to remove its constraint.
 func rejoinElsewhere(f *survey.Survey) string {
