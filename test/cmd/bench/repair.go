@@ -33,13 +33,13 @@ const (
 )
 
 // repairConfig is the lab in which an agent repairs. pg_rewind copies all of pg_wal, so every system keeps the same WAL, and
-// no spare segments: see renewWAL.
+// no spare segments, nor any for a slot: see renewWAL.
 func (o options) repairConfig(a agent) lab.Config {
 	c := o.configOf(a)
 	c.FenceReboot = -1 // the bench gives the power back
 	c.PGConf = map[string]string{"wal_keep_size": fmt.Sprintf("%dMB", keptSegments*segmentMB), "wal_recycle": "off"}
 	if a.ours() {
-		params := map[string]string{metadata.Repair: metadata.RepairRewind, metadata.RepairInPlace: "true", metadata.RepairAttempts: "1000"}
+		params := map[string]string{metadata.Repair: metadata.RepairRewind, metadata.RepairInPlace: "true", metadata.RepairAttempts: "1000", metadata.Slots: "false"}
 		maps.Copy(params, c.Params)
 		c.Params = params
 	}
