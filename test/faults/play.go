@@ -39,7 +39,7 @@ type Play struct {
 	work     *workload.Workload
 	began    time.Time
 	fault    time.Time // when the first injection began
-	injected time.Time // when Play was done
+	injected time.Time // when Play was done, unless it has said when its last fault was over
 	marks    map[string]int64
 	skew     map[string]time.Duration // how far a node's clock is ahead
 	events   []Event

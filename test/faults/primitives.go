@@ -62,17 +62,18 @@ const retryTime = time.Minute
 // course is a plan under way.
 type course struct {
 	*Play
-	plan   Plan
-	begun  time.Time
-	due    []moment
-	met    map[int]done // by the step's place in the plan
-	faults int          // that were injected
+	plan    Plan
+	begun   time.Time
+	due     []moment
+	met     map[int]done    // by the step's place in the plan
+	refused map[string]bool // what could not be done, and was noted
+	faults  int             // that were injected
 }
 
 // carryOut does the steps when they are due, and takes each back when it has lasted. A step may find the cluster in a
 // state in which it cannot be done any more: that is noted, and no failure, as long as an overlapping plan gets two faults.
 func (p *Play) carryOut(ctx context.Context, plan Plan) error {
-	c := &course{Play: p, plan: plan, begun: time.Now(), met: map[int]done{}}
+	c := &course{Play: p, plan: plan, begun: time.Now(), met: map[int]done{}, refused: map[string]bool{}}
 	for i, s := range plan.Steps {
 		c.schedule(s.At, func() error { return c.try(ctx, i) })
 	}
@@ -91,6 +92,8 @@ func (p *Play) carryOut(ctx context.Context, plan Plan) error {
 			c.due = append(c.due, next)
 		case err != nil:
 			p.note("given up: %v", err)
+		default: // what was tried in vain afterwards gives the cluster no more time
+			p.injected = time.Now()
 		}
 	}
 	if !plan.Overlapping {
@@ -98,7 +101,7 @@ func (p *Play) carryOut(ctx context.Context, plan Plan) error {
 	}
 	p.note("the faults have stopped")
 	p.Allow.Back = guaranteedTime + plan.replay()
-	p.Allow.Serve = time.Since(c.begun) + p.Allow.Back
+	p.Allow.Serve = p.injected.Sub(c.begun) + p.Allow.Back
 	if c.faults < 2 {
 		return fmt.Errorf("%d of the plan's faults could be injected, expected two at least", c.faults)
 	}
@@ -142,20 +145,23 @@ func (c *course) do(ctx context.Context, i int, met done) error {
 	at, what := time.Since(c.begun), met.Kind+" of "+met.Node
 	bounded, cancel := context.WithTimeout(ctx, longestStep)
 	defer cancel()
-	var undo func() error
-	err := c.inject(what, func() (err error) {
-		undo, err = c.primitive(bounded, ctx, c.plan, met.Step, met.Node)
-		return err
-	})
+	if c.fault.IsZero() {
+		c.fault = time.Now()
+	}
+	undo, err := c.primitive(bounded, ctx, c.plan, met.Step, met.Node)
 	c.met[i] = met
 	c.Allow = c.plan.allowance(c.nodes(), slices.Collect(maps.Values(c.met)))
 	if err != nil && bounded.Err() == nil {
-		c.note("it could not be done: %v", err)
+		if !c.refused[what] {
+			c.note("%s could not be done: %v", what, err)
+		}
+		c.refused[what] = true
 		if undo != nil && undo() != nil {
 			c.schedule(at, undo)
 		}
 		return err
 	}
+	c.note("%s", what)
 	c.faults++
 	if undo != nil {
 		c.schedule(at+met.Length, func() error {

@@ -250,7 +250,9 @@ func (r *Runner) underWriters(ctx context.Context, f Fault, p *Play) (whole time
 		return 0, err
 	}
 	err = f.Play(ctx, p)
-	p.injected = time.Now()
+	if p.injected.IsZero() {
+		p.injected = time.Now()
+	}
 	if err != nil || p.Allow.Retired {
 		return 0, err
 	}
