@@ -34,7 +34,7 @@ var sample = []struct {
 }
 
 // A plan of chance with a failover.
-const sampleSeed = 1227
+const sampleSeed = 2
 
 // A sample of the scenarios, without a breach of any invariant.
 func TestSample(t *testing.T) {

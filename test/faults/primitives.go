@@ -230,10 +230,7 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 	case stepNoCheckpoint:
 		return p.signalled(ctx, whole, node, "checkpointer")
 	case stepRestart:
-		if plan.Overlapping { // the standby may answer no query until the long transaction ends
-			return nil, l.PgCtl(ctx, node, "restart", "--no-wait")
-		}
-		return nil, p.restart(ctx, node)
+		return nil, l.PgCtl(ctx, node, "restart", "--no-wait") // it may answer no query until the long transaction ends
 	case stepWriteWAL:
 		return nil, p.writeWALOn(ctx, node, s.Amount)
 	case stepPauseReplay:
