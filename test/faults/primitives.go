@@ -73,6 +73,7 @@ type course struct {
 // carryOut does the steps when they are due, and takes each back when it has lasted. A step may find the cluster in a
 // state in which it cannot be done any more: that is noted, and no failure, as long as an overlapping plan gets two faults.
 func (p *Play) carryOut(ctx context.Context, plan Plan) error {
+	plan.Steps = slices.Clone(plan.Steps) // see replaceAfter
 	c := &course{Play: p, plan: plan, begun: time.Now(), met: map[int]done{}, refused: map[string]bool{}}
 	for i, s := range plan.Steps {
 		c.schedule(s.At, func() error { return c.try(ctx, i) })
@@ -136,8 +137,15 @@ func (c *course) try(ctx context.Context, i int) error {
 		}
 		errs = append(errs, err)
 	}
+	if s := &c.plan.Steps[i]; s.Kind != stepCut && time.Since(c.begun) > s.At+replaceAfter {
+		c.note("%s is replaced by a %s", s.Kind, stepCut)
+		s.Kind, s.Length, s.Amount = stepCut, max(s.Length, replaceAfter), 0
+	}
 	return errors.Join(errs...)
 }
+
+// replaceAfter is how long a step is tried before a cut takes its place, which needs no PostgreSQL that runs or answers.
+const replaceAfter = 5 * time.Second
 
 // do does a step to a node, and schedules its end. One that has not returned in time is under way, and counts. What has failed
 // halfway is taken back at once.
@@ -188,7 +196,7 @@ func (p *Play) areUp(ctx context.Context, nodes ...string) error {
 
 // meets finds the nodes that a step is about to meet. Without a primary it is the one from before.
 func (p *Play) meets(ctx context.Context, s Step) done {
-	bounded, cancel := context.WithTimeout(ctx, 3*time.Second)
+	bounded, cancel := context.WithTimeout(ctx, time.Second) // a node that hangs delays the step by that much
 	defer cancel()
 	primary, err := p.Lab.Primary(bounded)
 	if err != nil {
