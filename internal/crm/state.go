@@ -342,6 +342,16 @@ func (s State) Primaries(resource string) (nodes []string) {
 	return s.where(resource, func(i Instance) bool { return i.Role == RolePromoted && !i.Failed })
 }
 
+// NotStopped returns the nodes on which a resource runs, or is being started or stopped.
+func (s State) NotStopped(resource string) (nodes []string) {
+	for _, n := range s.Nodes {
+		if !s.IsStopped(resource, n.Name) {
+			nodes = append(nodes, n.Name)
+		}
+	}
+	return nodes
+}
+
 // Settled reports whether this partition has quorum and every lost node has been fenced.
 func (s State) Settled() bool {
 	return s.Quorum && !slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.Unclean })

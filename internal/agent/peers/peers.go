@@ -35,6 +35,15 @@ func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string
 	return nodes, err == nil
 }
 
+// Roles returns the promoted nodes, and all on which an instance runs or is being started. answered is false after an error.
+func (v *View) Roles(ctx context.Context) (promoted, running []string, answered bool) {
+	s, err := v.crm.State(ctx)
+	if err != nil {
+		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+	}
+	return s.Promoted(v.req.Instance), s.NotStopped(v.req.Instance), err == nil
+}
+
 // CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all
 // their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
 func (v *View) CurrentPrimaries(ctx context.Context) []string {

@@ -3,6 +3,7 @@ package score
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -73,6 +74,11 @@ func AnyPromotable(scores map[string]int) bool {
 		}
 	}
 	return false
+}
+
+// AnyPromotableAmong is AnyPromotable for some of the nodes.
+func AnyPromotableAmong(scores map[string]int, nodes []string) bool {
+	return slices.ContainsFunc(nodes, func(node string) bool { return currentOf(scores, node).atLeast(0) })
 }
 
 // Ready reports whether a score is that of a standby which streams, whether or not it may be the primary.

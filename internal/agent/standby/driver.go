@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/pg"
@@ -98,8 +99,8 @@ func (sb *Monitor) run(ctx context.Context, o Observation) error {
 // elect finds out whether there is a primary, and takes part in an election if there is none.
 func (sb *Monitor) elect(ctx context.Context, d Decision, agentRefused bool, replay *wal.LSN) Observation {
 	options := vote.NominateOptions{Patient: d.Election.Patient, VerifyScores: d.Election.VerifyScores}
-	if d.Election.DoubtScores {
-		options.Abandoned = func() bool { return sb.noneIsPromoted(ctx) }
+	if d.Election.DoubtStopped {
+		options.Abandoned = func(scores map[string]int) bool { return sb.scoresAreLeftOver(ctx, scores, d.Election.DoubtScores) }
 	}
 	wait, cancel := electionContext(ctx, d.Timeout)
 	defer cancel()
@@ -128,11 +129,17 @@ func electionContext(ctx context.Context, timeout time.Duration) (context.Contex
 	return ctx, func() { cancel(); cancelShare() }
 }
 
-// noneIsPromoted reports whether Pacemaker says that no node is promoted. Without an answer, a primary is assumed: one that only this
-// node cannot reach keeps acknowledging commits, and a vote given meanwhile would say less and less about what this node holds.
-func (sb *Monitor) noneIsPromoted(ctx context.Context) bool {
-	promoted, known := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout)
-	return known && len(promoted) == 0
+// scoresAreLeftOver reports whether Pacemaker says that no node is promoted, and, unless all scores are doubted, that only stopped
+// instances have one. Without an answer, a primary is assumed: one that only this node cannot reach keeps acknowledging commits, and a
+// vote given meanwhile would say less and less about what this node holds.
+func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int, doubtAll bool) bool {
+	if own, has := scores[sb.req.Node()]; has && own >= 0 && !doubtAll {
+		return false
+	}
+	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
+	defer cancel()
+	promoted, running, known := sb.peers.Roles(ctx)
+	return known && len(promoted) == 0 && (doubtAll || !score.AnyPromotableAmong(scores, running))
 }
 
 // askPrimary asks the primary what PostgreSQL's WAL receiver would ask.

@@ -104,6 +104,7 @@ type Decision struct {
 type Election struct {
 	Patient      bool // see patience
 	VerifyScores bool // check that the promotion scores are in the CIB
+	DoubtStopped bool // the primary is unreachable, so the score of a stopped instance may be left over
 	DoubtScores  bool // the primary has long been unreachable, so a score proves a primary only if Pacemaker agrees
 }
 
@@ -156,6 +157,7 @@ func stepDoesNotStream(s State, o Observation) (State, Decision) {
 		return s, Decision{}
 	}
 	election := s.election(o)
+	election.DoubtStopped = s.PrimaryUnreachableCount >= timing.Settled.MonitorsAt(o.Interval)
 	election.DoubtScores = s.PrimaryUnreachableCount >= unreachable.MonitorsAt(o.Interval)
 
 	// The timeout doubles after each failure, or no node would be promoted for as long as the machine is overloaded.

@@ -21,9 +21,9 @@ import (
 
 // NominateOptions are the options of Nominate.
 type NominateOptions struct {
-	Patient      bool        // wait for the last primary, and for the votes of all nodes that are up
-	VerifyScores bool        // if there are scores, check that the CIB has them
-	Abandoned    func() bool // reports that the scores prove no primary; nil if they do
+	Patient      bool                             // wait for the last primary, and for the votes of all nodes that are up
+	VerifyScores bool                             // if there are scores, check that the CIB has them
+	Abandoned    func(scores map[string]int) bool // reports that the scores prove no primary; nil if they do
 }
 
 // Nomination is the result of Nominate.
@@ -52,7 +52,7 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 		return result, err
 	}
 	scored := v.scores.AnyCandidate(ctx, scores)
-	if scored && (o.Abandoned == nil || !o.Abandoned()) {
+	if scored && (o.Abandoned == nil || !o.Abandoned(scores)) {
 		if o.VerifyScores {
 			v.scores.RewriteLost(ctx, scores)
 		}

@@ -103,7 +103,7 @@ const ownVoteInterval = timing.ConnectInterval
 
 // awaitOwnVote renews the hold, and returns the candidate's vote and the record. It waits for an instance that still replays
 // its local WAL. It also retries errors: a promotion without its own vote suspends the scores of all nodes, and one slow
-// process is no reason for that. A record that cannot be parsed is not retried.
+// process is no reason for that. After a timeout the next attempt gets more time. A record that cannot be parsed is not retried.
 func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
 	if err := v.receiver.Renew(ctx); err != nil {
 		return me, r, err
@@ -111,8 +111,9 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	wait, cancel := timing.Part(ctx, ownVoteShare)
 	defer cancel()
 	var last error
+	patience := timing.AttrdTimeout
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
-		if me, r, last = v.ballots.OwnVote(ctx, self); last == nil && me.Replays {
+		if me, r, last = v.ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && me.Replays {
 			last = ballot.ErrReplaying
 		}
 		switch {
@@ -122,6 +123,8 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 			return false, nil
 		case errors.Is(last, election.ErrRecord):
 			return false, last
+		case pg.IsTimeout(last):
+			patience *= 3
 		}
 		v.log.Infof("this node cannot tell yet how much WAL it holds: %v", last)
 		return false, nil

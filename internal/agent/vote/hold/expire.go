@@ -80,14 +80,8 @@ func (h *Holder) promotionDue(ctx context.Context, s crm.State) (bool, error) {
 	if !s.Quorum || s.Maintenance || len(s.Primaries(h.req.Instance)) > 0 {
 		return false, nil
 	}
-	var running []string
-	for _, n := range s.Nodes {
-		if _, runs := s.On(h.req.Instance, n.Name); runs {
-			running = append(running, n.Name)
-		}
-	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	scores, err := h.crm.Scores(ctx, h.req.Instance, running)
+	scores, err := h.crm.Scores(ctx, h.req.Instance, s.NotStopped(h.req.Instance))
 	return score.AnyPromotable(scores), err
 }
