@@ -44,9 +44,9 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Stat
 // it. After a probe, no monitor follows as long as maintenance mode lasts. And on a slow machine the usual time is never enough.
 func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	switch {
-	case pm.records.KeepsList():
+	case pm.records.KeepsList(), pm.req.Probe():
 		return timing.Patiently(ctx, timing.AnswerShare)
-	case pm.req.Probe(), pm.scores.Last().UpkeepLate:
+	case pm.scores.Last().UpkeepLate:
 		return timing.Patiently(ctx, timing.MonitorShare)
 	}
 	return context.WithTimeout(ctx, timing.MonitorQueryTimeout)
