@@ -49,8 +49,9 @@ func TestRealRestartReceiver(t *testing.T) {
 	restarted, err := primary.RestartReceiver(t.Context())
 	require.NoError(t, err)
 	require.False(t, restarted)
-	_, err = newPrimary(t).RestartReceiver(t.Context())
-	require.True(t, IsRefused(err), err)
+	restarted, err = newPrimary(t).RestartReceiver(t.Context())
+	require.NoError(t, err)
+	require.False(t, restarted, "no server runs")
 }
 
 // Neither a mere listener nor the old primary counts as a new primary.
