@@ -3,7 +3,6 @@ package agent
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -55,7 +54,7 @@ var actions = map[string]actionFunc{
 
 // Run runs the action that p names on this machine, and returns the exit code.
 func Run(ctx context.Context, p Process) ocf.ExitCode {
-	dieBySignal()
+	action.DieBySignal()
 	return RunOn(ctx, system.Local(p.Environ), p)
 }
 
@@ -107,8 +106,8 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
 	journal := journal.New(req, journalWriter(sys.Host, p, req, log))
-	code, err := withinTimeout(req, func() (ocf.ExitCode, error) {
-		return recoverPanic(log, func() (ocf.ExitCode, error) {
+	code, err := action.WithinTimeout(req, func() (ocf.ExitCode, error) {
+		return action.RecoverPanic(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
 			defer a.SaveState()
 			return do(a, ctx)
@@ -132,18 +131,6 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 		log.ExitReason(ocf.Explain(err))
 	}
 	return code
-}
-
-// withinTimeout abandons an action that has not returned after its deadline, such as one that is blocked in a system call on hung
-// storage. Pacemaker would kill it a moment later without an exit reason, and fence the node if it is a stop.
-func withinTimeout(req ocf.Request, do func() (ocf.ExitCode, error)) (ocf.ExitCode, error) {
-	ctx, cancel := context.WithDeadline(context.Background(), req.Overdue())
-	defer cancel()
-	code, err := command.Within(ctx, 0, do)
-	if errors.Is(err, command.ErrGivenUp) {
-		return reason.Refuse(reason.ActionTimedOut.With(req.Action, req.Timeout))
-	}
-	return code, err
 }
 
 // newAgent reads the parameters and builds the parts for one action.
