@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -106,7 +106,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		"unproved":     {"b:1:a,c", metadata.AfterCrashAuto, election.ScoreBest, false},
 		"asynchronous": {"b:0", metadata.AfterCrashAuto, election.ScoreBest, false},
 	} {
-		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ServerState: server.State{ReplayFile: first}} })
+		a.Remember(func(m *assembly.ActionState) { *m = assembly.ActionState{ReplayState: replay.State{ReplayFile: first}} })
 		a.Disk = &agenttest.FakeDisk{}
 		a.Wire()
 		a.Conf.AfterCrash, a.Conf.SyncGuard = c.afterCrash, true
