@@ -118,9 +118,9 @@ func (c *cluster) needsRejoin(n, primary *node) bool {
 }
 
 // needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,
-// or it has another database.
+// it has another database, or it needs a clone.
 func (c *cluster) needsPerson(n, primary *node) bool {
-	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.postgres.IsOtherSystem(n.Node)
+	return c.rejoinUnfinished(n) || c.hidesDivergence(n, primary) || c.postgres.IsOtherSystem(n.Node) || c.postgres.NeedsClone(n.Node, primary.Node)
 }
 
 func (c *cluster) rejoinUnfinished(n *node) bool {

@@ -50,7 +50,7 @@ func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 
 // comeback is what these checks remember.
 type comeback struct {
-	needsPerson bool                    // Pacemaker has omitted a fencing
+	needsPerson bool                    // Pacemaker has omitted a fencing, or a node needs a clone
 	lastExcused time.Duration           // when the guarantee last did not apply
 	lastSlow    time.Duration           // when slowness last went on
 	lastWell    map[*node]time.Duration // when a node last streamed, or was not expected to
@@ -189,7 +189,11 @@ func (c *cluster) checkStreaming() {
 			b.lastWell[n] = now
 		}
 		since := max(b.lastWell[n], b.lastExcused)
-		if now-since > c.delayed(streamsWithin, since) {
+		switch {
+		case now-since <= c.delayed(streamsWithin, since):
+		case c.postgres.NeedsClone(n.Node, primary.Node): // which repair=rewind does not allow
+			b.needsPerson = true
+		default:
 			c.violate(StaysOut, "%s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
 	}

@@ -49,6 +49,19 @@ func (c *Cluster) Rejoin(p *machine.Process) *Rejoin {
 // IsRejoining reports whether a node has the work directory of a rejoin.
 func (c *Cluster) IsRejoining(m *machine.Node) bool { return c.on(m).data.rejoining }
 
+// NeedsClone reports whether a node or a primary has removed WAL without which pg_rewind cannot bring the node back. It is false for
+// data that a rejoin has left unfinished, which every repair may replace.
+func (c *Cluster) NeedsClone(m, from *machine.Node) bool {
+	d := c.on(m).data
+	switch {
+	case d.changed || d.backupLabel || d.backupStart != 0:
+		return false
+	case c.Diverged(m, from):
+		return d.commonCheckpoint(c.on(from).data).begin < d.wal.oldest
+	}
+	return c.LacksWAL(m, from)
+}
+
 // State returns what rejoin.DataDir.State finds. Rights and disk space are always in order.
 func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 	const size, free = 1 << 30, 1 << 40
@@ -148,7 +161,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 		return nil
 	}
 	last := d.wal.readable(d.checkpoint, d.history(d.control().LatestTimeline()))
-	if last.end < d.minRecovery.LSN && d.wal.damaged == nil {
+	if last.end < d.minRecovery.LSN {
 		r.Corrupts(fmt.Sprintf("a crash recovery has ended at %s, before the minimum recovery point %s", last.position(), d.minRecovery))
 	}
 	d.wal.truncate(last.index + 1)
