@@ -2,11 +2,14 @@ package crm
 
 import (
 	"context"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/beevik/etree"
+
+	"pgsqlms/internal/ocf"
 )
 
 // FailureMargin says how close a resource on a node is to its migration-threshold.
@@ -35,6 +38,15 @@ func (s State) FailuresLeft(resource, node string) int {
 		}
 	}
 	return Infinity
+}
+
+// IsBannedByFailures reports whether Pacemaker keeps a resource off a node until its failures there are cleared: after too many, or
+// after a hard error.
+func (s State) IsBannedByFailures(resource, node string) bool {
+	return s.FailuresLeft(resource, node) <= 0 || slices.ContainsFunc(s.Failures, func(f Failure) bool {
+		code := ocf.ExitCode(f.Code)
+		return f.Node == node && f.Resource() == resource && code >= ocf.ErrArgs && code <= ocf.ErrInstalled
+	})
 }
 
 // ReportedTask is the task under which Pacemaker records a failure that was reported with crm_resource --fail.

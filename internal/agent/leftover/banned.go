@@ -68,7 +68,7 @@ func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
 	for _, n := range s.Nodes {
 		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool { return note.Constraint == crm.RejoinID(r.Clone, n.Name) })
 		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.req.Node()
-		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.FailuresLeft(r.Name, n.Name) <= 0 || cib.HasRejoin(r.Clone, n.Name)) {
+		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.IsBannedByFailures(r.Name, n.Name) || cib.HasRejoin(r.Clone, n.Name)) {
 			nodes = append(nodes, n.Name)
 		}
 	}

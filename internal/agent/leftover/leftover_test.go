@@ -115,9 +115,13 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 		each   func(*world)
 		probes int
 	}{
-		"too many failures":        {func(*world) {}, 1},
-		"a rejoin's constraint":    {banByRejoin, 1},
-		"failures are left":        {func(w *world) { w.cluster.ClusterState.Counts[0].Left = 1 }, 0},
+		"too many failures":     {func(*world) {}, 1},
+		"a rejoin's constraint": {banByRejoin, 1},
+		"failures are left":     {func(w *world) { w.cluster.ClusterState.Counts[0].Left = 1 }, 0},
+		"a hard error": {func(w *world) {
+			w.cluster.ClusterState.Counts[0].Left = 4
+			w.cluster.ClusterState.Failures = []crm.Failure{{Operation: "pgsqld_monitor_1000", Task: "monitor", Node: "a", Code: 2}}
+		}, 1},
 		"the process lives":        {func(w *world) { set(fmt.Sprint(w.now.Unix() / 10))(w) }, 0},
 		"it has given up":          {set(crm.RepairEnded(2)), 0},
 		"under an earlier primary": {set(crm.RepairEnded(1)), 1},

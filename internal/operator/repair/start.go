@@ -8,7 +8,7 @@ func NeedsStart(f Facts) bool {
 	name := f.Resource.Name
 	member, _ := f.State.Node(f.Node)
 	switch {
-	case !f.Stopped() || f.State.FailuresLeft(name, f.Node) > 0:
+	case !f.Stopped() || !f.State.IsBannedByFailures(name, f.Node):
 		return false
 	case f.DataDirState.Unfinished || f.Damaged() || f.CIB.HasRejoin(f.Resource.Clone, f.Node):
 		return false
