@@ -242,6 +242,8 @@ func (j *rejoinChecker) notRewindable() string {
 		return console.FirstLine(j.DiskErr)
 	case j.IsUnfinishedCopy():
 		return "the data are a copy that has never become consistent, and the primary lacks the WAL for that"
+	case j.EndsEarly:
+		return "the WAL here ends before the minimum recovery point, so no recovery makes the data consistent"
 	case j.Disk.LatestTimeline() == s.End.Timeline:
 		return fmt.Sprintf("both are on timeline %d, and pg_rewind needs two different timelines", s.End.Timeline)
 	case !j.Disk.Rewindable():

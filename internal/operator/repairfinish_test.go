@@ -78,6 +78,11 @@ func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
 	}
 }
 
+func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
+	found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) { f.EndsEarly = true })
+	assert.Equal(t, diagnosis.ByClone, found.plan.Way)
+}
+
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
 	standby := pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 2}, Minimum: at(2, 0x1742228)}
 	beforeCheckpoint := standby
@@ -123,7 +128,7 @@ func TestWhenFailuresAreCleared(t *testing.T) {
 		"diverged, for a vote": {withoutPrimary, true},
 		"its WAL is removed":   {func(f *repairSurvey) { canFollow(f); f.Upstream.Cause = pg.CauseRemoved }, false},
 		"half changed":         {func(f *repairSurvey) { withoutPrimary(f); halfChanged(&f.RejoinFacts) }, false},
-		"not banned":           {func(f *repairSurvey) { canFollow(f); f.State.Counts = nil }, false},
+		"not banned":           {func(f *repairSurvey) { canFollow(f); f.State.Counts, f.State.Failures = nil, nil }, false},
 		"maintenance mode":     {func(f *repairSurvey) { canFollow(f); f.State.Maintenance = true }, false},
 		"no quorum":            {func(f *repairSurvey) { withoutPrimary(f); f.State.Quorum = false }, false},
 		"a silent primary":     {func(f *repairSurvey) { canFollow(f); f.FromErr = errSlow }, false},

@@ -39,6 +39,7 @@ type RejoinFacts struct {
 	Disk            pg.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
 	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
+	EndsEarly       bool         // its replay would end before the minimum recovery point
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error

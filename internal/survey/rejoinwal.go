@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 
 	"pgsqlms/internal/pg"
@@ -20,7 +21,7 @@ type HeldWAL struct {
 	needs         wal.Position // where its replay stops short of the minimum recovery point; usually zero
 }
 
-// ReadWAL reads the WAL of a stopped or closed instance, and sets End.
+// ReadWAL reads the WAL of a stopped or closed instance, and sets End and EndsEarly.
 func (f *RejoinFacts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 	if !f.Stopped() && !f.IsClosed() || f.DiskErr != nil || f.DataDirState.Changed {
 		return held
@@ -28,17 +29,17 @@ func (f *RejoinFacts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL
 	ctx, cancel := context.WithTimeout(ctx, endWait)
 	defer cancel()
 	held.replayed, held.end = files.StoppedEnd(ctx, f.Disk)
-	if f.End = held.end; f.Disk.BackupStart == 0 || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
+	if f.End = held.end; f.Disk.Minimum.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
 		return held
 	}
-	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{Timeline: f.Disk.Timeline, LSN: f.Disk.Checkpoint})
-	if err == nil && end.LSN < f.Disk.Minimum.LSN {
+	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{Timeline: f.Disk.Timeline, LSN: cmp.Or(f.Disk.Redo, f.Disk.Checkpoint)})
+	if f.EndsEarly = err == nil && end.LSN < f.Disk.Minimum.LSN; f.EndsEarly {
 		held.needs = end
 	}
 	return held
 }
 
-// CompareWith describes a server, and whether the instance could stream from it. A copy that is not consistent yet has data up to
+// CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up to
 // its minimum recovery point, and needs the WAL from before that.
 func (h HeldWAL) CompareWith(ctx context.Context, files WALFiles, c pg.Conninfo) (pg.Source, error) {
 	source, err := files.AskSource(ctx, c, h.replayed, h.end)
