@@ -100,7 +100,7 @@ func TestALateAttributeEndsNoCommand(t *testing.T) {
 	note := w.move()
 	delete(w.cluster.Attributes, "a "+note.Name())
 	w.monitors(4 * time.Second)
-	w.move()
+	w.cluster.Attributes["a "+note.Name()] = note.String()
 	w.monitors(time.Minute)
 	require.Len(t, w.cluster.Configuration.Locations, 1)
 }
