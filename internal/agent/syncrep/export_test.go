@@ -45,3 +45,7 @@ func (sy *Keeper) Cascading(ctx context.Context, have election.Rule, streams ...
 func (sy *Keeper) NeedsReorder(setting string, want election.Rule) bool {
 	return sy.needsReorder(setting, want)
 }
+
+func (sy *Keeper) KeepMajority(ctx context.Context, record *election.Record) bool {
+	return sy.keepMajority(ctx, record, pg.Status{})
+}
