@@ -73,7 +73,7 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		return ocf.Success, nil
 	}
 	a.Status.Show(ctx, nodestatus.Notice{Subject: nodestatus.SubjectReplay, Text: a.Server.Replay.Describe(ctx, o.SegmentSize())})
-	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	wait, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
 	if code := o.RoleBefore(); code != ocf.Success {
 		if left, long := a.Crashes.IsReplayTooLong(wait, o.SegmentSize()); long {

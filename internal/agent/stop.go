@@ -52,7 +52,7 @@ func (a *agent) isUndemotedPrimary() bool {
 
 // handOver has such a primary vote with the end of its WAL, as its demotion would have. If that fails, the election reads its files.
 func (a *agent) handOver(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, 2*timing.AttrdTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
 	control, err := a.DB.Control(ctx)
 	if err == nil && control.State == pg.StateShutDown {
@@ -68,8 +68,7 @@ func (a *agent) handOver(ctx context.Context) {
 // withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, and the unbroken streaming.
 func (a *agent) withdraw(ctx context.Context) {
 	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
-		// Also before a restart beside a primary: if that is aborted, the primary would wait for this node forever.
-		if !slices.Contains(a.Req.Notify.Start, a.Req.Node()) || !a.Req.NoOtherPrimary() {
+		if !a.Req.RestartsWithoutPrimary() {
 			a.Records.MarkBroken(ctx)
 		}
 		return nil

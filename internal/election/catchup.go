@@ -51,7 +51,7 @@ func (q Question) catchUp() (CatchUp, Outcome) {
 		return CatchUp{}, o
 	case forked || slices.Contains(o.Doubted, node): // the last primary with older data would then count as if it had lost nothing
 		return CatchUp{}, o
-	case c.Optional && q.Setup.Priority[node] <= q.Setup.Priority[c.From.Node] && !(q.Begun && q.Candidate.lacksLittleOf(c.From)):
+	case c.Optional && !q.prefersCandidateTo(c.From):
 		return CatchUp{}, o
 	}
 	q.Candidate.Position, q.Candidate.History = c.From.Position, c.From.History
@@ -61,9 +61,11 @@ func (q Question) catchUp() (CatchUp, Outcome) {
 	return CatchUp{}, o
 }
 
-// lacksLittleOf reports whether another vote is on the same timeline, and less than littleWAL ahead.
-func (v Vote) lacksLittleOf(other Vote) bool {
-	return other.Position.Timeline == v.Position.Timeline && other.Position.LSN < v.Position.LSN+littleWAL
+// prefersCandidateTo reports whether the candidate should be promoted although another node could be, and has more WAL.
+func (q Question) prefersCandidateTo(other Vote) bool {
+	own := q.Candidate.Position
+	lacksLittle := other.Position.Timeline == own.Timeline && other.Position.LSN < own.LSN+littleWAL
+	return q.Setup.Priority[q.Candidate.Node] > q.Setup.Priority[other.Node] || q.Begun && lacksLittle
 }
 
 // furthest returns the vote of the node that can send the most WAL of the lineage. The leader wins a tie.

@@ -36,6 +36,13 @@ func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
 	return size > 0 && size == len(s.Nodes) && s.WithoutData == 0 && 2*len(counted) > size
 }
 
+// ConfirmedBy is Confirmed for a standby. It counts only if the primary does: an older agent may leave the record as it is.
+func (s Stored) ConfirmedBy(primary Knowledge) Stored {
+	s = s.Confirmed()
+	s.InMajority = s.InMajority && primary.InMajority
+	return s
+}
+
 // Released returns what a node stores when the primary may go on alone without telling it, because no probe may reach it.
 func (s Stored) Released() Stored {
 	s.InMajority = false

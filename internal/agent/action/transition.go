@@ -64,3 +64,9 @@ func (r *Request) NoOtherPrimary() bool {
 func Without(nodes []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
 }
+
+// RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary meanwhile. Any
+// other stop may leave a primary waiting for this node: a restart can be aborted.
+func (r *Request) RestartsWithoutPrimary() bool {
+	return slices.Contains(r.Notify.Start, r.Node()) && r.NoOtherPrimary()
+}

@@ -43,7 +43,7 @@ func (rk *Keeper) compareWithPrimary(ctx context.Context, record *election.Recor
 	if err != nil {
 		return false, err
 	}
-	vouched, err := rk.primaryVouches(ctx, record, t)
+	primary, vouched, err := rk.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
@@ -51,23 +51,25 @@ func (rk *Keeper) compareWithPrimary(ctx context.Context, record *election.Recor
 		done, err := rk.detectOutsidePrimary(ctx, record, t)
 		return done && (t != record.History.Timeline || rk.Stored().FollowsOutside), err
 	}
-	if s, err = rk.Store(ctx, election.Stored.Confirmed); err == nil && s.Knowledge(true).String() != published.String() {
+	s, err = rk.Store(ctx, func(s election.Stored) election.Stored { return s.ConfirmedBy(primary) })
+	if err == nil && s.Knowledge(true).String() != published.String() {
 		err = rk.publish(ctx, s.Knowledge(true))
 	}
-	return err == nil, err
+	majorityIsNew := record.Majority > 0 && !primary.InMajority && primary.Version.Before(record.Version())
+	return err == nil && !majorityIsNew, err
 }
 
 // primaryVouches reports whether the record's primary has no later record, and has voted for no other node. A primary with an
-// older agent publishes nothing and writes no revision; then it is enough that Pacemaker considers it promoted.
-func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+// older agent publishes nothing and writes no revision; then it is enough that Pacemaker considers it promoted. k is what it publishes.
+func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (k election.Knowledge, _ bool, _ error) {
 	if len(record.Next) > 0 || record.History.Timeline != t {
-		return false, nil
+		return k, false, nil
 	}
 	known, replaced, err := rk.publishedOrReplaced(ctx)
 	older := record.Revision == 0 || slices.Contains(replaced, record.Node)
 	if k, found := known[record.Node]; err != nil || found || !older {
-		return err == nil && k.VouchesFor(record.Version()), err
+		return k, err == nil && k.VouchesFor(record.Version()), err
 	}
 	promoted, err := rk.crm.Promoted(ctx, rk.req.Instance)
-	return slices.Contains(promoted, record.Node), err
+	return k, slices.Contains(promoted, record.Node), err
 }

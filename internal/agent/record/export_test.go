@@ -8,5 +8,6 @@ import (
 )
 
 func (rk *Keeper) PrimaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
-	return rk.primaryVouches(ctx, record, t)
+	_, vouches, err := rk.primaryVouches(ctx, record, t)
+	return vouches, err
 }

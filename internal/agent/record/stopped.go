@@ -2,7 +2,6 @@ package record
 
 import (
 	"context"
-	"slices"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -24,7 +23,7 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 	}
 	stored := rk.Stored()
 	forMajority := stored.Record != nil && stored.Record.Majority > 0
-	if forMajority {
+	if rk.KeepsList() {
 		var cancel context.CancelFunc
 		ctx, cancel = timing.Patiently(ctx, releaseShare)
 		defer cancel()
@@ -35,6 +34,9 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 	k := published
 	if k.Unbroken = false; forMajority || published.InMajority {
 		k = stored.Knowledge(false)
+	}
+	if err == nil && forMajority && rk.req.Probe() { // the attribute is valid only beside its writer's version, and no monitor follows
+		err = rk.crm.SetPrivate(ctx, rk.req.Node(), crm.VersionAttribute(rk.req.Instance), rk.program)
 	}
 	if err == nil && k.String() != published.String() {
 		err = rk.publish(ctx, k)
@@ -61,7 +63,7 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 
 // ReleaseIfNeeded takes a node out of the majority at its stop, if the primary could not have it probed later, or would have to at once.
 func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
-	if !rk.Stored().InMajority || slices.Contains(rk.req.Notify.Start, rk.req.Node()) {
+	if !rk.Stored().InMajority || rk.req.RestartsWithoutPrimary() {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, releaseShare)

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 )
@@ -27,7 +28,7 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 			if _, err := k.apply(ctx, self, Promoted, unread); err != nil {
 				return err
 			}
-			return k.await(ctx, self, Promoted)
+			return k.awaitBriefly(ctx, self, Promoted)
 		})
 	failpoint.Hit("promote-preferred")
 	if err = errors.Join(err, lowerErr); err != nil {
@@ -60,7 +61,12 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running 
 	if written, err := k.apply(ctx, old, Demoted, currentOf(scores, old)); err != nil || !written {
 		return err
 	}
-	return k.await(ctx, old, Demoted)
+	return k.awaitBriefly(ctx, old, Demoted)
+}
+
+// awaitBriefly is await for a promotion that has succeeded. Clients wait for its end, and attrd writes the score in any case.
+func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
+	return k.await(command.WithPatience(ctx, 0), node, e)
 }
 
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does

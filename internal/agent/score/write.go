@@ -53,7 +53,7 @@ func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 // the old transition's promotion all the same, that promotion is refused.
 func (k *Keeper) await(ctx context.Context, node string, e Event) error {
 	score, _ := For(e, unread)
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
 		stored, ok, err := k.crm.StoredScore(ctx, node, k.req.Instance)

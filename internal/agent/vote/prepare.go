@@ -117,19 +117,19 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 			last = ballot.ErrReplaying
 		}
 		switch {
-		case last == nil:
+		case last == nil && (!r.Synchronous() || v.records.KnownAtVote() != nil):
 			return true, nil
 		case errors.Is(last, ballot.ErrReplaying):
 			return false, nil
 		case errors.Is(last, election.ErrRecord):
 			return false, last
-		case pg.IsTimeout(last):
-			patience *= 3
+		case last == nil || pg.IsTimeout(last): // without an error, attrd has not told what the nodes have stored
+			patience = min(3*patience, v.req.Timeout)
 		}
-		v.log.Infof("this node cannot tell yet how much WAL it holds: %v", last)
+		v.log.Infof("this node's vote is not complete yet: %v", cmp.Or(last, ballot.ErrNoAnswer))
 		return false, nil
 	})
-	if errors.Is(err, context.DeadlineExceeded) && last != nil {
+	if errors.Is(err, context.DeadlineExceeded) {
 		err = last
 	}
 	return me, r, err

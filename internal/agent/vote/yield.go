@@ -109,7 +109,7 @@ func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 		err = v.ballots.VoteOnce(ctx, own)
 	}
 	v.ballots.NoteUnpromptedVote()
-	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
 	record, unread := v.records.Read(ctx)
 	if err != nil && unread == nil && v.conf.SyncGuard && record.Synchronous() {

@@ -25,9 +25,14 @@ func (h *Holder) expire(own Marker) {
 	}
 }
 
+// overdueShare is the share of a monitor's time for the questions about a promotion. The follower has no deadline.
+const overdueShare = 0.3
+
 // extendForPromotion extends a hold if a promotion is under way. It also returns true if another process has replaced the hold meanwhile.
 func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
-	underWay := h.promotionUnderWay(ctx, m)
+	asking, cancel := timing.Part(ctx, overdueShare)
+	defer cancel()
+	underWay := h.promotionUnderWay(asking, m)
 	if !h.isCurrent(m) {
 		return true
 	}
