@@ -119,6 +119,26 @@ func TestCommitsAtRisk(t *testing.T) {
 	}
 }
 
+// A forced promotion abandons a timeline, and with it the commits that were acknowledged there.
+func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
+	const (
+		forced    = "8:1795272000:n3:n1:fenced:%:?-,"
+		abandoned = "7:1795271500:n2:n3:fenced:%:?+:n2@5#4096"
+		earlier   = ",6:1795271000:n1:n2:fenced:%:?+"
+	)
+	for record, proved := range map[string]bool{
+		"timeline=8 node=n1 from=7@0/2000,5@0/1000 past=" + forced + abandoned:           true,
+		"timeline=8 node=n1 from=5@0/1000 past=" + forced + abandoned:                    false,
+		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier: false,
+	} {
+		s := past.Sources{
+			Resource: crm.Resource{Name: "pgsqld"},
+			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): "serial=9 " + record}},
+		}
+		assert.Equal(t, proved, s.IsProvedHarmless("n2", past.Divergence{Left: at(5, 0x1000), Bytes: 8}), record)
+	}
+}
+
 // Without a proof, the first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
 func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	withoutStandby := func(record string) repairSurvey {

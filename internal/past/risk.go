@@ -94,7 +94,8 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	if err != nil {
 		return "", false
 	}
-	for _, p := range r.Past {
+	unbroken := sinceLastAbandoned(r)
+	for _, p := range unbroken {
 		if p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) }) {
 			return "", true
 		}
@@ -114,7 +115,18 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
 		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
-	return "", p.Lost.Settled
+	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+}
+
+// sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned, as a forced promotion does.
+// Only their votes prove anything of a diverged node: it may be on that timeline, on which commits were acknowledged.
+func sinceLastAbandoned(r election.Record) []election.Promotion {
+	for n, p := range r.Past {
+		if p.Timeline != 0 && p.Timeline != r.History.Timeline && !r.History.IsAncestor(p.Timeline) {
+			return r.Past[:n]
+		}
+	}
+	return r.Past
 }
 
 // promotionFrom returns the promotion with which the record's lineage left timeline t, and the switch point. p is zero if
