@@ -56,10 +56,15 @@ func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Positi
 	return from, err
 }
 
-// HasCopiedWAL reports whether package walcopy may have added WAL beyond an LSN since the server's start.
-func (i *Instance) HasCopiedWAL(beyond wal.LSN) bool {
-	_, found := copiedBeyond(i, beyond)
-	return found
+// WithCopiedWAL takes the end of a closed standby's last complete record, and extends it by the beginning of a record that package
+// walcopy has added since the server's start. unreplayed reports that it may have added complete records.
+func (i *Instance) WithCopiedWAL(ctx context.Context, c ControlData, whole wal.Position) (end wal.Position, unreplayed bool) {
+	note, found := copiedBeyond(i, c.Replayed().LSN)
+	if !found {
+		return whole, false
+	}
+	end, unreplayed = withCopied(ctx, i, whole, whole, c.Segment)
+	return end, unreplayed || whole.LSN > note.From
 }
 
 // ConfiguredStatus returns the settings in a standby's Status, as its configuration files have them.

@@ -44,6 +44,9 @@ func (v *View) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	if closedErr != nil {
 		return up, err
 	}
+	if s.Closed == pg.LacksSnapshot {
+		s.End = s.Replayed // the beginning of a record is no divergence
+	}
 	return v.db.AskPrimaryClosed(ctx, s.WALPosition)
 }
 

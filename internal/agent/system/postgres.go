@@ -60,7 +60,6 @@ type DataDirectory interface {
 	CrashEnd(ctx context.Context, c pg.ControlData) (found pg.CrashEnd, err error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
-	HasCopiedWAL(beyond wal.LSN) bool
 	History(t wal.Timeline) (wal.History, error)
 	IsRejoined() bool
 	NewestTimeline() (newest wal.Timeline, err error)
@@ -71,6 +70,7 @@ type DataDirectory interface {
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
 	StandbySignal() (bool, error)
 	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
+	WithCopiedWAL(ctx context.Context, c pg.ControlData, whole wal.Position) (end wal.Position, unreplayed bool)
 	UnfinishedRejoin() (found string, err error)
 	HasWayBack() bool // see rejoin.DataDir.HasWayBack
 	CheckWritable() error

@@ -103,7 +103,7 @@ func (w *Writer) write(at wal.Position, data []byte) error {
 		if err := w.compare(at.LSN, data); err != nil || end.LSN <= w.End.LSN {
 			return err
 		}
-		note := walfile.Copied{Postmaster: w.postmaster, Until: end.LSN, Flushed: w.End}
+		note := walfile.Copied{Postmaster: w.postmaster, From: w.firstAdded(), Until: end.LSN, Flushed: w.End}
 		if err := note.Write(w.dir); err != nil { // first, so that no vote misses WAL that the standby will replay
 			return err
 		}
@@ -113,6 +113,18 @@ func (w *Writer) write(at wal.Position, data []byte) error {
 		w.End, note.Flushed = end, end
 		return note.Write(w.dir)
 	})
+}
+
+// firstAdded returns where the WAL begins that is added for this postmaster, by any Writer. It is zero if that is not known.
+func (w *Writer) firstAdded() wal.LSN {
+	last, err := walfile.ReadCopied(w.dir)
+	switch {
+	case err != nil:
+		return 0
+	case last.Postmaster == w.postmaster:
+		return min(last.From, w.End.LSN)
+	}
+	return w.End.LSN
 }
 
 // compare fails unless data are the standby's own WAL, as far as that goes. Two timelines may have one number and one beginning.

@@ -18,6 +18,7 @@ const copiedFile = "pgsqlms.copied"
 // note only makes the files be read, so one that is out of date does no harm.
 type Copied struct {
 	Postmaster int          `json:"postmaster"` // the process ID; the next server reads all files by itself
+	From       wal.LSN      `json:"from"`       // where the WAL ended before anything was added for that postmaster
 	Until      wal.LSN      `json:"until"`      // nothing was written beyond it
 	Flushed    wal.Position `json:"flushed"`    // all before it is on the disk
 }

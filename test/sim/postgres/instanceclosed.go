@@ -36,12 +36,13 @@ func (i *instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Pos
 	return end, nil
 }
 
-func (i *instance) HasCopiedWAL(beyond wal.LSN) bool {
-	found, _ := look(i, "HasCopiedWAL", func() bool {
+// WithCopiedWAL leaves the end as it is, because the model copies only complete records.
+func (i *instance) WithCopiedWAL(_ context.Context, c pg.ControlData, whole wal.Position) (wal.Position, bool) {
+	found, _ := look(i, "WithCopiedWAL", func() bool {
 		r := i.node.startup()
-		return r != nil && r.copied != nil && r.copied.end > beyond
+		return r != nil && r.copied != nil && r.copied.end > c.Replayed().LSN
 	})
-	return found
+	return whole, found
 }
 
 func (i *instance) ConfiguredStatus(ctx context.Context) (pg.Status, error) {

@@ -71,8 +71,8 @@ func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.WALPosition, s.Streams = pg.WALPosition{System: s.Control.SystemIdentifier, End: end, Read: true}, now.Streams
-	s.Closed, s.Unreplayed = pg.LacksSnapshot, r.db.HasCopiedWAL(s.Control.Replayed().LSN)
+	s.WALPosition, s.Streams = pg.WALPosition{System: s.Control.SystemIdentifier, Read: true, Closed: pg.LacksSnapshot}, now.Streams
+	s.End, s.Unreplayed = r.db.WithCopiedWAL(ctx, s.Control, end)
 	if end.LSN < s.Control.Replayed().LSN || s.Control.BackupStart != 0 {
 		s.WALPosition, err = r.db.WALPositionOnDisk(ctx) // the data files may be further than the WAL
 		s.Closed = pg.Inconsistent

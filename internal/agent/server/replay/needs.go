@@ -11,7 +11,6 @@ import (
 type Postgres interface {
 	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
 	Control(ctx context.Context) (pg.ControlData, error)
-	HasCopiedWAL(beyond wal.LSN) bool
 	PostmasterStatus() pg.PostmasterStatus
 	Recovery() (pg.Recovery, error)
 	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
@@ -19,4 +18,5 @@ type Postgres interface {
 	StandbySignal() (bool, error)
 	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
+	WithCopiedWAL(ctx context.Context, c pg.ControlData, whole wal.Position) (end wal.Position, unreplayed bool)
 }

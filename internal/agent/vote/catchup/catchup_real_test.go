@@ -158,6 +158,28 @@ func TestUpToTheMiddleOfARecord(t *testing.T) {
 	assert.True(t, onDisk.Unreplayed, "a vote by the files must not pass for replayed")
 }
 
+// The restart forgets the beginning of the record, which is then fetched again, and needs no replay.
+func TestAClosedStandbyReachesTheMiddleOfARecord(t *testing.T) {
+	source, behind := pair(t)
+	source.Run(t, "pg_ctl", "-D", source.Conf.DataDir, "-l", source.Conf.LogPath, "-w", "start")
+	source.SQL(t, "INSERT INTO t VALUES (1)")
+	source.SQL(t, "SELECT pg_logical_emit_message(true, 'long', repeat('x', 100000))")
+	until := position(t, source).End
+	until.LSN = until.LSN/8192*8192 - 3*8192
+	behind.Configure(t, "hot_standby = off\nwal_retrieve_retry_interval = '1h'\n")
+	start(t, behind)
+
+	require.NoError(t, behind.CatchUp.Run(t.Context(), catchup.Job{Fetch: fetch(behind, source, until)}))
+	after, err := behind.Server.WALPosition(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, until, after.End)
+	assert.Less(t, after.Replayed.LSN, until.LSN)
+	assert.False(t, after.Unreplayed)
+	behind.Receiver.Release()
+	behind.Promoted(t)
+	assert.Equal(t, "1", behind.SQL(t, "SELECT count(*) FROM t"))
+}
+
 // The archive has the last segment as it was earlier, and PostgreSQL prefers it to pg_wal's.
 func TestRestoreCommandDeliversAPartialSegment(t *testing.T) {
 	source, behind := pair(t)
