@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
@@ -81,6 +82,12 @@ func (i *Instance) ConfiguredStatus(ctx context.Context) (Status, error) {
 		InRecovery: true, SynchronousStandbyNames: found["synchronous_standby_names"], NoWALSenders: found["max_wal_senders"] == "0",
 		ApplyDelay: time.Duration(delay) * time.Millisecond, Route: conninfo.RouteOf(found["primary_conninfo"]),
 	}, nil
+}
+
+// SlotDirectories returns the names in pg_replslot, which has a directory for each replication slot.
+func (i *Instance) SlotDirectories() (names []string, err error) {
+	err = i.asUser(func() (err error) { names, err = safefile.ListNames(i.path("pg_replslot")); return err })
+	return names, err
 }
 
 // AskPrimaryClosed is AskPrimary for a standby that accepts no connections, and holds this WAL by its files. All up to held.End is

@@ -27,6 +27,8 @@ type Cluster interface {
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
 type Postgres interface {
+	ChangeSetting(ctx context.Context, name, value string) error
+	ConfiguredSlots(ctx context.Context) (logical.State, error)
 	Connect(ctx context.Context) (system.Conn, error)
 	PrimarySlots(ctx context.Context) (logical.State, error)
 }
@@ -61,7 +63,7 @@ func New(
 // session is a connection to this node's instance, and what was found there.
 type session struct {
 	*Keeper
-	conn   system.Conn
+	conn   system.Conn // nil for a closed standby, which is read and changed by its files
 	self   string
 	others []standby // the other nodes that have PostgreSQL
 	found  logical.State
@@ -87,11 +89,15 @@ func (k *Keeper) inSession(ctx context.Context, task func(context.Context, *sess
 	if s.others, err = k.otherNodes(ctx, s.self); err != nil {
 		return err
 	}
-	if s.conn, err = k.db.Connect(ctx); err != nil {
-		return err
+	switch s.conn, err = k.db.Connect(ctx); {
+	case err == nil:
+		defer s.conn.Close()
+		s.found, err = s.conn.LogicalSlots(ctx)
+	case pg.IsStartingUp(err) && k.req.Action == metadata.Promote: // the monitors' tasks need SQL
+		s.conn = nil
+		s.found, err = k.db.ConfiguredSlots(ctx)
 	}
-	defer s.conn.Close()
-	if s.found, err = s.conn.LogicalSlots(ctx); err != nil || !s.found.Supported() {
+	if err != nil || !s.found.Supported() {
 		return err
 	}
 	return task(ctx, s)
@@ -138,5 +144,8 @@ func (s *session) await(ctx context.Context, slots []string) error {
 		return nil
 	}
 	s.log.Infof("%s is set to '%s'", logical.Setting, value)
+	if s.conn == nil {
+		return setting.Change(ctx, s.db, value)
+	}
 	return setting.Change(ctx, s.conn, value)
 }

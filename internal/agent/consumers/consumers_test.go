@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
@@ -18,6 +19,7 @@ import (
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // instance is the PostgreSQL of node b.
@@ -27,6 +29,7 @@ type instance struct {
 	primary    logical.State
 	primaryErr error
 	dropped    []string
+	refusal    error
 }
 
 type conn struct {
@@ -34,7 +37,20 @@ type conn struct {
 	*instance
 }
 
-func (i *instance) Connect(context.Context) (system.Conn, error) { return conn{instance: i}, nil }
+func (i *instance) Connect(context.Context) (system.Conn, error) {
+	if i.refusal != nil {
+		return nil, i.refusal
+	}
+	return conn{instance: i}, nil
+}
+
+func (i *instance) ConfiguredSlots(context.Context) (logical.State, error) { return i.found, nil }
+
+func (i *instance) ChangeSetting(_ context.Context, _, value string) error {
+	i.found.Setting = value
+	return nil
+}
+
 func (i *instance) PrimarySlots(context.Context) (logical.State, error) {
 	return i.primary, i.primaryErr
 }
@@ -88,6 +104,16 @@ func TestSettingBeforeAPromotion(t *testing.T) {
 		a.Consumers.BeforePromotion(t.Context())
 		assert.Equal(t, c.want, db.found.Setting, name)
 	}
+}
+
+func TestAClosedCandidateGetsTheSettingByItsFile(t *testing.T) {
+	a, db := newAgent()
+	db.refusal = &pgconn.PgError{Code: "57P03"}
+	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+	assert.Equal(t, "before", db.found.Setting, "the files do not show who streams")
+	a.Req.Action = metadata.Promote
+	a.Consumers.BeforePromotion(t.Context())
+	assert.Equal(t, "pgsqlms_a, pgsqlms_c", db.found.Setting)
 }
 
 func TestAFormerPrimaryDropsOnlyWhatThePrimaryHas(t *testing.T) {

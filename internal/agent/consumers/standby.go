@@ -26,7 +26,7 @@ func (k *Keeper) MonitorStandby(ctx context.Context, status pg.Status) {
 	})
 }
 
-// BeforePromotion prepares a standby that no monitor has prepared, such as a former primary that has not streamed since.
+// BeforePromotion prepares a standby that no monitor has prepared, such as a former primary that has not streamed since, or a closed one.
 func (k *Keeper) BeforePromotion(ctx context.Context) {
 	k.run(ctx, func(ctx context.Context, s *session) error { return s.awaitAll(ctx) })
 }

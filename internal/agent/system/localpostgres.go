@@ -59,6 +59,10 @@ func (l localPostgres) Launch(ctx context.Context) (Launched, error) {
 	return server, nil
 }
 
+func (l localPostgres) ConfiguredSlots(ctx context.Context) (logical.State, error) {
+	return command.Within(ctx, time.Second, func() (logical.State, error) { return logical.ReadFiles(ctx, l.Instance) })
+}
+
 func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) {
 	return logical.ReadPrimary(ctx, l.Instance)
 }

@@ -27,6 +27,7 @@ type Postgres interface {
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error
+	ConfiguredSlots(ctx context.Context) (logical.State, error) // see logical.ReadFiles
 	Connect(ctx context.Context) (Conn, error)
 	OpenRestorer(ctx context.Context) (Restorer, error)
 	WithSetting(name, value string) Postgres

@@ -79,6 +79,27 @@ func Read(ctx context.Context, conn *pg.Conn) (s State, err error) {
 	return s, err
 }
 
+// ReadFiles is Read for a standby that accepts no connections. Of the slots it has only the names.
+func ReadFiles(ctx context.Context, i *pg.Instance) (s State, err error) {
+	const version = "server_version_num"
+	found, err := i.Settings(ctx, version)
+	if err != nil {
+		return s, err
+	}
+	if s.Version, err = strconv.Atoi(found[version]); err != nil || !s.Supported() {
+		return s, err
+	}
+	if found, err = i.Settings(ctx, Setting); err != nil {
+		return s, err
+	}
+	s.Setting, s.Fixed = found[Setting], i.SettingOverride(Setting) == "start_opts"
+	names, err := i.SlotDirectories()
+	for _, name := range names {
+		s.Slots = append(s.Slots, Slot{Name: name})
+	}
+	return s, err
+}
+
 // ReadPrimary asks the server that a standby's primary_conninfo leads to. It fails if that is no primary: the virtual IP may be on
 // the standby itself.
 func ReadPrimary(ctx context.Context, standby *pg.Instance) (State, error) {

@@ -30,6 +30,11 @@ func (c *conn) LogicalSlots(ctx context.Context) (logical.State, error) {
 	return found, nil
 }
 
+func (i *instance) ConfiguredSlots(ctx context.Context) (logical.State, error) {
+	found, err := i.Settings(ctx, logical.Setting)
+	return logical.State{Version: logicalVersion, Setting: found[logical.Setting]}, err
+}
+
 // PrimarySlots is never needed, because no node has a logical slot.
 func (*instance) PrimarySlots(context.Context) (logical.State, error) { return logical.State{}, nil }
 
