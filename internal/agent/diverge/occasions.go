@@ -20,6 +20,9 @@ func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 	if v.Outcome == Unknown && f.Answer != nil && f.Answer.Err != nil {
 		j.log.Warnf("it is not known before the start whether this node can follow the primary: %v", f.Answer.Err)
 	}
+	if v.Outcome == Unknown && f.servesOtherTimelineOfSameNumber() {
+		return j.refuseBeside(ctx, f.Answer.Upstream.Address, f.Answer.Upstream.Timeline)
+	}
 	return j.refuse(ctx, v)
 }
 

@@ -79,9 +79,24 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	if !left(s.Timeline) {
 		return j.refuseBesideUnlistedPrimary(ctx, record)
 	}
-	refusal := reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
+	return j.refuseBeside(ctx, s.Address, s.Timeline)
+}
+
+// refuseBeside refuses a start beside a primary that is not the cluster's, and shows that.
+func (j *Judge) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
+	refusal := reason.OldPrimaryAnswers.With(address, t)
 	j.status.ShowText(ctx, ocf.Explain(refusal))
 	return refusal
+}
+
+// servesOtherTimelineOfSameNumber reports whether the server has begun the number of this node's timeline elsewhere, as after a wrong
+// report of fencing. PostgreSQL compares only the numbers: the standby would confirm that server's commits, and overwrite its own WAL.
+func (f Facts) servesOtherTimelineOfSameNumber() bool {
+	if f.Answer == nil || f.Local == nil || !f.Local.Known {
+		return false
+	}
+	up := f.Answer.Upstream
+	return up.Divergence != nil && up.History.Timeline == f.Local.History.Timeline && !up.History.Same(f.Local.History)
 }
 
 // refuseBesideUnlistedPrimary is RefuseBeforeStart for the record's last primary, which answers although Pacemaker lists none, as

@@ -3,6 +3,7 @@ package diverge_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 
@@ -10,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -73,6 +75,35 @@ func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
 		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
 		assert.Equal(t, refused, err != nil, next)
 	}
+}
+
+// besideRival is an instance on timeline 2, whose primary_conninfo leads to a primary that has begun that number later.
+type besideRival struct{ system.Postgres }
+
+func (besideRival) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
+	return pg.WALPosition{End: wal.Position{Timeline: 2, LSN: 0x280}, Read: true}, nil
+}
+
+func (besideRival) History(t wal.Timeline) (wal.History, error) {
+	return wal.History{Timeline: t, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x200}}}, nil
+}
+
+func (besideRival) AskPrimaryOffline(context.Context, pg.WALPosition) (pg.Upstream, error) {
+	return pg.Upstream{
+		Address: "c:5432", Timeline: 2, History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x220}}},
+		Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: 0x80},
+	}, nil
+}
+
+func TestNoStartBesideAPrimaryThatHasBegunTheSameTimelineElsewhere(t *testing.T) {
+	a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:c", map[string]string{})
+	a.UseRequest(ocf.ParseRequest([]string{"start"}, []string{
+		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=a", "OCF_RESKEY_CRM_meta_notify_start_uname=a",
+		"OCF_RESKEY_CRM_meta_notify_master_uname=c",
+	}, time.Now()))
+	a.DB = besideRival{a.DB}
+	a.Wire()
+	assert.ErrorContains(t, a.Divergence.RefuseBeforeStart(t.Context()), "an old primary answers at c:5432, on timeline 2")
 }
 
 func TestARecordFileThatCannotBeWrittenProvesNothing(t *testing.T) {
