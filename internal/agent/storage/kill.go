@@ -31,12 +31,12 @@ func (c *Checker) KilledProcesses() (pg.Processes, bool) {
 	return found, err == nil && c.db.OnlyKilled(found)
 }
 
-// RefuseHung returns an error if killed processes remain. Otherwise it forgets the hang, so that the instance can start.
+// RefuseHung returns an error if killed processes remain. The hang is forgotten only when a server answers again: the storage may hang
+// still, and the stop after a start that runs into it must not fail.
 func (c *Checker) RefuseHung() error {
 	if found, remain := c.KilledProcesses(); remain {
 		return reason.StorageStillHangs.With(server.DescribeProcesses(found))
 	}
-	c.hungFile().Remove()
 	return nil
 }
 
