@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
@@ -19,6 +20,9 @@ import (
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()
+		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
+			a.Status.PublishVersionInProbe(ctx)
+		}
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()
 	}

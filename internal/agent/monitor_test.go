@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
 )
 
 // The version is published once, again after an upgrade, and by the next monitor after a failure. A monitor run by hand publishes nothing.
@@ -64,5 +65,17 @@ func TestAMonitorReleasesAnOverdueHold(t *testing.T) {
 		_, _ = actionsOn(a.Parts).monitor(t.Context())
 		_, still := a.Receiver.Current()
 		require.Equal(t, bound, still, age)
+	}
+}
+
+// No monitor follows if the start fails, and the other nodes must know whether they may have this one probed.
+func TestWithRepairAProbePublishesTheVersion(t *testing.T) {
+	for repair, want := range map[string]string{metadata.RepairOff: "", metadata.RepairRewind: "2.0"} {
+		a, cluster := agenttest.WithoutServer(t)
+		a.Program, a.Conf.Repair = "2.0", repair
+		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
+		a.Wire()
+		_, _ = actionsOn(a.Parts).monitor(t.Context())
+		require.Equal(t, want, cluster.Attributes["b "+crm.VersionAttribute("pgsqld")])
 	}
 }

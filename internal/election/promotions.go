@@ -227,6 +227,23 @@ func (r *Record) timelineOfPromoted(promoted string, h wal.History) wal.Timeline
 	return 0
 }
 
+// KeepsFailingBack reports whether node has lost the primary's role by a failure three times in a row, and had taken it from a healthy
+// primary in between, as a location constraint has it do. Only its failures then keep it from interrupting the clients once more.
+func (r Record) KeepsFailingBack(node string) bool {
+	const rounds = 3
+	moves := slices.DeleteFunc(slices.Clone(r.Past), func(p Promotion) bool { return p.From == p.To })
+	if len(moves) < 2*rounds-1 {
+		return false
+	}
+	for n, p := range moves[:2*rounds-1] {
+		failed, tookBack := p.From == node && p.Cause == CauseFailed, p.To == node && (p.Cause == CauseMoved || p.Cause == CauseSwitched)
+		if n%2 == 0 && !failed || n%2 == 1 && !tookBack {
+			return false
+		}
+	}
+	return true
+}
+
 // WithoutPast returns the record without Past, as older agents write it.
 func (r Record) WithoutPast() Record {
 	r.Past = nil

@@ -114,3 +114,16 @@ func TestPromotionText(t *testing.T) {
 		require.Equal(t, []Promotion{p}, readPast(p.text()))
 	})
 }
+
+func TestANodeKeepsFailingBack(t *testing.T) {
+	const failed, back, recovered = "2:1:a:b:failed:%:0+,", "2:1:b:a:switched:%:0+,", "2:1:a:a:recovered:%:0+,"
+	for past, want := range map[string]bool{
+		failed + back + failed + back + failed:                   true,
+		failed + recovered + back + failed + back + failed:       true,
+		failed + back + failed:                                   false,
+		back + failed + back + failed + back + failed:            false,
+		failed + "2:1:b:a:failed:%:0+," + failed + back + failed: false,
+	} {
+		require.Equal(t, want, Record{Past: readPast(past)}.KeepsFailingBack("a"), past)
+	}
+}

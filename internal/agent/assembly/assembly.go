@@ -184,6 +184,6 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,
 		a.Slots, a.List, a.Upstream, a.Divergence, a.Receiver, a.Voter, a.Restarts,
 	)
-	a.Leftovers = leftover.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, leftoverPart))
+	a.Leftovers = leftover.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, a.Program, state.Field(all, leftoverPart))
 	a.Primary = primary.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, view, a.Scores, a.Records, a.List, a.Ballots)
 }

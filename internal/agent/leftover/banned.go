@@ -3,6 +3,7 @@ package leftover
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
@@ -11,14 +12,24 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// probedPause is how long a node is left alone whose probe has neither started PostgreSQL nor a repair process.
-const probedPause = 3 * time.Minute
+// Beside a primary, the pause between two probes of a node doubles from firstProbePause to longestProbePause, so that an instance which
+// keeps failing is not restarted in a loop. A node that has needed no probe for probesRemembered begins anew.
+const (
+	firstProbePause   = time.Minute
+	longestProbePause = 30 * time.Minute
+	probesRemembered  = 2 * longestProbePause
+)
 
 // Banned is what is known of a node that its failures or the constraint of a rejoin keep stopped.
 type Banned struct {
 	Repairing string    `json:"repairing,omitempty"` // the value of crm.RepairingAttribute
 	Since     time.Time `json:"since"`               // when that was first seen
-	Probed    bool      `json:"probed,omitempty"`
+}
+
+// Probes is when a node was last probed, and how long it is left alone after that.
+type Probes struct {
+	Last  time.Time     `json:"last"`
+	Pause time.Duration `json:"pause"`
 }
 
 // retryBanned has Pacemaker probe each banned node that shows no sign of a repair process. That clears its failures, so a start follows,
@@ -26,36 +37,55 @@ type Banned struct {
 func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (failed error) {
 	before, now := f.state.Get().Banned, map[string]Banned{}
 	defer f.state.Update(func(st *State) { st.Banned = now })
-	nodes, name := f.bannedNodes(cib, s), crm.RepairingAttribute(f.req.Instance)
+	nodes := f.bannedNodes(cib, s)
 	if len(nodes) == 0 {
 		return nil
 	}
-	values, err := f.crm.PrivateOfAll(ctx, name)
+	values, err := f.crm.PrivateOfAll(ctx, crm.RepairingAttribute(f.req.Instance))
 	if err != nil {
 		return err
 	}
 	record, _ := election.ParseRecord(cib.Record(f.req.Instance))
+	hasPrimary := len(s.Promoted(f.req.Instance)) > 0 // otherwise the election may need any node's vote
 	for _, node := range nodes {
 		seen, known := before[node]
 		if !known || seen.Repairing != values[node] {
 			seen = Banned{Repairing: values[node], Since: f.host.Now()}
 		}
-		if seen.Repairing != crm.RepairEnded(uint32(record.History.Timeline)) && !system.Within(f.host, seen.Since, seen.pause()) {
-			f.log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it", node)
-			failed = errors.Join(failed, f.crm.DeletePrivate(ctx, node, name), f.crm.Probe(ctx, f.req.Instance, node))
-			seen = Banned{Since: f.host.Now(), Probed: true}
+		if !system.Within(f.host, seen.Since, bannedInterval) && (!hasPrimary || !f.isLeftAlone(node, seen, record)) {
+			failed = errors.Join(failed, f.probe(ctx, node, seen))
+			seen = Banned{Since: f.host.Now()}
 		}
 		now[node] = seen
 	}
 	return failed
 }
 
-// pause returns how long the attribute must stay the same before a probe.
-func (b Banned) pause() time.Duration {
-	if b.Probed {
-		return probedPause
+// isLeftAlone reports whether a node is not to be started now beside a primary.
+func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) bool {
+	probes := f.state.Get().Probes[node]
+	return seen.Repairing == crm.RepairEnded(uint32(record.History.Timeline)) || record.KeepsFailingBack(node) ||
+		system.Within(f.host, probes.Last, probes.Pause)
+}
+
+// probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a probe would disturb it.
+func (f *Finder) probe(ctx context.Context, node string, seen Banned) error {
+	if seen.Repairing == "" {
+		if versions, err := f.crm.PrivateOfAll(ctx, crm.VersionAttribute(f.req.Instance)); err != nil || versions[node] != f.version {
+			return err
+		}
 	}
-	return bannedInterval
+	f.log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it", node)
+	f.state.Update(func(st *State) {
+		next := Probes{Last: f.host.Now(), Pause: firstProbePause}
+		if last := st.Probes[node]; system.Within(f.host, last.Last, probesRemembered) {
+			next.Pause = min(2*last.Pause, longestProbePause)
+		}
+		all := map[string]Probes{}
+		maps.Copy(all, st.Probes)
+		all[node], st.Probes = next, all
+	})
+	return errors.Join(f.crm.DeletePrivate(ctx, node, crm.RepairingAttribute(f.req.Instance)), f.crm.Probe(ctx, f.req.Instance, node))
 }
 
 // bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin.

@@ -40,6 +40,7 @@ type State struct {
 
 	Commands map[string]Command `json:"commands,omitempty"` // by constraint
 	Banned   map[string]Banned  `json:"banned,omitempty"`   // by node
+	Probes   map[string]Probes  `json:"probes,omitempty"`   // by node
 }
 
 const (
@@ -62,11 +63,13 @@ type Finder struct {
 	crm   Cluster
 	host  Host
 	state state.Section[State]
+
+	version string // of this program
 }
 
 // New returns the Finder of one action.
-func New(req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, state state.Section[State]) *Finder {
-	return &Finder{req: req, conf: conf, log: log, crm: crm, host: host, state: state}
+func New(req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, version string, state state.Section[State]) *Finder {
+	return &Finder{req: req, conf: conf, log: log, crm: crm, host: host, version: version, state: state}
 }
 
 // MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that no member

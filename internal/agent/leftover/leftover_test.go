@@ -30,8 +30,10 @@ func newWorld(t *testing.T) *world {
 	w := &world{Host: agenttest.LocalHost, t: t, now: time.Now(), saved: time.Now()}
 	w.agent, w.cluster = agenttest.New(nil)
 	w.agent.Host, w.agent.Conf.Repair = w, metadata.RepairRewind
+	w.agent.Program, w.cluster.Attributes["a version-pgsqld"] = "2.0", "2.0"
 	w.agent.UseRunDir(t.TempDir())
 	w.cluster.ClusterState = crm.State{DC: "b", Quorum: true, Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c", Online: true}}}
+	w.cluster.ClusterState.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
 	w.cluster.Configuration = crm.CIB{
 		Quorum: true, Resources: []crm.Resource{{Name: "pgsqld", Clone: "db"}},
 		Properties: map[string]string{crm.PropertyName("pgsqld"): "serial=2 timeline=2 node=b from=1@0/1000000"},
@@ -122,12 +124,19 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 			w.cluster.ClusterState.Counts[0].Left = 4
 			w.cluster.ClusterState.Failures = []crm.Failure{{Operation: "pgsqld_monitor_1000", Task: "monitor", Node: "a", Code: 2}}
 		}, 1},
-		"the process lives":        {func(w *world) { set(fmt.Sprint(w.now.Unix() / 10))(w) }, 0},
-		"it has given up":          {set(crm.RepairEnded(2)), 0},
-		"under an earlier primary": {set(crm.RepairEnded(1)), 1},
-		"repair is off":            {func(w *world) { w.agent.Conf.Repair = metadata.RepairOff }, 0},
-		"standby mode":             {func(w *world) { w.cluster.ClusterState.Nodes[0].Standby = true }, 0},
-		"maintenance mode":         {func(w *world) { w.cluster.ClusterState.Maintenance = true }, 0},
+		"the process lives":                        {func(w *world) { set(fmt.Sprint(w.now.Unix() / 10))(w) }, 0},
+		"it has given up":                          {set(crm.RepairEnded(2)), 0},
+		"under an earlier primary":                 {set(crm.RepairEnded(1)), 1},
+		"it has given up, and the primary is lost": {func(w *world) { set(crm.RepairEnded(2))(w); w.cluster.ClusterState.Instances = nil }, 1},
+		"an older agent":                           {func(w *world) { w.cluster.Attributes["a version-pgsqld"] = "1.0" }, 0},
+		"an unknown agent":                         {func(w *world) { delete(w.cluster.Attributes, "a version-pgsqld") }, 0},
+		"it keeps failing back": {func(w *world) {
+			w.cluster.Configuration.Properties[crm.PropertyName("pgsqld")] = "serial=9 timeline=6 node=b from=5@0/1000000 past=" +
+				"6:1:a:b:failed:%:0+,5:1:b:a:switched:%:0+,4:1:a:b:failed:%:0+,3:1:b:a:switched:%:0+,2:1:a:b:failed:%:0+"
+		}, 0},
+		"repair is off":    {func(w *world) { w.agent.Conf.Repair = metadata.RepairOff }, 0},
+		"standby mode":     {func(w *world) { w.cluster.ClusterState.Nodes[0].Standby = true }, 0},
+		"maintenance mode": {func(w *world) { w.cluster.ClusterState.Maintenance = true }, 0},
 		"a person's rejoin": {func(w *world) {
 			note := crm.CommandNote{Constraint: crm.RejoinID("db", "a"), Node: "a", On: "a"}
 			w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(), note.String()
@@ -151,4 +160,20 @@ func TestAStandbyStandsInOnlyWhileItDoesNotStream(t *testing.T) {
 		}
 		assert.Equal(t, !streams, len(w.cluster.Probed) == 1)
 	}
+}
+
+func TestAStandbyThatKeepsFailingIsStartedLessAndLessOften(t *testing.T) {
+	w := newWorld(t)
+	for range 30 {
+		w.cluster.ClusterState.Counts = []crm.FailureMargin{{Resource: "pgsqld", Node: "a"}}
+		w.monitors(70 * time.Second)
+		w.cluster.ClusterState.Counts = nil
+		w.agent.Leftovers.MonitorPrimary(t.Context(), true)
+	}
+	assert.InDelta(t, 5, len(w.cluster.Probed), 1)
+
+	w.cluster.Probed, w.cluster.ClusterState.Instances = nil, nil
+	w.cluster.ClusterState.Counts = []crm.FailureMargin{{Resource: "pgsqld", Node: "a"}}
+	w.monitors(45 * time.Second)
+	assert.NotEmpty(t, w.cluster.Probed, "without a primary")
 }

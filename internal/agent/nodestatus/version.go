@@ -11,9 +11,19 @@ import (
 // nodes' versions. It is written once after Pacemaker's start and after an upgrade, by a recurring monitor, as nothing waits for
 // that.
 func (r *Reporter) PublishVersion(ctx context.Context) {
-	if !r.req.Recurring() || r.state.Get().PublishedVersion == r.version {
-		return
+	if r.req.Recurring() && r.state.Get().PublishedVersion != r.version {
+		r.publishVersion(ctx)
 	}
+}
+
+// PublishVersionInProbe is PublishVersion for a node on which no monitor may follow.
+func (r *Reporter) PublishVersionInProbe(ctx context.Context) {
+	if r.req.Probe() && r.req.Node() != "" {
+		r.publishVersion(ctx)
+	}
+}
+
+func (r *Reporter) publishVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	self, err := r.req.NodeName(ctx)
