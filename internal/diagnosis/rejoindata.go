@@ -173,7 +173,7 @@ func (j *rejoinChecker) archiveMayHelp(refusal string) bool {
 		return false
 	case j.Stopped():
 		todo = Cleanup(j.Resource.Name, j.Node) + " starts it"
-	case j.Local.OK() && j.Asked.Replaying, j.IsClosed():
+	case j.Local.OK() && j.Asked.Replaying, j.IsClosed() && !j.AwaitsWAL:
 		todo = "wait for its replay (pgsqlms status)"
 	default:
 		return false

@@ -138,6 +138,9 @@ func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing er
 	now := r.found
 	now.Local.Report, now.Local.Err = r.askSelf(bounded)
 	r.last = now.Local
+	if pg.IsStartingUp(now.Local.Err) {
+		now.Disk, now.DiskErr = survey.Bounded(ctx, survey.ToolWait, r.queries().RejoinControl)
+	}
 	if now.Local.OK() && now.Local.Report.Receiver != nil || pg.IsStartingUp(now.Local.Err) {
 		asked, stop := command.WithTimeout(ctx, survey.NeighbourWait)
 		defer stop()

@@ -181,6 +181,10 @@ func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 		_, missing := f.StreamsAgain()
 		assert.Equal(t, [2]bool{sent, sent}, [2]bool{streams, missing == nil})
 	}
+	f.Disk.BackupStart = 0x1000028
+	streams, _ := f.Streams()
+	_, missing := f.StreamsAgain()
+	assert.Equal(t, [2]bool{false, false}, [2]bool{streams, missing == nil}, "new data that are not consistent yet need their way back")
 }
 
 // The election may wait for this node, whose start the work directory prevents.
@@ -233,4 +237,33 @@ func TestACommandNotesItsConstraint(t *testing.T) {
 	_, err := w.r.execute(t.Context())
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)attrd_updater [^\n]*`+name+`.*-n `+name+` -v node=n1 on=n1\n.*cibadmin --create.*cibadmin --delete.*-n `+name+` -D`, w.calls())
+}
+
+func TestWithoutAPrimaryAStartIsNotPutOff(t *testing.T) {
+	for source, want := range map[string]time.Duration{"": longestUrgentPause, "n3": longestStartPause} {
+		_, r, found := newRepairFixture(t)
+		found.Source, r.starts = source, startPace{source: source, pause: 20 * time.Minute}
+		r.startAgain(t.Context(), found)
+		assert.Equal(t, want, r.starts.pause)
+	}
+}
+
+func TestAClosedStandbyIsClonedWhenItsArchiveHasNoMore(t *testing.T) {
+	for _, awaits := range []bool{false, true} {
+		found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {
+			f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
+			f.State.Instances = append([]crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RoleUnpromoted, Managed: true}}, f.State.Instances...)
+			f.Upstream.Divergence, f.Upstream.Cause, f.Restore, f.AwaitsWAL = nil, pg.CauseRemoved, "cp /archive/%f %p", awaits
+		})
+		is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
+		assert.Equal(t, awaits, is.Repair, is.Reason)
+	}
+}
+
+func TestANodeThatKeepsFailingBackIsNotRepaired(t *testing.T) {
+	const failed, back = "3:1:n1:n3:failed:%:?+", ",2:1:n3:n1:moved:x:0+,"
+	found := fork{record: " sync=n3:1:n1,n2 past=" + failed + back + failed + back + failed, n1: unacknowledged}.found(t)
+	is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
+	require.True(t, is.Final)
+	require.Contains(t, is.Reason, "three times in a row")
 }

@@ -42,10 +42,12 @@ func (r *repairer) setLife(ctx context.Context, value string) {
 	}
 }
 
-// The pause between two starts that the process asks for doubles from firstStartPause to longestStartPause.
+// The pause between two starts that the process asks for doubles from firstStartPause to longestStartPause. Without a primary, when
+// the clients may wait for this node, it ends at longestUrgentPause.
 const (
-	firstStartPause   = 10 * time.Second
-	longestStartPause = 30 * time.Minute
+	firstStartPause    = 10 * time.Second
+	longestUrgentPause = 20 * time.Second
+	longestStartPause  = 30 * time.Minute
 )
 
 // startPace says when the process last had the instance started. A change of the primary begins it anew.
@@ -70,5 +72,9 @@ func (r *repairer) startAgain(ctx context.Context, found repairSurvey) {
 		return
 	}
 	r.log.Infof("repair: the failures here are cleared, so that Pacemaker tries to start PostgreSQL again")
-	r.starts.last, r.starts.pause = r.c.now(), min(max(firstStartPause, 2*r.starts.pause), longestStartPause)
+	longest := longestStartPause
+	if found.Source == "" {
+		longest = longestUrgentPause
+	}
+	r.starts.last, r.starts.pause = r.c.now(), min(max(firstStartPause, 2*r.starts.pause), longest)
 }

@@ -203,6 +203,10 @@ func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wa
 	return ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
 }
 
+func (i Instance) Recovery(ctx context.Context) (pg.Recovery, error) {
+	return look(ctx, i, (*pg.Instance).Recovery)
+}
+
 func (i Instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error) {
 	return ask(ctx, i, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
 }

@@ -40,6 +40,7 @@ type RejoinFacts struct {
 	DiskErr         error
 	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
 	EndsEarly       bool         // its replay would end before the minimum recovery point
+	AwaitsWAL       bool         // a closed standby has replayed all that its archive has
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error
@@ -77,10 +78,24 @@ func ForRejoin(ctx context.Context, found Survey) RejoinFacts {
 		return f
 	}
 	f.askSource(ctx, i, f.ReadWAL(ctx, i))
+	f.AwaitsWAL = f.IsClosed() && f.Restore != "" && awaitsWAL(ctx, i)
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
 		f.Asked, f.AskedErr = Bounded(ctx, SourceWait, i.AskPrimary)
 	}
 	return f
+}
+
+// awaitsWAL reports whether the replay of a standby has come to the end of the WAL that it can get without a primary.
+func awaitsWAL(ctx context.Context, i Instance) bool {
+	const delay = "recovery_min_apply_delay" // for which the startup process waits as it does for WAL
+	r, err := i.Recovery(ctx)
+	if err != nil || r.Receiver || !r.Waits {
+		return r.Receiver
+	}
+	ctx, cancel := command.WithTimeout(ctx, dataWait)
+	defer cancel()
+	settings, err := i.RejoinSettings(ctx, delay)
+	return err == nil && settings[delay] == "0"
 }
 
 // SourceNode returns the one promoted node, from which the data come, or "" if there is none. It excludes a node that
@@ -210,11 +225,11 @@ func (f *RejoinFacts) Streams() (yes bool, doubt string) {
 }
 
 // streamsClosed reports whether the primary streams to this node's standby, which accepts no connections. During a long transaction
-// it may not open for hours.
+// it may not open for hours. New data must have become consistent, too: until then they are lost with that primary.
 func (f *RejoinFacts) streamsClosed() bool {
 	there := f.Others[f.Source]
 	row := RowOf(&there.Report, f.Node)
-	return there.OK() && !there.Report.InRecovery && row != nil && row.State == "streaming"
+	return there.OK() && !there.Report.InRecovery && row != nil && row.State == "streaming" && f.DiskErr == nil && f.Disk.BackupStart == 0
 }
 
 // sentTo checks in the primary's pg_stat_replication whether it sends to this node.

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -45,6 +46,8 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 		return Verdict{Final: true}
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
+	case keepsFailingBack(f):
+		return Verdict{Final: true, Reason: "it has failed as the primary three times in a row, and Pacemaker has moved the role back to it each time"}
 	case plan.Refused:
 		return Verdict{Reason: refusal(plan)}
 	case plan.OnlyRelease && !interrupted:
@@ -62,6 +65,12 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 		return Verdict{Reason: "a rejoin of " + other + " is under way, or was interrupted"}
 	}
 	return Verdict{Repair: true}
+}
+
+// keepsFailingBack reports whether a start of this node would take the role from a healthy primary, only to fail again.
+func keepsFailingBack(f Facts) bool {
+	record, _ := election.ParseRecord(f.CIB.Record(f.Resource.Name))
+	return f.Source != "" && f.Stopped() && !f.DataDirState.Unfinished && record.KeepsFailingBack(f.Node)
 }
 
 // Options returns the options of an automatic repair, by the resource's parameters.
