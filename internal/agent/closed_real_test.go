@@ -125,6 +125,8 @@ func TestRealClosedStandbyWhoseReplayHangsIsNoLongerAnsweredFor(t *testing.T) {
 	primary.Down(t, pg.Immediate)
 	require.Eventually(t, func() bool { return standby.DB.RestoreHangs(0) != "" }, time.Minute, timing.ConnectInterval)
 	require.True(t, standby.Server.Replay.HasEnded(t.Context()))
+	file, _ := standby.DB.Replaying()
+	require.False(t, filepath.IsAbs(file), "it does not sync %s", file)
 	standby.Remember(longAgo)
 	_, err := standby.Server.Status(t.Context())
 	require.True(t, pg.IsStartingUp(err), "%v", err)

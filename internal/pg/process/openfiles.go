@@ -61,6 +61,7 @@ func (t *Table) openSegment(pid int) string {
 }
 
 // syncingPath returns the deepest open path of a process that is walking a directory tree; empty for any other process.
+// pg_tblspc does not count: a consistent standby keeps it open (CheckTablespaceDirectory in xlogrecovery.c).
 func (t *Table) syncingPath(pid int) (path string) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	entries, _ := os.ReadDir(filepath.Join(base, "fd"))
@@ -68,7 +69,7 @@ func (t *Table) syncingPath(pid int) (path string) {
 	for _, e := range entries {
 		if target, err := os.Readlink(filepath.Join(base, "fd", e.Name())); err == nil {
 			open = append(open, target)
-			if opensDirectory(filepath.Join(base, "fdinfo", e.Name())) {
+			if filepath.Base(target) != "pg_tblspc" && opensDirectory(filepath.Join(base, "fdinfo", e.Name())) {
 				directories = append(directories, target)
 			}
 		}
