@@ -158,3 +158,9 @@ func ParseDivergence(s string) (Divergence, bool) {
 	bytes, err2 := strconv.ParseUint(s[at+1:], 10, 64)
 	return Divergence{Left: left, Bytes: bytes}, err == nil && err2 == nil
 }
+
+// KeepsFailingBack is election.Record.KeepsFailingBack for the record in the CIB.
+func (s Sources) KeepsFailingBack(node string) bool {
+	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
+	return err == nil && r.KeepsFailingBack(node)
+}

@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -42,7 +41,7 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	interrupted, commits := wasInterrupted(f.Journal) || halfChanged, judgeCommits(f, plan)
 	byAttempts := judgeAttempts(f, plan.Way, survey.Parameters(f.Resource).RepairAttempts, now)
 	switch {
-	case mode == metadata.RepairOff, plan.Nothing, followsWithDelay(f), f.Source != "" && f.Source == f.Node:
+	case mode == metadata.RepairOff, plan.Nothing, followsWithDelay(f), isPrimary(f):
 		return Verdict{Final: true}
 	case f.DataDirState.Unfinished && !interrupted:
 		return Verdict{Reason: "a person's pgsqlms rejoin works here, or was interrupted"}
@@ -67,10 +66,12 @@ func Judge(mode string, f Facts, now time.Time) Verdict {
 	return Verdict{Repair: true}
 }
 
+func isPrimary(f Facts) bool { return f.Source != "" && f.Source == f.Node }
+
 // keepsFailingBack reports whether a start of this node would take the role from a healthy primary, only to fail again.
 func keepsFailingBack(f Facts) bool {
-	record, _ := election.ParseRecord(f.CIB.Record(f.Resource.Name))
-	return f.Source != "" && f.Stopped() && !f.DataDirState.Unfinished && record.KeepsFailingBack(f.Node)
+	sources := past.Sources{CIB: f.CIB, Resource: f.Resource}
+	return f.Source != "" && f.Stopped() && !f.DataDirState.Unfinished && sources.KeepsFailingBack(f.Node)
 }
 
 // Options returns the options of an automatic repair, by the resource's parameters.
