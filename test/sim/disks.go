@@ -100,9 +100,12 @@ func (p *progress) lastLoss() (at time.Duration) {
 // awaitsLostData reports whether the election waits for a node that has lost a disk, or WAL behind a damaged page. Only
 // sync_guard=false ends that.
 func (c *cluster) awaitsLostData() bool {
-	return c.primary() == nil && c.awaits(func(n *node) bool {
-		return n.lostData || n.damagedAt != never && n.host.Stored().Held > c.postgres.End(n.Node).LSN
-	})
+	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL)
+}
+
+// mayLackConfirmedWAL reports whether a node has lost a disk, or WAL behind a damaged page, and no monitor has seen it catch up.
+func (c *cluster) mayLackConfirmedWAL(n *node) bool {
+	return n.lostData || n.damagedAt != never && n.host.Stored().Held > c.postgres.End(n.Node).LSN
 }
 
 // furthest returns the node with the most WAL.

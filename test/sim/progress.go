@@ -156,7 +156,7 @@ func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool
 
 // isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
 func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
-	if c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() ||
+	if c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() || slices.ContainsFunc(c.nodes, c.mayLackConfirmedWAL) ||
 		!c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) ||
 		len(c.pacemaker.Promoted()) > 0 || c.pacemaker.State(dc).Maintenance {
 		return false
