@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 )
@@ -23,7 +24,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere'\n")
 	a.Req.Request = agenttest.RecurringMonitor()
 	cluster := a.CRM.(*agenttest.FakeCluster)
-	cluster.ScoreOf["c"], cluster.PromotedNodes = 1001, []string{"c"}
+	cluster.ScoreOf["c"], cluster.ClusterState.Instances = 1001, []crm.Instance{{Resource: a.Req.Instance, Node: "c", Role: crm.RolePromoted}}
 	vote := "b " + a.Req.Attribute("lsn_location")
 	for range 2 * standby.Unreachable.Monitors {
 		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
@@ -31,7 +32,7 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: /nowhere")
 
-	cluster.PromotedNodes = nil
+	cluster.ClusterState.Instances = nil
 	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
 	require.Contains(t, cluster.Attributes, vote)
 
