@@ -60,6 +60,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	over := time.AfterFunc(wait, cancel)
 	defer over.Stop()
 	var replayed wal.LSN
+	var compared time.Time
 	missing, err := r.eagerly().poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)
 		// Replay from the archive may take hours, so progress extends the wait.
@@ -82,10 +83,11 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		if r.c.now().Sub(cleaned) <= settleWait {
 			return missing, nil
 		}
-		if state, err := r.state(ctx); err == nil {
-			if f, failed := newFailure(crm.State{}, state, resource.Name, r.v.Node); failed {
-				return nil, fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
-			}
+		if r.c.now().Sub(compared) > settleWait { // it reads the WAL
+			fatal, compared = r.refuseRemovedWAL(ctx), r.c.now()
+		}
+		if fatal = cmp.Or(fatal, r.startFailure(ctx)); fatal != nil {
+			return nil, fatal
 		}
 		return missing, nil
 	})
@@ -93,6 +95,36 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		return fmt.Errorf("not within %s: %w%s", console.Duration(wait), missing, r.primaryRefusal(ctx))
 	}
 	return err
+}
+
+// startFailure returns the action that has failed here, if Pacemaker shows one.
+func (r *rejoiner) startFailure(ctx context.Context) error {
+	if state, err := r.state(ctx); err == nil {
+		if f, failed := newFailure(crm.State{}, state, r.found.Resource.Name, r.v.Node); failed {
+			return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
+		}
+	}
+	return nil
+}
+
+// refuseRemovedWAL returns an error if the new data run and can never become consistent, because the primary has removed the WAL for
+// that. Commits may wait for this standby, so the next repair should not be put off.
+func (r *rejoiner) refuseRemovedWAL(ctx context.Context) error {
+	if r.found.Restore != "" || !pg.IsStartingUp(r.last.Err) {
+		return nil
+	}
+	q, now := r.queries(), survey.RejoinFacts{}
+	now.Local = r.last
+	now.Processes, now.ProcessesErr = q.Processes(ctx)
+	if now.Disk, now.DiskErr = survey.Bounded(ctx, survey.ToolWait, q.RejoinControl); now.Disk.BackupStart == 0 {
+		return nil
+	}
+	held := now.ReadWAL(ctx, q)
+	source, err := survey.Bounded(ctx, survey.SourceWait, func(ctx context.Context) (pg.Source, error) { return held.CompareWith(ctx, q, r.found.From) })
+	if err == nil && now.EndsEarly && source.Cause.Removed() {
+		return fmt.Errorf("the primary has removed WAL that the new data need (%s)", source.Refusal)
+	}
+	return nil
 }
 
 // wasPromoted reports whether Pacemaker has made the instance the primary, as it may if the source is lost just after the rejoin.

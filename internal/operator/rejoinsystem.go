@@ -52,11 +52,11 @@ type RejoinNode interface {
 
 // RejoinQueries are the queries of this node's instance and of the primary. pg.Instance documents each method.
 type RejoinQueries interface {
+	survey.WALFiles
 	Processes(ctx context.Context) (pg.Processes, error)
 	RejoinControl(ctx context.Context) (pg.RejoinControl, error)
 	Report(ctx context.Context) (pg.Report, error)
 	AskPrimary(ctx context.Context) (pg.Upstream, error)
-	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error)
 	AskRewindSource(ctx context.Context, c pg.Conninfo) (pg.RewindSource, error)
 	AskSize(ctx context.Context, c pg.Conninfo) (uint64, error)
 	CheckpointAt(ctx context.Context, c pg.Conninfo) error

@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -266,4 +267,45 @@ func TestANodeThatKeepsFailingBackIsNotRepaired(t *testing.T) {
 	is := repair.Judge(metadata.RepairCopy, found.Facts, found.Taken)
 	require.True(t, is.Final)
 	require.Contains(t, is.Reason, "three times in a row")
+}
+
+// inconsistentNode has new data whose WAL ends before their minimum recovery point.
+type inconsistentNode struct {
+	controlledNode
+	cause pg.Cause // the primary's answer for the end of that WAL
+}
+
+func (n inconsistentNode) Queries(survey.Instance) RejoinQueries { return n }
+
+func (inconsistentNode) Processes(context.Context) (pg.Processes, error) {
+	return pg.Processes{Postmaster: 7}, nil
+}
+
+func (n inconsistentNode) StoppedEnd(context.Context, pg.RejoinControl) (replayed, end wal.Position) {
+	return n.control.Minimum, n.control.Minimum
+}
+
+func (inconsistentNode) ReplayEnd(context.Context, pg.ControlData, wal.Position) (wal.Position, error) {
+	return at(3, 0x1000), nil
+}
+
+func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal.Position) (s pg.Source, err error) {
+	if end != n.control.Minimum {
+		s.Cause = n.cause
+	}
+	return s, nil
+}
+
+func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
+	control := pg.RejoinControl{ControlData: pg.ControlData{BackupStart: 0x28}, Minimum: at(3, 0x2000)}
+	for cause, want := range map[pg.Cause]string{pg.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
+		r, now := newRejoinFixture(t).r, time.Now()
+		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, promotedHere{}
+		r.c.now = func() time.Time { now = now.Add(time.Minute); return now }
+		r.askSelf = func(context.Context) (pg.Report, error) { return pg.Report{}, &pgconn.PgError{Code: "57P03"} }
+		r.askPrimary = func(context.Context, survey.RejoinFacts) survey.Answer { return primaryAt(at(3, 0x3000)) }
+		ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
+		assert.ErrorContains(t, r.awaitStreaming(ctx), want)
+		cancel()
+	}
 }
