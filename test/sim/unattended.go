@@ -149,10 +149,14 @@ func (c *cluster) noteStop(n *node) {
 	}
 }
 
-// noteConfirmed ends that for the nodes that have taken part in the replication for some monitors.
+// noteConfirmed ends that for the nodes that have taken part in the replication for some monitors. Of two nodes, one that is away
+// is the last standby, and no majority remembers for it.
 func (c *cluster) noteConfirmed() {
 	b, now, primary := &c.comeback, c.world.Elapsed(), c.primary()
 	for _, n := range c.nodes {
+		if len(c.nodes) == 2 && n.heldAway() {
+			b.setAside[n] = true
+		}
 		if primary == nil || n != primary && !c.streamsFrom(n, primary) || !c.faultsHaveStopped() {
 			b.lastApart[n] = now
 		} else if now > b.lastApart[n]+c.delayed(confirmedAfter, b.lastApart[n]) {
