@@ -49,3 +49,19 @@ func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
 		assert.Less(t, r.LongestGap, 12*time.Second, r.Report(reportLines))
 	}
 }
+
+// A standby is away for longer than its slot keeps WAL. Then the other one is lost.
+func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
+	plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init")), Faults: []Fault{
+		{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: PowerLoss, Target: Standby, For: 8 * time.Minute},
+	}}
+	plan.Setup.Nodes, plan.Setup.CommitEvery = 3, 2*time.Second
+	for choice := range uint64(50) {
+		plan.Faults = append(plan.Faults, Fault{When: Trigger{Delay: 8 * time.Second}, Kind: BulkWrite, Choice: choice})
+	}
+	plan.Faults = append(plan.Faults,
+		Fault{When: Trigger{Delay: 2 * time.Minute}, Kind: PowerLoss, Target: Furthest, For: 3 * time.Minute},
+		Fault{When: Trigger{Delay: 2 * time.Minute}, Kind: Reconfigure})
+	r := Play(t, plan, Brief)
+	require.Nil(t, r.Violation, r.Report(reportLines))
+}

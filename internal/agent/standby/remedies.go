@@ -61,6 +61,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		}
 	}
 	if r.Repair {
+		sb.list.NoteLostWAL(ctx)
 		sb.divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {

@@ -15,6 +15,35 @@ import (
 // attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared its setting.
 const attrKeepsList = "keeps-list"
 
+// lostWAL is that attribute's value on a standby that runs and can never stream again. Older agents take any value for yes.
+const lostWAL = "lost-wal"
+
+// NoteLostWAL tells the primary that it has removed WAL which this standby needs, so that commits need not wait for its re-clone.
+// PrepareStandby takes that back.
+func (sy *Keeper) NoteLostWAL(ctx context.Context) {
+	if !sy.records.KeepsList() || sy.state.Get().ListReadyFor == lostWAL {
+		return
+	}
+	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
+	defer cancel()
+	sy.state.Save(func(st *State) { st.ListReady = false }) // first: the attribute may be set even after an error
+	if err := sy.crm.SetPrivate(ctx, sy.req.Node(), sy.req.Attribute(attrKeepsList), lostWAL); err != nil {
+		sy.log.Infof("commits may wait for this standby: %v", err)
+		return
+	}
+	sy.state.Update(func(st *State) { st.ListReadyFor = lostWAL })
+}
+
+// withLostWAL returns the standbys that do not stream and have said so. They count as away.
+func (sy *Keeper) withLostWAL(ctx context.Context, c election.StandbySet) []string {
+	silent := action.Without(c.Others, slices.Concat(c.Streams, c.Away)...)
+	if len(silent) == 0 {
+		return nil
+	}
+	published, _ := sy.crm.PrivateOfAll(ctx, sy.req.Attribute(attrKeepsList)) // without an answer commits go on waiting
+	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != lostWAL })
+}
+
 // PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
 // The new primary may shorten it then. Only the first monitor has work to do, and one after a change of the nodes.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {

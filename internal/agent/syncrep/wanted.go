@@ -91,6 +91,7 @@ func (sy *Keeper) standbySet(
 	}
 	sy.state.Update(func(st *State) { st.ListStoppedSince = since })
 	c.Away = append(c.Away, sy.cascading(ctx, have, c.Streams)...)
+	c.Away = append(c.Away, sy.withLostWAL(ctx, c)...)
 	// Only a valid value of sync lets commits wait for fewer standbys.
 	c.AwayNodesWillKnow = !sy.conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
 	return c, nil
