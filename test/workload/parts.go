@@ -3,6 +3,7 @@ package workload
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/test/lab"
@@ -94,6 +95,9 @@ func (w *Workload) fillUnlogged(ctx context.Context) error {
 	})
 }
 
+// notFilledYet are the sums between pgbench's creation of its tables and their rows. A standby that replays its WAL shows that state.
+var notFilledYet = []string{"", "", "", "0"}
+
 // report adds the balances up on a standby, and keeps its snapshot for a while. That holds up the replay of pgbench's WAL.
 func (w *Workload) report(ctx context.Context) error {
 	return w.on(ctx, conninfo(w.addresses(), "standby"), func(s *session) error {
@@ -104,7 +108,7 @@ func (w *Workload) report(ctx context.Context) error {
 		}
 		w.locked(func() {
 			w.reports++
-			if !agree(sums) {
+			if !agree(sums) && !slices.Equal(sums, notFilledYet) {
 				w.wrong = append(w.wrong, fmt.Sprintf("a report on %s at %s %s", s.conn.Conn().RemoteAddr(), began.UTC().Format(time.TimeOnly), disagreement(sums)))
 			}
 		})
