@@ -35,7 +35,9 @@ func TestNothingIsGone(t *testing.T) {
 			require.NoError(t, Build(t.Context(), version, older))
 			had := slices.Concat(words(t, dir), commands(t, older), metadata(t, older))
 			require.Greater(t, len(had), 200, "parameters, flags, fields and reasons together")
-			gone := slices.DeleteFunc(had, func(s string) bool { return slices.Contains(now, s) || slices.Contains(corrected, s) })
+			gone := slices.DeleteFunc(had, func(s string) bool {
+				return slices.Contains(now, s) || slices.Contains(corrected, s) || slices.Contains(unneeded, s)
+			})
 			require.Empty(t, gone)
 		})
 	}
@@ -45,6 +47,10 @@ func TestNothingIsGone(t *testing.T) {
 var corrected = []string{
 	`Name: "unreachable", Code: ocf.ErrGeneric`, // had a running PostgreSQL stopped
 }
+
+// unneeded are fields of the state file below /run that no command prints and the newest agent has no use for. An older agent does
+// without them, as it does after each boot.
+var unneeded = []string{`json:"logEnd`, `json:"logEndOf`, `json:"besideVoters`}
 
 // spoken are the words in the source that others rely on: JSON fields, and names of reasons with their exit codes.
 var spoken = []*regexp.Regexp{
