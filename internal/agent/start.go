@@ -76,6 +76,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil
 	}
+	a.Storage.ForgetHang()
 	if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}

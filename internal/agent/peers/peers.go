@@ -35,13 +35,18 @@ func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string
 	return nodes, err == nil
 }
 
-// Roles returns the promoted nodes, and all on which an instance runs or is being started. answered is false after an error.
-func (v *View) Roles(ctx context.Context) (promoted, running []string, answered bool) {
+// Roles returns the promoted nodes, and those on which the instance is stopped. answered is false after an error.
+func (v *View) Roles(ctx context.Context) (promoted, stopped []string, answered bool) {
 	s, err := v.crm.State(ctx)
 	if err != nil {
 		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
-	return s.Promoted(v.req.Instance), s.NotStopped(v.req.Instance), err == nil
+	for _, n := range s.Nodes {
+		if n.IsKnown() && s.IsStopped(v.req.Instance, n.Name) {
+			stopped = append(stopped, n.Name)
+		}
+	}
+	return s.Promoted(v.req.Instance), stopped, err == nil
 }
 
 // CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all

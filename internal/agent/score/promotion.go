@@ -84,7 +84,7 @@ func (k *Keeper) RetryPromotion(ctx context.Context, crashed bool) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
-	if err == nil && currentOf(scores, self).atLeast(least) && !anyOtherPromotable(scores, self) {
+	if err == nil && currentOf(scores, self).atLeast(least) && !AnyPromotableBut(scores, self) {
 		_, err = k.Nominate(ctx, self, self, scores)
 	}
 	if err != nil {

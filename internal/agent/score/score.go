@@ -58,7 +58,7 @@ func (k *Keeper) Last() State { return k.state.Get() }
 
 // HadNoCandidate reports whether the primary's last monitor found no promotable standby.
 func (s State) HadNoCandidate(self string) bool {
-	return len(s.Scores) > 0 && !anyOtherPromotable(s.Scores, self)
+	return len(s.Scores) > 0 && !AnyPromotableBut(s.Scores, self)
 }
 
 // Read returns the scores that attrd has for the given nodes. A node without a score is left out.
@@ -76,20 +76,15 @@ func AnyPromotable(scores map[string]int) bool {
 	return false
 }
 
-// AnyPromotableAmong is AnyPromotable for some of the nodes.
-func AnyPromotableAmong(scores map[string]int, nodes []string) bool {
-	return slices.ContainsFunc(nodes, func(node string) bool { return currentOf(scores, node).atLeast(0) })
+// AnyPromotableBut is AnyPromotable without some of the nodes.
+func AnyPromotableBut(scores map[string]int, nodes ...string) bool {
+	rest := maps.Clone(scores)
+	maps.DeleteFunc(rest, func(node string, _ int) bool { return slices.Contains(nodes, node) })
+	return AnyPromotable(rest)
 }
 
 // Ready reports whether a score is that of a standby which streams, whether or not it may be the primary.
 func Ready(score int) bool { return score >= 0 || score == election.ScoreNever }
-
-// anyOtherPromotable reports whether a node other than self is promotable.
-func anyOtherPromotable(scores map[string]int, self string) bool {
-	others := maps.Clone(scores)
-	delete(others, self)
-	return AnyPromotable(others)
-}
 
 // DeletePermanent deletes the scores that PAF has left as permanent attributes.
 func (k *Keeper) DeletePermanent(ctx context.Context) error {

@@ -138,8 +138,8 @@ func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int,
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	promoted, running, known := sb.peers.Roles(ctx)
-	return known && len(promoted) == 0 && (doubtAll || !score.AnyPromotableAmong(scores, running))
+	promoted, stopped, known := sb.peers.Roles(ctx)
+	return known && len(promoted) == 0 && (doubtAll || !score.AnyPromotableBut(scores, stopped...))
 }
 
 // askPrimary asks the primary what PostgreSQL's WAL receiver would ask.

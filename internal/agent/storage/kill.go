@@ -31,6 +31,9 @@ func (c *Checker) KilledProcesses() (pg.Processes, bool) {
 	return found, err == nil && c.db.OnlyKilled(found)
 }
 
+// ForgetHang is called when a server has come up, or has answered. Its stop is an ordinary one.
+func (c *Checker) ForgetHang() { c.hungFile().Remove() }
+
 // RefuseHung returns an error if killed processes remain. The hang is forgotten only when a server answers again: the storage may hang
 // still, and the stop after a start that runs into it must not fail.
 func (c *Checker) RefuseHung() error {

@@ -86,7 +86,7 @@ func (c *Checker) check(ctx context.Context, now sample) error {
 		c.status.ShowText(ctx, ocf.Explain(why))
 		return why
 	}
-	c.hungFile().Remove()
+	c.ForgetHang()
 	if v == stallNone {
 		return nil
 	}
