@@ -189,6 +189,9 @@ func (r *recordReader) seek(end wal.LSN) error {
 // it the record's start, without which a leftover record could be taken for the next one.
 func (r *recordReader) reach(end wal.LSN) error {
 	first, err := r.firstBefore(end)
+	if start := end - end%wal.LSN(r.segment); errors.Is(err, ErrEnd) && end == start+longPageHeader {
+		first, err = start, nil // the REDO location of a base backup, which has no earlier segment
+	}
 	if err != nil {
 		return err
 	}

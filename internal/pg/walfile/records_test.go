@@ -153,6 +153,19 @@ func TestRecordsAreSought(t *testing.T) {
 }
 
 // A single wrong bit ends the WAL before the record that it affects.
+// A base backup's REDO location is the first record of a segment, and its WAL begins there.
+func TestTheFirstRecordOfASegmentIsSoughtWithoutTheSegmentBefore(t *testing.T) {
+	w := &walWriter{segment: 8 * PageSize}
+	w.bytes = make([]byte, 4*w.segment)
+	redo := w.at() + longPageHeader
+	require.ErrorIs(t, w.reader().seek(redo), ErrEnd, "without its own segment")
+	w.write([]byte("first"), 1, 0)
+	w.write([]byte("second"), 1, 0)
+	r := w.reader()
+	require.NoError(t, r.seek(redo))
+	require.Equal(t, w.ends, readEnds(r))
+}
+
 func TestRecordsEndAtDamage(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w := anyLog(t)
