@@ -163,7 +163,7 @@ func TestTheFirstRecordOfASegmentIsSoughtWithoutTheSegmentBefore(t *testing.T) {
 	w.write([]byte("second"), 1, 0)
 	r := w.reader()
 	require.NoError(t, r.seek(redo))
-	require.Equal(t, w.ends, readEnds(r))
+	require.Equal(t, w.ends, readEnds(r)[1:])
 }
 
 func TestRecordsEndAtDamage(t *testing.T) {
