@@ -29,6 +29,9 @@ func (v *Voter) elect(
 		return approval{}, reason.VotesUnavailable.Because(err)
 	}
 	q, failure, err := v.catchUpFor(ctx, q)
+	if q.Candidate.Position != me.Position {
+		v.log.Infof("after the fetch, this node is the candidate with WAL up to %s", action.FormatPosition(q.Candidate.Position))
+	}
 	o, me := election.Confirm(q), q.Candidate
 	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
 		if why := errors.Join(failure, err); why != nil {
