@@ -145,8 +145,8 @@ type Knowledge struct {
 	InMajority     bool
 
 	// Unbroken means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
-	// record is current. Such a node cannot have missed a change, because no primary proceeds without its confirmation:
-	// see Rule.MayChange and Record.BlockingNodes.
+	// record is current, or since the cluster's first election. Such a node cannot have missed a change, because no primary
+	// proceeds without its confirmation: see Rule.MayChange and Record.BlockingNodes.
 	Unbroken bool
 }
 

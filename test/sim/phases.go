@@ -37,7 +37,7 @@ func (c *cluster) start() {
 		c.violate(NotRecovered, "it has not started within %s: %s", limit, c.describe())
 	}
 	c.startCascades()
-	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return false })
+	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return c.plan.Early })
 	c.startClients()
 	c.startConsumers()
 	c.watchProgress()

@@ -11,6 +11,8 @@ type Plan struct {
 	Seed   uint64 // for the models' own choices, such as how long each call takes
 	Setup  Setup
 	Faults []Fault
+	// Early begins the faults as soon as the first record is written, before a standby's monitor has seen it.
+	Early bool `json:",omitempty"`
 }
 
 // Fault is one thing that happens to the cluster. Its trigger is armed when the fault before it has been injected.

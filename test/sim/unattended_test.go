@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -32,6 +33,19 @@ func TestAClusterMadeByInitComesBack(t *testing.T) {
 				assert.Equal(t, 1, r.Failovers, r.Report(reportLines))
 			}
 		})
+	}
+}
+
+// No standby's monitor has seen the first record yet.
+func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
+	for seed := range uint64(6) {
+		plan := Plan{Seed: seed, Setup: DefaultSetup(), Early: true, Faults: []Fault{
+			{When: Trigger{Delay: 500 * time.Millisecond}, Kind: PowerLoss, Target: Primary, For: Forever},
+		}}
+		plan.Setup.Sync, plan.Setup.StandbyMonitor = metadata.SyncPrefer, 30*time.Second
+		r := Play(t, plan, Brief)
+		require.Nil(t, r.Violation, r.Report(reportLines))
+		assert.Equal(t, 1, r.Failovers, r.Report(reportLines))
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/crm"
 )
 
@@ -32,4 +33,28 @@ func TestAStandbyNoticesThatItsAttributesAreLost(t *testing.T) {
 	delete(c.Attributes, "a stored-pgsqld")
 	require.NoError(t, a.Records.ConfirmWithPrimary(t.Context(), &r, 1))
 	assert.True(t, a.Records.AttributesLost())
+}
+
+func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
+	for name, c := range map[string]struct {
+		sync       string
+		lastSerial uint64
+		candidates []string
+		unbroken   bool
+	}{
+		"the first election":     {"prefer", 0, []string{"a"}, true},
+		"the record was deleted": {"prefer", 5, []string{"a"}, false},
+		"an unprompted vote":     {"prefer", 0, nil, false},
+		"no primary goes alone":  {"strict", 0, []string{"a"}, false},
+	} {
+		a, _, _ := agenttest.MonitoredWith(t, "b", countedRecord, map[string]string{})
+		a.Conf.Sync = c.sync
+		_, err := a.Records.Store(t.Context(), func(election.Stored) election.Stored { return election.Stored{LastSerial: c.lastSerial} })
+		require.NoError(t, err)
+		_, err = a.Records.StoreVote(t.Context(), nil, c.candidates...)
+		require.NoError(t, err)
+		known, err := a.Records.Published(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, c.unbroken, known["b"].Unbroken, name)
+	}
 }

@@ -10,6 +10,9 @@ import (
 // StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
 // record. The result belongs in the node's ballot.
 func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
+	if record == nil && len(candidates) > 0 {
+		rk.beginUnbroken(ctx)
+	}
 	if !record.Synchronous() || rk.req.Node() == "" {
 		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
 			return &k, nil
@@ -37,6 +40,20 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 	return &k, nil
+}
+
+// beginUnbroken makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
+// the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
+func (rk *Keeper) beginUnbroken(ctx context.Context) {
+	s := rk.Stored()
+	if !rk.conf.MayPrefer() || s.LastSerial != 0 || rk.req.Node() == "" {
+		return
+	}
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if err := rk.publish(ctx, s.Knowledge(true)); err != nil {
+		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+	}
 }
 
 // KnownAtVote returns what the nodes had published when this action stored its vote; nil if it has stored none, or could not
