@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
@@ -11,7 +12,7 @@ import (
 // withCopied extends the WAL of a running standby by what package walcopy has added, which SQL does not show before it is replayed.
 // unreplayed reports that complete records of that are left, or may be.
 func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, segment uint64) (end wal.Position, unreplayed bool) {
-	ctx, cancel := context.WithTimeout(ctx, localEndWait)
+	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	note, found := copiedBeyond(i, known.LSN)
 	if !found {
