@@ -16,7 +16,9 @@ const listWait = time.Minute
 // that change of the list, but the record keeps the old rule until the other standbys have what it has acknowledged. The wait only
 // spares a failover a delay, so the rejoin goes on after listWait.
 func (r *rejoiner) awaitOffList(ctx context.Context) {
-	others := r.found.StandbysWith(r.found.Upstream, 0)
+	others := slices.DeleteFunc(r.found.State.NotStopped(r.found.Resource.Name), func(node string) bool { // closed standbys vote, too
+		return node == r.v.Node || node == r.found.Source
+	})
 	if survey.Parameters(r.found.Resource).Sync == "" || !electionNeeds(r.found.CIB.Record(r.found.Resource.Name), r.v.Node, others) {
 		return
 	}

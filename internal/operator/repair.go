@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -39,6 +40,9 @@ const (
 	usualRepairPause   = 20 * time.Second
 	longestRepairPause = 5 * time.Minute
 	pausePerSurvey     = 10
+
+	// longestRepairPatience limits how far the timeouts of the queries grow while Pacemaker or the primary answer too late.
+	longestRepairPatience = time.Minute
 
 	// repairDelayShown is how long an obstacle must last before the node's status shows it. Most pass sooner.
 	repairDelayShown = 15 * time.Second
@@ -137,13 +141,15 @@ type repairer struct {
 	began          time.Time
 	shown          string // the status that it last set for the node
 
+	patience time.Duration // for the queries of the next survey, and of the repair that follows it
+
 	rejoin func(repairSurvey, rejoinView) *rejoiner // tests replace it
 }
 
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) ExitCode {
 	for pause := firstRepairPause; ; {
-		began := r.c.now()
+		ctx, began := command.WithPatience(ctx, r.patience), r.c.now()
 		found, now := r.judge(ctx, pause == firstRepairPause)
 		now = r.withoutAttempt(ctx, found, now)
 		longest := min(max(usualRepairPause, pausePerSurvey*r.c.now().Sub(began)), longestRepairPause)
@@ -239,10 +245,20 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.now, &idleWait{cluster: r.s.Cluster, say: r.c.say})
 	found.RejoinFacts, found.plan, found.lock = p.facts, p.plan, p.lock
+	r.patience = nextPatience(r.patience, errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr))
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}
 	return r.judgePlan(found)
+}
+
+// nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise they are the
+// usual ones, or each survey would wait that long for a node that is lost.
+func nextPatience(last time.Duration, err error) time.Duration {
+	if !pg.IsTimeout(err) {
+		return 0
+	}
+	return min(2*max(last, survey.ToolWait), longestRepairPatience)
 }
 
 // judgePlan is the part of judge that follows the survey. It keeps the lock only for a repair.

@@ -7,12 +7,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/repair"
@@ -152,6 +154,7 @@ func TestAStandbyLeavesTheListFirst(t *testing.T) {
 	const needed, spare = " sync=n3:1:n1,n2", " sync=n3:1:n2"
 	w := newRejoinFixture(t)
 	w.r.found.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	w.r.found.Others["n2"] = survey.Answer{Err: errSlow}
 	kept, err := os.ReadFile(filepath.Join(w.dir, "kept"))
 	require.NoError(t, err)
 	require.Contains(t, string(kept), needed)
@@ -308,4 +311,30 @@ func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
 		assert.ErrorContains(t, r.awaitStreaming(ctx), want)
 		cancel()
 	}
+}
+
+// slowNode needs more time for a survey than the usual timeouts allow. It ends the process when it has got enough.
+type slowNode struct {
+	RejoinNode
+	patience *[]time.Duration
+	end      context.CancelFunc
+}
+
+func (n slowNode) Survey(ctx context.Context, _ time.Time, _ bool) (survey.RejoinFacts, RejoinWork, error) {
+	if *n.patience = append(*n.patience, command.Patience(ctx)); len(*n.patience) == 5 {
+		n.end()
+	}
+	return survey.RejoinFacts{}, nil, context.DeadlineExceeded
+}
+
+func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
+	_, r, _ := newRepairFixture(t)
+	var patience []time.Duration
+	synctest.Test(t, func(t *testing.T) {
+		ctx, end := context.WithCancel(t.Context())
+		r.s.Node, r.c.now, r.began = slowNode{r.s.Node, &patience, end}, time.Now, time.Now()
+		r.run(ctx)
+	})
+	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute}, patience)
+	assert.Zero(t, nextPatience(time.Minute, nil))
 }
