@@ -58,7 +58,7 @@ func (c *cluster) attend() {
 			n.Notef("the administrator reboots the node, whose shutdown hangs")
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
-		case c.unattended():
+		case c.unattended() && !c.comeback.attended[n]:
 		case primary != nil && n != primary && !c.onlyVotes(n) && c.needsRejoin(n, primary):
 			c.attendDiverged(n, primary)
 		case c.rejoinBlocksElection(n):
@@ -137,7 +137,7 @@ func (c *cluster) hasConstraint(id string) bool {
 }
 
 // restoreSetup starts Pacemaker where it has ended by itself, and takes back what the administrator has set and no longer
-// wants: that may have failed, or an older CIB may have brought it back.
+// wants: that may have failed, or an older CIB may have brought it back. Without an administrator, the agents remove the constraints.
 func (c *cluster) restoreSetup() {
 	for _, n := range c.nodes {
 		if n.Running() && n.heldStopped == 0 && !c.pacemaker.IsUp(n.Node) {
@@ -158,7 +158,7 @@ func (c *cluster) restoreSetup() {
 		c.pacemaker.SetMaintenance(dc, false)
 	}
 	for _, l := range c.pacemaker.Constraints(dc) {
-		if (crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 {
+		if (crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 && !c.unattended() {
 			c.pacemaker.Unban(dc, l.ID)
 		}
 	}
@@ -183,6 +183,29 @@ func (i *injection) await(done func() bool, then func()) {
 	look()
 }
 
+// constrain plays a command that creates a constraint and removes it when done. It ends with the node on which it was typed, and
+// leaves the constraint to the agents then.
+func (i *injection) constrain(note crm.CommandNote, create func(on *machine.Node) bool, done func() bool) bool {
+	on := i.console()
+	boots := on.Boots()
+	note.Node = on.Name
+	if !i.pacemaker.SetPrivate(on, on, note.Name(), note.String()) || !i.pacemaker.SetProperty(on, note.Name(), note.String()) || !create(on) {
+		return false
+	}
+	lost := func() bool { return !on.On() || on.Boots() != boots }
+	i.await(func() bool { return lost() || done() }, func() {
+		if lost() {
+			return
+		}
+		on.After(0, func() { // not while it is frozen
+			i.pacemaker.Unban(on, note.Constraint)
+			i.pacemaker.SetProperty(on, note.Name(), "")
+			i.pacemaker.SetPrivate(on, on, note.Name(), "")
+		})
+	})
+	return true
+}
+
 // switchover moves the primary to a standby that streams, as pgsqlms switchover does.
 func switchover(i *injection) func() {
 	from := i.primary()
@@ -190,12 +213,14 @@ func switchover(i *injection) func() {
 		return nil
 	}
 	to := machine.Pick(i.random, i.others(from)...)
-	if to.server.streamsFrom() != from.Node || i.isDelayed(to) || !i.pacemaker.Move(i.console(), to.Node, 0) {
+	if to.server.streamsFrom() != from.Node || i.isDelayed(to) {
 		return nil
 	}
-	from.askedToHandOver = true
-	to.Notef("is the target")
-	i.await(func() bool { return i.primary() == to && i.pacemaker.Idle() }, func() { i.pacemaker.ClearMove(i.console()) })
+	move := func(on *machine.Node) bool { return i.pacemaker.Move(on, to.Node, 0) }
+	if i.constrain(crm.CommandNote{Constraint: crm.MoveID(i.clone), On: to.Name}, move, func() bool { return i.primary() == to && i.pacemaker.Idle() }) {
+		from.askedToHandOver = true
+		to.Notef("is the target")
+	}
 	return nil
 }
 
@@ -227,7 +252,7 @@ func maintenance(i *injection) func() {
 
 // restart does what pgsqlms restart does: it asks the primary's agent, and has Pacemaker stop a standby.
 func restart(i *injection) func() {
-	n, at := i.node, i.console()
+	n := i.node
 	if n == i.primary() {
 		i.postgres.AlterSystem(n.Node, "max_connections", strconv.Itoa(100-i.result.Injected)) // the agent restarts only for a smaller one
 		n.Start("pgsqlms restart", func(p *machine.Process) int {
@@ -239,10 +264,9 @@ func restart(i *injection) func() {
 		})
 		return nil
 	}
-	id := crm.RestartBanID(i.clone, n.Name)
-	if i.pacemaker.Ban(at, id, n.Node, at.Now().Add(2*commandWait)) {
-		i.await(func() bool { return !n.server.running() && i.pacemaker.Idle() }, func() { i.pacemaker.Unban(i.console(), id) })
-	}
+	note := crm.CommandNote{Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: i.console().Now().Add(2 * commandWait)}
+	ban := func(on *machine.Node) bool { return i.pacemaker.Ban(on, note.Constraint, n.Node, note.Until) }
+	i.constrain(note, ban, func() bool { return !n.server.running() && i.pacemaker.Idle() })
 	return nil
 }
 

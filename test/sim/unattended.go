@@ -50,12 +50,14 @@ func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 
 // comeback is what these checks remember.
 type comeback struct {
-	needsPerson bool                    // Pacemaker has omitted a fencing, or a node needs a clone
+	needsPerson bool                    // Pacemaker has omitted a fencing
 	lastExcused time.Duration           // when the guarantee last did not apply
 	lastSlow    time.Duration           // when slowness last went on
 	lastWell    map[*node]time.Duration // when a node last streamed, or was not expected to
 	lastApart   map[*node]time.Duration // when it last neither streamed nor took writes
 	setAside    map[*node]bool          // Pacemaker has stopped it while it had a quorum, and it has not been confirmed since
+	needsClone  map[*node]bool          // WAL that it needs was gone when it should have begun to stream
+	attended    map[*node]bool          // for that reason the administrator looks after it
 }
 
 // unattended reports whether the cluster has to do without an administrator's repairs.
@@ -70,6 +72,7 @@ func (c *cluster) checkComeback() {
 	}
 	if b.lastWell == nil {
 		b.lastWell, b.lastApart, b.setAside = map[*node]time.Duration{}, map[*node]time.Duration{}, map[*node]bool{}
+		b.needsClone, b.attended = map[*node]bool{}, map[*node]bool{}
 	}
 	if c.goesOn(func(k Kind) bool { return slices.Contains(slowness, k) }) {
 		b.lastSlow = now
@@ -119,12 +122,24 @@ func (c *cluster) majorityHasProof() bool {
 		return true
 	case len(up) < len(c.nodes)-1: // a commit may be on the primary and one standby alone
 		return false
-	case slices.ContainsFunc(up, func(n *node) bool { return c.postgres.Replays(n.Node) || c.postgres.IsRejoining(n.Node) }):
+	case slices.ContainsFunc(up, func(n *node) bool { return c.postgres.Replays(n.Node) }):
 		return false
 	case slices.ContainsFunc(up, func(n *node) bool { return n.heldStandby > 0 && !c.hasSpareCopy(n, up) }):
 		return false
 	}
-	return len(up) == len(c.nodes) || c.rememberAbsent(up)
+	isRejoining := func(n *node) bool { return c.postgres.IsRejoining(n.Node) }
+	return !c.mayMissPrimary(up) || !slices.ContainsFunc(up, isRejoining) && c.rememberAbsent(up)
+}
+
+// mayMissPrimary reports whether a node that is not up was the primary, or has been a candidate since. A node whose data are being
+// replaced gives no vote either.
+func (c *cluster) mayMissPrimary(up []*node) bool {
+	r, err := c.recordOn(c.pacemaker.DC())
+	silent := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(up, n) && !c.postgres.IsRejoining(n.Node) })
+	return len(silent) > 1 || slices.ContainsFunc(silent, func(n *node) bool {
+		isCandidate := func(voter *node) bool { return voter.host.Stored().VotedFor[n.Name] != 0 }
+		return err != nil || n.Name == r.Node || slices.Contains(r.Successors(), n.Name) || slices.ContainsFunc(up, isCandidate)
+	})
 }
 
 // hasSpareCopy reports whether the files of a node in standby mode can be read, and a node that may run has all of their WAL.
@@ -142,9 +157,11 @@ func (c *cluster) rememberAbsent(up []*node) bool {
 	return err == nil && !r.Alone() && 2*len(remembering) > len(c.nodes)
 }
 
-// noteStop is called when Pacemaker stops an instance.
+// noteStop is called when Pacemaker stops an instance. A node in standby mode goes on counting while another standby runs.
 func (c *cluster) noteStop(n *node) {
-	if c.comeback.setAside != nil && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) {
+	otherRuns := slices.ContainsFunc(c.others(n), func(other *node) bool { return !other.heldAway() && other.server.streamsFrom() != nil })
+	counts := n.heldStandby > 0 && otherRuns && !c.hasFailed(n.Node, n)
+	if c.comeback.setAside != nil && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !counts {
 		c.comeback.setAside[n] = true
 	}
 }
@@ -194,9 +211,14 @@ func (c *cluster) checkStreaming() {
 		}
 		since := max(b.lastWell[n], b.lastExcused)
 		switch {
+		case primary != nil && (n == primary || c.streamsFrom(n, primary)):
+			b.needsClone[n], b.attended[n] = false, false
+		case since == now, b.attended[n]:
+		case now-since <= c.delayed(writesWithin, since):
+			b.needsClone[n] = c.postgres.NeedsClone(n.Node, primary.Node)
 		case now-since <= c.delayed(streamsWithin, since):
-		case c.postgres.NeedsClone(n.Node, primary.Node): // which repair=rewind does not allow
-			b.needsPerson = true
+		case b.needsClone[n]: // which repair=rewind does not allow
+			b.attended[n] = true
 		default:
 			c.violate(StaysOut, "%s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}

@@ -49,6 +49,19 @@ func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
 	}
 }
 
+// The command runs on the DC. Its constraint would keep the primary on one node for good.
+func TestTheAgentsRemoveTheConstraintOfALostSwitchover(t *testing.T) {
+	for seed := range uint64(3) {
+		plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init")), Faults: []Fault{
+			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: Switchover, Choice: seed},
+			{When: Trigger{Delay: 300 * time.Millisecond}, Kind: PowerLoss, Target: DC, For: 20 * time.Second},
+		}}
+		plan.Setup.Nodes = 3
+		r := Play(t, plan, Brief)
+		require.Nil(t, r.Violation, r.Report(reportLines))
+	}
+}
+
 // The primary has the node in standby mode probed, so that half of the nodes know before it goes on alone.
 func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
 	for seed := range uint64(4) {

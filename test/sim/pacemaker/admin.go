@@ -93,6 +93,11 @@ func (c *Cluster) Unban(on *machine.Node, id string) bool {
 	return c.configure(on, "remove "+id, deleteLocation(id))
 }
 
+// SetProperty sets a cluster property, or deletes it if the value is empty.
+func (c *Cluster) SetProperty(on *machine.Node, name, value string) bool {
+	return c.configure(on, "set "+name, setClusterProperty(name, value))
+}
+
 // ChangeConfiguration makes a change that has nothing to do with the clone. It raises the epoch and aborts the transition.
 func (c *Cluster) ChangeConfiguration(on *machine.Node) bool {
 	return c.configure(on, "an unrelated change", func(*configuration) bool { return true })
