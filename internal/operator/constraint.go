@@ -24,6 +24,14 @@ type activeConstraint struct {
 	rest       string // what else is left behind if the command exits at once; may be empty
 }
 
+// createConstraint creates the command's constraint. Ctrl-C does not end that: it would be unknown whether the constraint exists.
+func (c *call) createConstraint(ctx context.Context, constraint *activeConstraint, create func(context.Context) error) error {
+	c.constraint.Store(constraint)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), constraintWait)
+	defer cancel()
+	return create(ctx)
+}
+
 // removeConstraint removes the command's constraint, with retries, and reports whether it is gone. It returns the last error
 // even if a retry succeeded.
 func (c *call) removeConstraint(ctx context.Context) (trouble string, gone bool) {

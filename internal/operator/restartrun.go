@@ -150,18 +150,15 @@ func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) 
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {
 		return err
 	}
-	r.c.constraint.Store(&activeConstraint{constraint: crm.RestartBanID(clone, node), byHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), remove: func(ctx context.Context) error {
+	ban := &activeConstraint{constraint: crm.RestartBanID(clone, node), byHand: diagnosis.Deletion(crm.RestartBanID(clone, node)), remove: func(ctx context.Context) error {
 		return removeOnce(ctx, r.s.Cluster.CIB, func(ctx context.Context) error { return r.s.Cluster.UnbanAfterRestart(ctx, clone, node) },
 			func(l crm.Location) bool { return l.ID == crm.RestartBanID(clone, node) })
-	}})
-	uninterrupted := context.WithoutCancel(ctx)
-	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
-	err := r.s.Cluster.BanForRestart(bounded, clone, node, until)
-	cancel()
+	}}
+	err := r.c.createConstraint(ctx, ban, func(ctx context.Context) error { return r.s.Cluster.BanForRestart(ctx, clone, node, until) })
 	if err == nil {
 		err = r.awaitHalted(ctx, found.Resource.Name, node)
 	}
-	if trouble, gone := r.c.removeConstraint(uninterrupted); !gone {
+	if trouble, gone := r.c.removeConstraint(context.WithoutCancel(ctx)); !gone {
 		r.v.ToDo = diagnosis.Deletion(crm.RestartBanID(clone, node))
 		return fmt.Errorf("the constraint %s could not be removed: %s", crm.RestartBanID(clone, node), trouble)
 	}

@@ -66,12 +66,10 @@ func (m *mover) move(ctx context.Context) {
 	gap := startGap(asked, m.c, m.primaryProbes(ctx))
 	m.say("asks Pacemaker for a switchover to %s", m.v.Target)
 
-	m.c.constraint.Store(&activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()})
-	// Ctrl-C must not kill crm_resource: it would be unknown whether the constraint was created.
-	uninterrupted := context.WithoutCancel(ctx)
-	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
-	err := m.crm.MovePromoted(bounded, m.found.Resource.Clone, m.v.Target, m.found.State.Version, m.v.lifetime)
-	cancel()
+	constraint := &activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()}
+	err := m.c.createConstraint(ctx, constraint, func(ctx context.Context) error {
+		return m.crm.MovePromoted(ctx, m.found.Resource.Clone, m.v.Target, m.found.State.Version, m.v.lifetime)
+	})
 	if err != nil {
 		m.v.Outcome, m.v.Reason = outcomeFailed, console.FirstLine(err)
 	} else {
@@ -81,6 +79,7 @@ func (m *mover) move(ctx context.Context) {
 	if m.keeper != nil {
 		m.keeper.release()
 	}
+	uninterrupted := context.WithoutCancel(ctx)
 	m.removeConstraint(uninterrupted)
 	moved := m.v.Outcome == outcomeDone || m.v.Outcome == outcomeUnfollowed
 	switch {
