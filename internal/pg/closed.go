@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
@@ -35,7 +36,7 @@ func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Positi
 	if from.LSN == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return from, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
 	}
-	ctx, cancel := context.WithTimeout(ctx, localEndWait)
+	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	furthest := c.Replayed()
 	if from.LSN > furthest.LSN {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -26,7 +27,7 @@ func (f *RejoinFacts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL
 	if !f.Stopped() && !f.IsClosed() || f.DiskErr != nil || f.DataDirState.Changed {
 		return held
 	}
-	ctx, cancel := context.WithTimeout(ctx, endWait)
+	ctx, cancel := command.WithTimeout(ctx, endWait)
 	defer cancel()
 	held.replayed, held.end = files.StoppedEnd(ctx, f.Disk)
 	if f.End = held.end; f.Disk.Minimum.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
