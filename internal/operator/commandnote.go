@@ -20,7 +20,7 @@ type noteWriter interface {
 // failed, the agents remove it. The command goes on without the note, because it removes its constraint itself as a rule.
 func (r *runner) noteConstraint(ctx context.Context, cluster noteWriter, note crm.CommandNote) (forget func()) {
 	uninterrupted := context.WithoutCancel(ctx)
-	bounded, cancel := context.WithTimeout(uninterrupted, constraintWait)
+	bounded, cancel := context.WithTimeout(uninterrupted, max(constraintWait, slowness(ctx, noteAnswers)))
 	defer cancel()
 	err := cluster.SetPrivate(bounded, note.Node, note.Name(), note.String())
 	if err == nil {
@@ -30,7 +30,7 @@ func (r *runner) noteConstraint(ctx context.Context, cluster noteWriter, note cr
 		r.say("constraint %s will stay if this node is lost: %s", note.Constraint, console.FirstLine(err))
 	}
 	return func() {
-		bounded, cancel := context.WithTimeout(uninterrupted, constraintWait/2)
+		bounded, cancel := context.WithTimeout(uninterrupted, max(removalWait, slowness(ctx, noteAnswers)))
 		defer cancel()
 		var err error
 		if r.c.constraint.Load() == nil {

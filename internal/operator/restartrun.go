@@ -144,7 +144,8 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 // instance down if the command is killed later. If it is killed earlier, the constraint expires.
 func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) error {
 	clone := found.Resource.TopLevelName()
-	until := r.c.now().Add(haltWait + found.DCClockAhead(ctx))
+	untilCreated := slowness(ctx, noteAnswers+1+creationAnswers) // one is for stillStandby
+	until := r.c.now().Add(untilCreated + haltWait + found.DCClockAhead(ctx))
 	forget := r.noteConstraint(ctx, r.s.Cluster, crm.CommandNote{Constraint: crm.RestartBanID(clone, node), Node: found.Node, On: node, Until: until})
 	defer forget()
 	if err := r.stillStandby(ctx, found.Resource.Name, node); err != nil {

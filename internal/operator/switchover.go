@@ -118,7 +118,7 @@ func surveyForSwitchover(ctx context.Context, c *call, s survey.Surveyor, target
 		return found, plan, err
 	}
 	if !plan.Refused && !plan.Done {
-		plan.setLifetime(found, moveLifetime(plan.Bound, found.DCClockAhead(ctx)))
+		plan.setLifetime(found, moveLifetime(plan.Bound+slowness(ctx, creationAnswers+removalAnswers), found.DCClockAhead(ctx)))
 	}
 	plan.withPools(ctx, pools, found.CIB.Addresses(plan.Followers))
 	return found, plan, nil

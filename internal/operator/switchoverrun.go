@@ -47,7 +47,7 @@ func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()
 	// The pools are paused afterwards, so that they do not wait for the note. crm_resource counts the lifetime from its own start.
-	until := m.c.now().Add(m.v.lifetime + noteMargin)
+	until := m.c.now().Add(m.v.lifetime + noteMargin + slowness(ctx, noteAnswers+creationAnswers))
 	forget := m.noteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Until: until})
 	defer forget()
 	if err := m.pausePools(ctx); err != nil {

@@ -1,0 +1,83 @@
+package operator
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+)
+
+// slowAnswer is longer than every usual wait for a constraint.
+const slowAnswer = 50 * time.Second
+
+// slowPacemaker takes slowAnswer for each answer, and counts those that were waited for.
+type slowPacemaker struct{ answers int }
+
+func (p *slowPacemaker) answer(ctx context.Context) error {
+	err := command.Pause(ctx, slowAnswer)
+	if err == nil {
+		p.answers++
+	}
+	return err
+}
+
+func (p *slowPacemaker) SetPrivate(ctx context.Context, _, _, _ string) error { return p.answer(ctx) }
+
+func (p *slowPacemaker) DeletePrivate(ctx context.Context, _, _ string) error { return p.answer(ctx) }
+
+func (p *slowPacemaker) WriteCommandNote(ctx context.Context, _ crm.CommandNote) error {
+	return p.answer(ctx)
+}
+
+func (p *slowPacemaker) DeleteCommandNote(ctx context.Context, _ crm.CommandNote) error {
+	return p.answer(ctx)
+}
+
+func (p *slowPacemaker) constraint() *activeConstraint {
+	readCIB := func(ctx context.Context) (crm.CIB, error) { return crm.CIB{}, p.answer(ctx) }
+	return &activeConstraint{remove: func(ctx context.Context) error { return removeOnce(ctx, readCIB, p.answer, nil) }}
+}
+
+func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
+	steps := map[string]struct {
+		answers int
+		run     func(context.Context, *call, *slowPacemaker)
+	}{
+		"the note and its removal": {4, func(ctx context.Context, c *call, p *slowPacemaker) {
+			r := newRunner(c)
+			r.noteConstraint(ctx, p, crm.CommandNote{})()
+		}},
+		"the creation": {1, func(ctx context.Context, c *call, p *slowPacemaker) {
+			_ = c.createConstraint(ctx, p.constraint(), p.answer)
+		}},
+		"the removal": {2, func(ctx context.Context, c *call, p *slowPacemaker) {
+			c.constraint.Store(p.constraint())
+			c.removeConstraint(ctx)
+		}},
+		"the removal after a second interrupt": {2, func(ctx context.Context, c *call, p *slowPacemaker) {
+			c.constraint.Store(p.constraint())
+			c.abort(ctx, switchoverName)
+		}},
+		"the removal after a panic": {2, func(_ context.Context, c *call, p *slowPacemaker) {
+			defer func() { _ = recover() }()
+			c.constraint.Store(p.constraint())
+			c.cleanUpAfterPanic(switchoverName, "a mistake")
+		}},
+	}
+	synctest.Test(t, func(t *testing.T) {
+		for name, step := range steps {
+			for patience, want := range map[time.Duration]int{0: 0, time.Minute: step.answers} {
+				c := &call{Process: Process{Stdout: io.Discard, Stderr: io.Discard}, now: time.Now, patience: patience}
+				var p slowPacemaker
+				step.run(command.WithPatience(t.Context(), patience), c, &p)
+				assert.Equal(t, want, p.answers, "%s, with --query-timeout %s", name, patience)
+			}
+		}
+	})
+}
