@@ -24,6 +24,8 @@ func refusal(e *ocf.Error) Verdict { return Verdict{Code: e.Code, Err: e} }
 // decide is the decision table for an instance that did not answer.
 func decide(o Observation) Verdict {
 	switch {
+	case o.probesRejoin():
+		return Verdict{Code: ocf.NotRunning}
 	case o.processes.Postmaster != 0:
 		return decideAlive(o)
 	case o.processes.Running():

@@ -25,6 +25,7 @@ func TestJudge(t *testing.T) {
 	starting := serverError("57P03", "the database system is starting up")
 	slow := context.DeadlineExceeded
 	alive := pg.Processes{Postmaster: 42}
+	single := pg.Processes{Postmaster: 42, SingleUser: true}
 	unreadable := pg.ErrControlUnreadable
 	noData := reason.DataDir.Because(pg.ErrVersionMissing)
 	noPrograms := reason.Binaries.Because(pg.ErrBinary, "/bin")
@@ -44,6 +45,13 @@ func TestJudge(t *testing.T) {
 		"probe, no programs":                      {Observation{probe: true, controlErr: unreadable, installErr: noPrograms}, ocf.NotRunning, false},
 		"wrong owner":                             {Observation{controlErr: unreadable, installErr: reason.DataDirPerm.With()}, ocf.ErrPerm, false},
 		"data directory removed under the server": {Observation{queryErr: slow, processes: alive, controlErr: unreadable, installErr: pg.ErrDataDirMissing}, ocf.ErrGeneric, false},
+
+		"probe, a rejoin recovers":      {Observation{probe: true, rejoining: true, processes: single, control: inState(pg.StateCrashRecovery)}, ocf.NotRunning, false},
+		"probe, a rejoin has recovered": {Observation{probe: true, rejoining: true, processes: single, control: inState(pg.StateInProduction)}, ocf.NotRunning, false},
+		"probe, a rejoin and a server":  {Observation{probe: true, rejoining: true, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
+		"probe, a rejoin and orphans":   {Observation{probe: true, rejoining: true, processes: pg.Processes{Postmaster: 42, SingleUser: true, Orphans: []int{7}}, control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
+		"probe, single-user by hand":    {Observation{probe: true, processes: single, control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
+		"monitor, a rejoin recovers":    {Observation{recurring: true, rejoining: true, processes: single, control: inState(pg.StateCrashRecovery)}, ocf.ErrGeneric, false},
 
 		"primary, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateInProduction)}, ocf.RunningPromoted, true},
 		"standby, no free connection": {Observation{queryErr: full, processes: alive, control: inState(pg.StateArchiveRecovery)}, ocf.Success, true},

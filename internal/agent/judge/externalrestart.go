@@ -18,7 +18,7 @@ const restartTimeout = 3 * time.Second
 func (j *Judge) IsBeingRestarted(o Observation) bool {
 	if o.processes.Postmaster != 0 {
 		status := j.db.PostmasterStatus()
-		return !o.processes.Stopped && !pg.IsStartingUp(o.queryErr) && !pg.IsTimeout(o.queryErr) &&
+		return !o.processes.Stopped && !o.probesRejoin() && !pg.IsStartingUp(o.queryErr) && !pg.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
 	if hasPidFile, err := j.db.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {

@@ -18,4 +18,5 @@ type Postgres interface {
 	Control(ctx context.Context) (pg.ControlData, error)
 	HasPidFile() (bool, error)
 	PostmasterStatus() pg.PostmasterStatus
+	UnfinishedRejoin() (found string, err error)
 }

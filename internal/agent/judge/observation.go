@@ -24,6 +24,7 @@ type Observation struct {
 	controlErr  error
 	installErr  error // what is wrong with the data directory or the programs
 	backupLabel bool
+	rejoining   bool // a rejoin's work directory exists; looked for only beside a server in single-user mode
 	standby     bool // standby.signal exists, which it does only on a standby
 	standbyErr  error
 	misses      int // consecutive monitors without an answer, including this one
@@ -46,6 +47,10 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 	}
 	o.standby, o.standbyErr = j.validator.StandbySignal()
 	o.backupLabel, _ = j.db.BackupLabel() // if it cannot be read, pg_control decides
+	if found.SingleUser {
+		work, err := j.db.UnfinishedRejoin()
+		o.rejoining = err == nil && work != ""
+	}
 	return o
 }
 
@@ -65,6 +70,12 @@ func (j *Judge) readControl(up bool) (pg.ControlData, error) {
 // server is recovering from a backend's crash (restart_after_crash), and a restart by Pacemaker would make it begin again.
 func (o Observation) missed() bool {
 	return o.runs() && (pg.IsTimeout(o.queryErr) || o.recurring && pg.IsStartingUp(o.queryErr))
+}
+
+// probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance: it accepts no
+// connections, and the rejoin's work directory keeps the agent from starting the data.
+func (o Observation) probesRejoin() bool {
+	return o.probe && o.rejoining && o.processes.SingleUser && len(o.processes.Orphans) == 0
 }
 
 // runs reports whether there is a postmaster that is not stopped by a signal.

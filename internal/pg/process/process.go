@@ -208,6 +208,14 @@ func (t *Table) isChildTitle(pid int) bool {
 
 const childTitle = "postgres: "
 
+// isSingleUser reports whether a server runs in single-user mode. PostgreSQL accepts that option only as the first argument.
+// postmaster.pid would tell it, too, but not in the server's first and last moments.
+func (t *Table) isSingleUser(pid int) bool {
+	line, err := os.ReadFile(filepath.Join(t.proc, strconv.Itoa(pid), "cmdline"))
+	_, arguments, _ := strings.Cut(string(line), "\x00")
+	return err == nil && strings.HasPrefix(arguments, "--single\x00")
+}
+
 // Sleeps reports whether a process is in interruptible sleep, state S.
 func (t *Table) Sleeps(pid int) (bool, error) {
 	status, err := readStatus(filepath.Join(t.proc, strconv.Itoa(pid)))

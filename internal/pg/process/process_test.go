@@ -197,6 +197,18 @@ func TestProcessesAreToldApart(t *testing.T) {
 	require.Equal(t, 300, f.found().Postmaster, "known limit: postmaster.pid of a process of this very directory is believed")
 }
 
+func TestAServerInSingleUserModeIsRecognized(t *testing.T) {
+	for title, want := range map[string]bool{
+		"postgres\x00--single\x00-D\x00/data\x00": true,
+		"postgres\x00-D\x00--single\x00":          false,
+		masterTitle:                               false,
+	} {
+		f := newFakeProc(t)
+		f.server(100, 1, title)
+		require.Equal(t, Processes{Postmaster: 100, SingleUser: want}, f.found(), title)
+	}
+}
+
 // Processes of other users and other programs may be on a dead mount, where a stat never returns. Their working directories are
 // not looked at.
 func TestProcessesOnADeadMount(t *testing.T) {

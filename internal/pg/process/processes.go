@@ -17,6 +17,7 @@ import (
 type Processes struct {
 	Postmaster   int   // process ID; 0 for none
 	Stopped      bool  // the postmaster was stopped by a signal, state T
+	SingleUser   bool  // what counts as the postmaster is a server in single-user mode
 	Children     []int // of the postmaster
 	Orphans      []int // server processes without a postmaster
 	Frozen       []int // those of all these that were stopped by a signal
@@ -143,7 +144,7 @@ func (t *Table) classify(found []process, pidInFile int) Processes {
 		byPid[p.pid] = p
 	}
 	master := t.postmaster(byPid, pidInFile)
-	result := Processes{Postmaster: master, Stopped: byPid[master].stopped}
+	result := Processes{Postmaster: master, Stopped: byPid[master].stopped, SingleUser: master != 0 && t.isSingleUser(master)}
 	for _, p := range found {
 		if p.stopped {
 			result.Frozen = append(result.Frozen, p.pid)
