@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
 
@@ -27,7 +28,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 		values, err := f.crm.PrivateOfAll(ctx, note.Name())
 		present := slices.ContainsFunc(cib.Locations, note.Describes)
 		c := before[note.Constraint]
-		c = Command{countIf(err == nil && values[note.Node] == "", c.NoAttribute), countIf(!present, c.NoConstraint)}
+		c = Command{timing.CountIf(err == nil && values[note.Node] == "", c.NoAttribute), timing.CountIf(!present, c.NoConstraint)}
 		node, _ := s.Node(note.Node)
 		ended := !node.Online && s.Settled() || c.NoAttribute >= looksWithoutAttribute || c.NoConstraint >= looksWithoutConstraint
 		if ended {
@@ -40,13 +41,6 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	}
 	f.state.Update(func(st *State) { st.Commands = watched })
 	return failed
-}
-
-func countIf(again bool, count int) int {
-	if again {
-		return count + 1
-	}
-	return 0
 }
 
 // end removes a command's constraint, and then its note.

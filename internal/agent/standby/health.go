@@ -137,9 +137,9 @@ func Step(s State, o Observation) (State, Decision) {
 	case ElectionFailed, ElectionWaits, JustVoted, PrimaryExpected:
 		return stepElection(s, o)
 	case PrimaryAsked:
-		s.PrimaryUnreachableCount = countIf(o.Answer.Err != nil, s.PrimaryUnreachableCount)
+		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil, s.PrimaryUnreachableCount)
 		up := o.Answer.Upstream
-		s.PrimaryAcceptsCount = countIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed, s.PrimaryAcceptsCount)
+		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed, s.PrimaryAcceptsCount)
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
@@ -169,7 +169,7 @@ func stepElection(s State, o Observation) (State, Decision) {
 	if o.ScoreRenewed {
 		s.PrimaryUnreachableCount = 0
 	}
-	s.Undecided = countIf(o.Event == ElectionFailed, s.Undecided)
+	s.Undecided = timing.CountIf(o.Event == ElectionFailed, s.Undecided)
 	switch o.Event {
 	case ElectionWaits:
 		s.NoPrimaryCount, s.NotStreamingCount = s.NoPrimaryCount+1, 0
@@ -189,7 +189,7 @@ func stepRefused(s State, o Observation) (State, Decision) {
 	case DoesNotStream:
 		return s, Decision{Action: Elect, Election: s.election(o)}
 	case ElectionWaits, PrimaryExpected:
-		s.NoPrimaryCount = countIf(o.Event == ElectionWaits, s.NoPrimaryCount)
+		s.NoPrimaryCount = timing.CountIf(o.Event == ElectionWaits, s.NoPrimaryCount)
 		return s, s.showAwaited(o.Interval)
 	default:
 		return s, Decision{}
@@ -286,14 +286,6 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 		why.Text = "does not stream, though the primary would let it"
 	}
 	return why
-}
-
-// countIf returns a count of consecutive monitors after one more, which has found the condition or not.
-func countIf(condition bool, count int) int {
-	if condition {
-		return count + 1
-	}
-	return 0
 }
 
 // hasSettled reports whether so many consecutive monitors span timing.Settled.

@@ -20,6 +20,14 @@ func (d Debounce) MonitorsAt(interval time.Duration) int {
 	return max(d.Monitors, 1+int((d.Span+interval-1)/interval))
 }
 
+// CountIf returns a count of consecutive monitors after one more, which has found the condition or not.
+func CountIf(condition bool, count int) int {
+	if condition {
+		return count + 1
+	}
+	return 0
+}
+
 // Hangs is how long a running PostgreSQL may fail to answer before it counts as hung: three times the suggested timeout of a
 // monitor. A loaded machine is slow for a while, and a restart would not make it faster.
 var Hangs = Debounce{Monitors: 3, Span: 30 * time.Second}
