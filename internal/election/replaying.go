@@ -64,19 +64,19 @@ func (q Question) withReadyCandidate() Question {
 }
 
 // replaying returns the voters that are still replaying.
-func (q Question) replaying() (nodes []string) {
-	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if v.Replays {
-			nodes = append(nodes, v.Node)
-		}
-	}
-	return nodes
+func (q Question) replaying() []string {
+	return q.votersWhere(func(v Vote) bool { return v.Replays })
 }
 
 // endingReplays returns those of them whose replay ends without a primary. Only that can be waited for.
-func (q Question) endingReplays() (nodes []string) {
+func (q Question) endingReplays() []string {
+	return q.votersWhere(func(v Vote) bool { return v.Replays && !v.Inconsistent })
+}
+
+// votersWhere returns the nodes whose votes meet a condition, the candidate first.
+func (q Question) votersWhere(meets func(Vote) bool) (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if v.Replays && !v.Inconsistent {
+		if meets(v) {
 			nodes = append(nodes, v.Node)
 		}
 	}
