@@ -396,6 +396,14 @@ func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
 		"when there is a primary: pgsqlms rejoin, on n3", advice())
 }
 
+func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {
+	f := healthy(t)
+	f.tells("waits for n3; no WAL can be fetched from a standby that accepts no connections and may not be the primary: n3")
+	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == ElectionWaits })
+	require.Len(t, found, 1)
+	assert.Contains(t, found[0].ToDo, "set its recovery_min_apply_delay to 0 and reload, or remove its ban")
+}
+
 // While Pacemaker starts the instance here, it is no problem that nobody listens yet.
 func TestInstanceBeingStarted(t *testing.T) {
 	for name, c := range map[string]struct {

@@ -47,5 +47,9 @@ func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if outsiders := d.Outsiders(); len(outsiders) > 0 {
 		todo += ", or see that restore_command reaches the WAL of " + strings.Join(outsiders, ", ")
 	}
+	if election.AwaitsClosedStandby(v.status) {
+		todo = "start PostgreSQL on any other node that it waits for, or allow the promotion of the standby that accepts no connections: " +
+			"set its recovery_min_apply_delay to 0 and reload, or remove its ban from the promoted role"
+	}
 	return v.statusOf(election.StatusWaits, "the election ", todo+"; the promotion then goes on automatically")
 }

@@ -44,6 +44,10 @@ type Vote struct {
 
 	// Inconsistent marks such a node whose replay cannot finish until a primary has sent it more WAL.
 	Inconsistent bool
+
+	// Closed marks a consistent standby that accepts no connections. It can be promoted, but no node can fetch WAL from it.
+	Closed bool
+
 	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
 	Unreplayed bool
 
@@ -75,6 +79,9 @@ func (v Vote) Ballot() string {
 	if v.Inconsistent {
 		b.WriteString(" inconsistent=yes")
 	}
+	if v.Closed {
+		b.WriteString(" closed=yes")
+	}
 	if v.IsPrimary {
 		b.WriteString(" primary=yes")
 	}
@@ -100,7 +107,8 @@ func ParseBallot(node, s string) (Vote, error) {
 	}
 	primary, _ := l.text("primary", false)
 	lacks, _ := l.text("lacks", false)
-	v.IsPrimary, v.LacksWAL, v.System = primary == "yes", lacks == "yes", l.system()
+	closed, _ := l.text("closed", false)
+	v.IsPrimary, v.LacksWAL, v.Closed, v.System = primary == "yes", lacks == "yes", closed == "yes", l.system()
 	if _, found := l.text("stored", false); found {
 		k := l.knowledge()
 		v.Knowledge = &k

@@ -68,12 +68,12 @@ func (q Question) prefersCandidateTo(other Vote) bool {
 	return q.Setup.Priority[q.Candidate.Node] > q.Setup.Priority[other.Node] || q.Begun && lacksLittle
 }
 
-// furthest returns the vote of the node that can send the most WAL of the lineage. The leader wins a tie.
+// furthest returns the vote of the node that can send the most WAL of the lineage. The leader wins a tie, and a closed standby loses it.
 func (c *tally) furthest(leader *voter) Vote {
 	best := leader
 	for i := range c.voters {
 		v := &c.voters[i]
-		if v.serves() && (best == nil || c.line.ahead(v.held, best.held)) {
+		if v.serves() && (best == nil || c.line.ahead(v.held, best.held) || v.held == best.held && best != leader && best.Closed) {
 			best = v
 		}
 	}
@@ -88,6 +88,8 @@ func (v voter) serves() bool { return !v.forked && !v.Witness && !v.Replays }
 
 // ranked returns the nomination of the node with the highest priority that wins, at once or after a catch-up. plain is the outcome of
 // q. Among equals its leader comes first. The last primary stays if it wins: a priority is no reason to move the role.
+//
+// A catch-up from a closed standby fails, so the node must win without it. Otherwise each monitor would begin a futile promotion.
 func (q Question) ranked(plain Outcome) (Nomination, bool) {
 	s := q.Setup
 	if len(s.NeverPrimary) == 0 && len(s.Priority) == 0 || plain.AlreadyPrimary || plain.Winner != "" && sameName(plain.Winner, q.lastPrimary()) {
@@ -99,7 +101,11 @@ func (q Question) ranked(plain Outcome) (Nomination, bool) {
 	})
 	for i, v := range votes {
 		q.Candidate, q.Others = v, slices.Delete(slices.Clone(votes), i, i+1)
-		switch c, o := q.catchUp(); {
+		c, o := q.catchUp()
+		if c.From.Closed {
+			c, o = CatchUp{}, Decide(q.WithoutSources())
+		}
+		switch {
 		case c.Node != "":
 			return Nomination{Node: v.Node, CatchUp: c, Outcome: o, Reason: c.String()}, true
 		case o.Winner == v.Node:

@@ -50,6 +50,7 @@ type Outcome struct {
 	Doubted        []string // nodes whose vote does not count for the guard: see decide
 	WithoutHistory []string // nodes whose vote has no history: the timeline that it names is trusted
 	Ahead          []string // nodes with more WAL of the lineage than any promotable node
+	Closed         []string // those of Ahead from which the leader could fetch WAL if they accepted connections
 
 	LeftOut
 
@@ -196,6 +197,9 @@ func (c *tally) classifyVoters(o *Outcome, leader *voter) {
 		}
 		if !c.promotable(v) && (leader == nil || c.line.ahead(v.held, leader.held)) {
 			o.Ahead = append(o.Ahead, v.Node)
+			if v.Closed && v.serves() && leader != nil {
+				o.Closed = append(o.Closed, v.Node)
+			}
 		}
 	}
 }
@@ -245,7 +249,7 @@ func (c *tally) awaitVotes(o *Outcome, outsiders []string) {
 func (c *tally) awaitMore(o *Outcome, r Rule, counted []string) {
 	w := Wait{Primary: c.absent(r.Primary), Of: r.missing(counted), Short: 1}
 	for _, node := range o.Ahead {
-		if v, _ := c.voter(node); (v.Witness || v.Replays) && !v.forked {
+		if v, _ := c.voter(node); (v.Witness || v.Replays) && !v.forked || slices.Contains(o.Closed, node) {
 			w.Of = append(w.Of, node)
 		}
 	}

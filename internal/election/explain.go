@@ -25,7 +25,7 @@ func (o Outcome) String() string {
 		}
 		said = append(said, o.loss(), o.unknownLoss())
 	case len(o.Awaits) > 0:
-		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.whyNoWinner())
+		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.closedSources(), o.whyNoWinner())
 	case o.Leader == "" && len(o.NeverPrimary) > 0:
 		said = append(said, StatusWaits.Text("a node that may be the primary"), o.whyNoWinner())
 	default:
@@ -94,6 +94,14 @@ func (o Outcome) whyNoWinner() string {
 		said = append(said, "no node that voted has the cluster's data")
 	}
 	return strings.Join(said, "; ")
+}
+
+// closedSources names the closed standbys whose WAL the leader lacks, unless a vote is missing anyway.
+func (o Outcome) closedSources() string {
+	if len(o.Closed) == 0 || slices.ContainsFunc(o.Awaits, func(w Wait) bool { return !subset(o.Closed, w.Of) }) {
+		return ""
+	}
+	return closedSourceStatus + list(o.Closed)
 }
 
 // replayingText describes the nodes that may win once they have replayed their WAL.

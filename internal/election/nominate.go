@@ -41,7 +41,7 @@ type Nomination struct {
 
 // Subject returns a key that changes when the reason names other nodes, but not when only positions or byte counts change.
 func (n Nomination) Subject() string {
-	return fmt.Sprint(n.Awaits, n.Outcome.Leader, n.Outcome.votes, n.Outcome.Replaying)
+	return fmt.Sprint(n.Awaits, n.Outcome.Leader, n.Outcome.votes, n.Outcome.Replaying, n.Outcome.Closed)
 }
 
 // Nominate chooses the node that gets a promotion score in a partition that has neither scores nor a primary: at the first

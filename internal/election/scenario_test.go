@@ -208,7 +208,7 @@ func (s *scenario) confirmed(v string) {
 	s.record = &r
 }
 
-// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 serial 3 paf witness replays inconsistent".
+// vote reads "5 0/7000000 from 4@0/5000060 known 0/7000F00 serial 3 paf witness replays inconsistent closed".
 func (s *scenario) vote(node string, words []string) {
 	v := Vote{Node: node, Position: s.position(words)}
 	if s.record != nil {
@@ -228,6 +228,8 @@ func (s *scenario) vote(node string, words []string) {
 			v.Replays = true
 		case "inconsistent":
 			v.Replays, v.Inconsistent = true, true
+		case "closed":
+			v.Closed = true
 		case "primary":
 			v.IsPrimary = true
 		case "from":

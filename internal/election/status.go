@@ -34,6 +34,12 @@ func CatchUpFailed(why string) string { return catchUpStatus + why }
 // IsCatchUpFailure reports whether a status is from CatchUpFailed.
 func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, catchUpStatus) }
 
+// closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name follows.
+const closedSourceStatus = "no WAL can be fetched from a standby that accepts no connections and may not be the primary: "
+
+// AwaitsClosedStandby reports whether a status says that the election lacks WAL which only a closed standby is known to have.
+func AwaitsClosedStandby(status string) bool { return strings.Contains(status, closedSourceStatus) }
+
 // StatusCodeOf returns the code with which a status begins.
 func StatusCodeOf(status string) StatusCode {
 	for _, code := range []StatusCode{

@@ -128,7 +128,11 @@ func (v *Voter) nominateAmong(
 		v.log.Infof("the nomination goes by what was read last: %v", unread)
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
-	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, vacancy.Votes); err != nil {
+	certain := vacancy.Votes
+	if slices.ContainsFunc(certain, func(o election.Vote) bool { return o.Closed }) {
+		certain = nil // the nomination may leave votes out, and must then know which nodes are absent
+	}
+	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, certain); err != nil {
 		return result, err
 	}
 	vacancy.Setup = nodes.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))

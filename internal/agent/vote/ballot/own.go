@@ -64,6 +64,7 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 	}
 	return election.Vote{
 		Node: self, System: s.System, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed,
+		Closed: s.Closed == pg.LacksSnapshot,
 	}, nil
 }
 

@@ -90,6 +90,7 @@ func (b *Box) StillPublished(ctx context.Context, votes []election.Vote) (bool, 
 	}
 	return !slices.ContainsFunc(votes, func(was election.Vote) bool {
 		now, err := b.parseVote(was.Node, positions[was.Node], ballots[was.Node])
+		now.Closed = was.Closed // a standby may open without having received anything
 		return err != nil || now.Ballot() != was.Ballot()
 	}), nil
 }

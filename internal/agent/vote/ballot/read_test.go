@@ -64,3 +64,15 @@ func TestTheBallotIsWithdrawnLast(t *testing.T) {
 		assert.Empty(t, cluster.Attributes)
 	})
 }
+
+func TestAStandbyThatHasOpenedKeepsItsVote(t *testing.T) {
+	const ballot = "serial=3 timeline=2 lsn=0/1F4"
+	a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#500", "c ballot-pgsqld": ballot + " closed=yes"})
+	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"c"})
+	require.NoError(t, err)
+	require.True(t, votes[0].Closed)
+	cluster.Attributes["c ballot-pgsqld"] = ballot
+	unchanged, err := a.Ballots.StillPublished(t.Context(), votes)
+	require.NoError(t, err)
+	assert.True(t, unchanged)
+}
