@@ -61,6 +61,8 @@ func (c *cluster) attend() {
 		case c.unattended() && !c.comeback.attended[n]:
 		case primary != nil && n != primary && !c.onlyVotes(n) && c.needsRejoin(n, primary):
 			c.attendDiverged(n, primary)
+		case c.locksInWAL(dc, n):
+			c.allowPromotion(dc, n)
 		case c.rejoinBlocksElection(n):
 			// A rejoin refuses without a primary. The status then says to delete its constraint (diagnosis.Removal).
 			c.pacemaker.Unban(dc, crm.RejoinID(c.clone, n.Name))

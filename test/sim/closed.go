@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -54,6 +56,32 @@ func (g *generator) addLossAfterRewind(r *machine.Rand) {
 			When: Trigger{Process: metadata.Start, Call: "Launch", Nth: 1, Delay: r.Between(0, machine.Pick(r, 0, 200*time.Millisecond))},
 			Kind: PowerLoss, Target: Primary, For: r.Between(0, 3*time.Minute), Choice: r.Uint64(),
 		})
+}
+
+// locksInWAL reports whether a closed standby that may not be the primary has WAL which no node can send, and a status says so.
+// No node's return ends that wait.
+func (c *cluster) locksInWAL(dc *machine.Node, n *node) bool {
+	if c.primary() != nil || c.mayBePrimary(n) || !c.postgres.IsClosed(n.Node) || c.postgres.AwaitsDelay(n.Node) {
+		return false
+	}
+	hasCopy := func(other *node) bool {
+		return (c.mayBePrimary(other) || other.server.answers()) && c.holdsAllOf(other, []*node{n})
+	}
+	saysSo := func(shows *node) bool { return election.AwaitsClosedStandby(c.pacemaker.Status(dc, shows.Node)) }
+	return !slices.ContainsFunc(c.nodes, hasCopy) && slices.ContainsFunc(c.nodes, saysSo)
+}
+
+// allowPromotion follows the advice for that status. The node is an ordinary one for the rest of the run.
+func (c *cluster) allowPromotion(dc *machine.Node, n *node) {
+	s := &c.plan.Setup
+	if c.isDelayed(n) {
+		n.Notef("the administrator removes the delay")
+		c.postgres.SetDelay(n.Node, 0)
+		s.Unequal.Delayed, s.Unequal.Delay = "", 0
+	} else if c.pacemaker.Unban(dc, neverPrimaryID+n.Name) {
+		n.Notef("the administrator removes the ban")
+		s.Ranks.Banned = slices.DeleteFunc(slices.Clone(s.Ranks.Banned), func(name string) bool { return name == n.Name })
+	}
 }
 
 // needlessStart is how long a start may take that has nothing to replay.
