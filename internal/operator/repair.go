@@ -153,6 +153,9 @@ func (r *repairer) run(ctx context.Context) ExitCode {
 		found, now := r.judge(ctx, pause == firstRepairPause)
 		now = r.withoutAttempt(ctx, found, now)
 		longest := min(max(usualRepairPause, pausePerSurvey*r.c.now().Sub(began)), longestRepairPause)
+		if r.patience > 0 { // the time went into waiting, which is no load
+			longest = usualRepairPause
+		}
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		}

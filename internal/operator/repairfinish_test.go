@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -321,10 +322,10 @@ type slowNode struct {
 }
 
 func (n slowNode) Survey(ctx context.Context, _ time.Time, _ bool) (survey.RejoinFacts, RejoinWork, error) {
-	if *n.patience = append(*n.patience, command.Patience(ctx)); len(*n.patience) == 5 {
+	if *n.patience = append(*n.patience, command.Patience(ctx)); len(*n.patience) == 7 {
 		n.end()
 	}
-	return survey.RejoinFacts{}, nil, context.DeadlineExceeded
+	return survey.RejoinFacts{}, nil, cmp.Or(command.Pause(ctx, time.Minute), context.DeadlineExceeded)
 }
 
 func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
@@ -334,7 +335,8 @@ func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
 		ctx, end := context.WithCancel(t.Context())
 		r.s.Node, r.c.now, r.began = slowNode{r.s.Node, &patience, end}, time.Now, time.Now()
 		r.run(ctx)
+		assert.Equal(t, 6*time.Minute+(1+2+4+8+16+20)*time.Second, time.Since(r.began), "the pauses do not grow with such a survey")
 	})
-	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute}, patience)
+	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute, time.Minute, time.Minute}, patience)
 	assert.Zero(t, nextPatience(time.Minute, nil))
 }
