@@ -7,8 +7,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 )
 
 func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
