@@ -131,14 +131,15 @@ func (c *cluster) majorityHasProof() bool {
 	return !c.mayMissPrimary(up) || !slices.ContainsFunc(up, isRejoining) && c.rememberAbsent(up)
 }
 
-// mayMissPrimary reports whether a node that is not up was the primary, or has been a candidate since. A node whose data are being
-// replaced gives no vote either.
+// mayMissPrimary reports whether a node that is not up was the primary, has been a candidate since, or could have been promoted by its
+// own vote alone. A node whose data are being replaced gives no vote either.
 func (c *cluster) mayMissPrimary(up []*node) bool {
 	r, err := c.recordOn(c.pacemaker.DC())
 	silent := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return slices.Contains(up, n) && !c.postgres.IsRejoining(n.Node) })
 	return len(silent) > 1 || slices.ContainsFunc(silent, func(n *node) bool {
 		isCandidate := func(voter *node) bool { return voter.host.Stored().VotedFor[n.Name] != 0 }
-		return err != nil || n.Name == r.Node || slices.Contains(r.Successors(), n.Name) || slices.ContainsFunc(up, isCandidate)
+		return err != nil || n.Name == r.Node || slices.Contains(r.Successors(), n.Name) || slices.ContainsFunc(up, isCandidate) ||
+			r.SettledBy([]string{n.Name})
 	})
 }
 
