@@ -58,7 +58,7 @@ func (c *cluster) attend() {
 			n.Notef("the administrator reboots the node, whose shutdown hangs")
 			n.PowerOff()
 			c.world.After(attendEvery, n.boot)
-		case c.unattended() && !c.comeback.attended[n]:
+		case c.isLeftAlone(n):
 		case primary != nil && n != primary && !c.onlyVotes(n) && c.needsRejoin(n, primary):
 			c.attendDiverged(n, primary)
 		case c.locksInWAL(dc, n):
@@ -159,8 +159,14 @@ func (c *cluster) restoreSetup() {
 	if state.Maintenance && c.maintenance == 0 {
 		c.pacemaker.SetMaintenance(dc, false)
 	}
+	if c.commands == 0 && !c.unattended() {
+		c.removeCommandsConstraints(dc)
+	}
+}
+
+func (c *cluster) removeCommandsConstraints(dc *machine.Node) {
 	for _, l := range c.pacemaker.Constraints(dc) {
-		if (crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-")) && c.commands == 0 && !c.unattended() {
+		if crm.IsRestartBan(l.ID) || strings.HasPrefix(l.ID, "cli-") {
 			c.pacemaker.Unban(dc, l.ID)
 		}
 	}

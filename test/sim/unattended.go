@@ -63,6 +63,9 @@ type comeback struct {
 // unattended reports whether the cluster has to do without an administrator's repairs.
 func (c *cluster) unattended() bool { return c.plan.Setup.Init && !c.comeback.needsPerson }
 
+// isLeftAlone reports whether that holds for a node.
+func (c *cluster) isLeftAlone(n *node) bool { return c.unattended() && !c.comeback.attended[n] }
+
 // checkComeback looks at a cluster that init has made.
 func (c *cluster) checkComeback() {
 	b, now := &c.comeback, c.world.Elapsed()
