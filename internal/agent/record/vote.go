@@ -31,28 +31,29 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	}
 	published := known[rk.req.Node()]
 	k := s.Knowledge(published.Unbroken)
-	if err == nil && k.String() != published.String() {
-		ctx, cancel := timing.ForQuery(ctx)
-		defer cancel()
-		err = rk.publish(ctx, k)
-	}
-	if err != nil { // the vote then does not claim to be unbroken, or carries the same information itself
-		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+	switch {
+	case err != nil: // the vote then does not claim to be unbroken
+		rk.log.Infof("what the nodes have stored is not known: %v", err)
+	case k.String() != published.String():
+		rk.publishWithVote(ctx, k)
 	}
 	return &k, nil
+}
+
+// publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
+func (rk *Keeper) publishWithVote(ctx context.Context, k election.Knowledge) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if err := rk.publish(ctx, k); err != nil {
+		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+	}
 }
 
 // beginUnbroken makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
 // the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
 func (rk *Keeper) beginUnbroken(ctx context.Context) {
-	s := rk.Stored()
-	if !rk.conf.MayPrefer() || s.LastSerial != 0 || rk.req.Node() == "" {
-		return
-	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	if err := rk.publish(ctx, s.Knowledge(true)); err != nil {
-		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+	if s := rk.Stored(); rk.conf.MayPrefer() && s.LastSerial == 0 && rk.req.Node() != "" {
+		rk.publishWithVote(ctx, s.Knowledge(true))
 	}
 }
 
