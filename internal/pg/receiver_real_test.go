@@ -86,6 +86,37 @@ func TestRealAwaitPrimary(t *testing.T) {
 	require.True(t, there(time.Minute))
 }
 
+// The standby's WAL receiver stays halted as long as this waits, and commits wait for it.
+func TestRealAwaitPrimaryNoticesThatAMissingSlotWasGivenUp(t *testing.T) {
+	since(t, 13, reloadRedirects)
+	primary := newPrimary(t).start()
+	standby := newStandby(t, primary, "b").start()
+	other := newStandby(t, primary, "c")
+	other.configure("log_line_prefix = '%a '") // to tell the questions from the WAL receiver
+	other.start()
+	primary.waitStreaming("b")
+	primary.waitStreaming("c")
+	primary.stop(Fast)
+	standby.stop(Fast)
+	require.NoError(t, other.Promote(t.Context()))
+	standby.follow(other, "b")
+	standby.configure("recovery_target_timeline = 'current'")
+	standby.configure("primary_slot_name = 'missing'")
+	standby.start()
+
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
+	found := make(chan bool, 1)
+	go func() {
+		_, there, _ := standby.AwaitPrimary(ctx)
+		found <- there
+	}()
+	other.waitLogged(`pgsqlms ERROR:  replication slot "missing" does not exist`)
+	standby.configure("primary_slot_name = ''")
+	require.NoError(t, standby.Reload(t.Context()))
+	require.True(t, <-found)
+}
+
 func TestRealIsPrimaryAtAnswersWhileAStandbyStreams(t *testing.T) {
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()

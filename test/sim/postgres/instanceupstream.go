@@ -208,6 +208,11 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 			if err == nil && u.IsNewPrimaryFor(f.End.Timeline) {
 				return u, true, nil
 			}
+			if u.Cause.OfSlot() {
+				if now, err := i.followerAnyway(ctx); err == nil {
+					f.slot = now.slot
+				}
+			}
 			pause = askEvery
 		}
 		if i.caller.Sleep(ctx, pause) != nil {
