@@ -17,7 +17,9 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 		return err
 	}
 	if r.v.Way != diagnosis.BySweep {
-		r.awaitOffList(ctx)
+		if err := r.awaitOffList(ctx); err != nil {
+			return err
+		}
 	}
 	if r.v.Inside {
 		return r.rebuildInPlace(ctx)

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -14,25 +15,33 @@ const listWait = time.Minute
 
 // awaitOffList waits until an election can do without this node, which gives no vote while its data are replaced. The stop has begun
 // that change of the list, but the record keeps the old rule until the other standbys have what it has acknowledged. The wait only
-// spares a failover a delay, so the rejoin goes on after listWait.
-func (r *rejoiner) awaitOffList(ctx context.Context) {
+// spares a failover a delay, so the rejoin goes on after listWait. It returns an error if the primary is lost meanwhile: nobody
+// changes the list then, and the election may need the vote of this node, which is kept down.
+func (r *rejoiner) awaitOffList(ctx context.Context) error {
 	others := slices.DeleteFunc(r.found.State.NotStopped(r.found.Resource.Name), func(node string) bool { // closed standbys vote, too
 		return node == r.v.Node || node == r.found.Source
 	})
 	if survey.Parameters(r.found.Resource).Sync == "" || !electionNeeds(r.found.CIB.Record(r.found.Resource.Name), r.v.Node, others) {
-		return
+		return nil
 	}
 	r.say("waits until %s has left the synchronous list", r.v.Node)
-	missing, _ := r.await(ctx, listWait, func(ctx context.Context) (missing, fatal error) {
+	missing, err := r.await(ctx, listWait, func(ctx context.Context) (missing, fatal error) {
 		cib, err := survey.Bounded(ctx, survey.ToolWait, r.crm.CIB)
-		if err != nil || electionNeeds(cib.Record(r.found.Resource.Name), r.v.Node, others) {
-			return errNotYet, nil
+		if err == nil && !electionNeeds(cib.Record(r.found.Resource.Name), r.v.Node, others) {
+			return nil, nil
 		}
-		return nil, nil
+		if state, err := r.state(ctx); err == nil {
+			return errNotYet, r.stillPrimary(state)
+		}
+		return errNotYet, nil
 	})
 	if missing != nil && ctx.Err() == nil {
 		r.say("%s is still listed: a failover waits until it has new data", r.v.Node)
 	}
+	if err != nil {
+		return fmt.Errorf("%w; nothing was done", err)
+	}
+	return nil
 }
 
 // electionNeeds reports whether the other standbys settle an election only together with node. It is false without any: the list

@@ -175,6 +175,17 @@ func TestAStandbyLeavesTheListFirst(t *testing.T) {
 	assert.False(t, electionNeeds(record+" sync=n3:1:n1", "n1", nil), "no other standby can take its place")
 }
 
+// Without a primary the list stays as it is, and the election may wait for this node.
+func TestTheWaitForTheListEndsWithThePrimary(t *testing.T) {
+	w := newRejoinFixture(t)
+	w.r.found.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	w.write("mon", w.promoted("n2"))
+	w.tool("cibadmin", `cat "$d/kept"`)
+	err := w.r.awaitOffList(t.Context())
+	require.ErrorContains(t, err, "n3 is no longer the primary", w.out.String())
+	assert.True(t, isSourceLost(err))
+}
+
 func TestAStandbyThatAcceptsNoConnectionsStreams(t *testing.T) {
 	f := divergedFacts(t)
 	f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
