@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
@@ -30,7 +31,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if _, remain := a.Storage.KilledProcesses(); remain { // killed for hung storage, and unable to exit
 		return ocf.NotRunning, nil
 	}
-	a.Receiver.ReleaseOverdue(ctx)
+	a.releaseHold(ctx)
 	if a.Req.Recurring() {
 		a.Demoted.StartIfDeferred(ctx)
 	}
@@ -60,6 +61,14 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 		a.Ballots.PublishOfflineLSN(ctx)
 	}
 	return code, err
+}
+
+// releaseHold resumes a WAL receiver that no other process will. A promotion that goes on waits for it to exit, whatever the state of the hold.
+func (a *agent) releaseHold(ctx context.Context) {
+	if a.Promoter.IsLeftToMonitors() && a.Receiver.State() != hold.Streaming {
+		a.Receiver.ReleaseOnPromotion(ctx)
+	}
+	a.Receiver.ReleaseOverdue(ctx)
 }
 
 // monitorUp monitors an instance that has answered, or a closed standby.

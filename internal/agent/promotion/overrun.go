@@ -35,13 +35,18 @@ func (p *Promoter) LeaveToMonitors(a *Attempt, startup pg.Worker) {
 	p.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", p.conf.DataDir, startup.Doing)
 }
 
+// IsLeftToMonitors reports whether this is the monitor of an instance whose promotion has outlasted its action.
+func (p *Promoter) IsLeftToMonitors() bool {
+	return p.req.RolePromoted() && !p.state.Get().PromotingSince.IsZero()
+}
+
 // StillPromoting is called by the monitor of a standby that Pacemaker has promoted. It reports whether the promotion makes
 // progress or has just completed; the instance then counts as a healthy primary.
 func (p *Promoter) StillPromoting(ctx context.Context) (bool, error) {
-	m := p.state.Get()
-	if !p.req.RolePromoted() || m.PromotingSince.IsZero() {
+	if !p.IsLeftToMonitors() {
 		return false, nil
 	}
+	m := p.state.Get()
 	wait, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	a := &Attempt{Before: m.PromotingFrom}

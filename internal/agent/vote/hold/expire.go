@@ -14,7 +14,7 @@ import (
 // it withdraws the vote, and then ends the hold if that is safe. It leaves the hold of a later vote alone.
 func (h *Holder) expire(own Marker) {
 	ctx := command.WithPatience(context.Background(), Timeout) // the follower's has ended, and each step has its own timeout
-	if !h.isCurrent(own) || h.extendForPromotion(ctx, own) {
+	if m, current := h.reread(own); !current || h.extendForPromotion(ctx, m) {
 		return
 	}
 	h.log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: the vote is taken back", Timeout)
@@ -25,6 +25,12 @@ func (h *Holder) expire(own Marker) {
 	}
 }
 
+// reread returns the marker as it is now, and whether it is still that of m's hold. The state of a hold can change.
+func (h *Holder) reread(m Marker) (now Marker, current bool) {
+	now, held := h.Current()
+	return now, held && now.Since.Equal(m.Since)
+}
+
 // overdueShare is the share of a monitor's time for the questions about a promotion. The follower has no deadline.
 const overdueShare = 0.3
 
@@ -33,7 +39,8 @@ func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
 	asking, cancel := timing.Part(ctx, overdueShare)
 	defer cancel()
 	underWay := h.promotionUnderWay(asking, m)
-	if !h.isCurrent(m) {
+	m, current := h.reread(m) // this node may have been told to promote meanwhile
+	if !current {
 		return true
 	}
 	m.Since, m.Renewals = h.host.Now(), m.Renewals+1

@@ -93,6 +93,18 @@ func TestAHoldLastsAsLongAsThePromotion(t *testing.T) {
 	}
 }
 
+// The follower knows the hold as it began. If it extended that, nobody would resume the WAL receiver for which the promotion waits.
+func TestAnExpiredHoldKeepsTheOrderToPromote(t *testing.T) {
+	t.Parallel()
+	a, cluster := agenttest.WithoutServer(t)
+	cluster.ScoreOf["b"] = 1001
+	cluster.ClusterState = crm.State{Quorum: true, Nodes: []crm.Node{{Name: "b", Online: true}}, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b"}}}
+	own := hold.Marker{Since: time.Now().Add(-hold.Timeout)}
+	require.NoError(t, a.Receiver.Write(hold.Marker{Since: own.Since, Promoting: true}))
+	a.Receiver.Expire(own)
+	require.Equal(t, hold.Streaming, a.Receiver.State())
+}
+
 // Any time can pass between the notification and the promotion.
 func TestAVoteStandsWhileAPromotionIsDue(t *testing.T) {
 	standby, address := crm.Instance{Resource: "pgsqld", Node: "c"}, crm.Instance{Resource: "address", Node: "c", Pending: crm.Starting}
