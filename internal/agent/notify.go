@@ -24,7 +24,7 @@ var phases = map[string]func(*agent, context.Context) error{
 	"pre-demote":       (*agent).beforeDemote,
 	action.PrePromote:  (*agent).beforePromote,
 	action.PostPromote: (*agent).afterPromote,
-	action.PostStop:    func(a *agent, ctx context.Context) error { return a.List.AfterStop(ctx) },
+	action.PostStop:    (*agent).afterStop,
 }
 
 // idle reports whether a request is a notification with nothing to do. Most are. Pacemaker waits for each on all nodes, and clients
@@ -42,7 +42,7 @@ func idle(r ocf.Request) bool {
 		return !standby.MayCascade(r)
 	}
 	if syncMode, _ := r.Param(metadata.Sync); phase == action.PostStop {
-		return syncMode == "" || !slices.Contains(r.Notify.Promoted, r.Node())
+		return !standby.LeavesNoPrimary(r) && (syncMode == "" || !slices.Contains(r.Notify.Promoted, r.Node()))
 	}
 	return phases[phase] == nil
 }
@@ -63,6 +63,12 @@ func (a *agent) beforeStart(ctx context.Context) error {
 	var senders error
 	record := parallel.Beside(func() { senders = a.List.BeforeStart(ctx) }, func() error { return a.Records.BeforeStart(ctx) })
 	return errors.Join(senders, record)
+}
+
+// afterStop handles the stop or the fencing of other nodes.
+func (a *agent) afterStop(ctx context.Context) error {
+	a.Standby.AfterStop()
+	return a.List.AfterStop(ctx)
 }
 
 // beforePromote has this node vote.

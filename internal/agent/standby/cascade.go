@@ -2,6 +2,7 @@ package standby
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -89,6 +90,20 @@ func (sb *Monitor) BeforeStart() {
 	}
 }
 
+// LeavesNoPrimary reports whether this node's instance goes on running after a transition that ends without a primary.
+func LeavesNoPrimary(r ocf.Request) bool {
+	n := r.Notify
+	return len(n.Promote) == 0 && len(action.Without(n.Promoted, n.Demote...)) == 0 && !slices.Contains(n.Stop, r.Node())
+}
+
+// AfterStop is BeforeStart for the notification after a stop or a fencing. If no standby has a promotion score, no vote follows
+// the loss of the primary.
+func (sb *Monitor) AfterStop() {
+	if LeavesNoPrimary(sb.req.Request) {
+		sb.NoteNotStreaming()
+	}
+}
+
 // streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
 // primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
 //
@@ -112,9 +127,27 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) 
 	if server.Primary || last == sb.req.Node() {
 		return false, true
 	}
-	if promoted, _ := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout); len(promoted) > 0 {
+	promoted, answered := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	if len(promoted) > 0 {
 		return false, true
+	}
+	if answered && server.Address == "" && pg.IsTransient(err) {
+		sb.endDeadConnection(ctx, err)
 	}
 	without = err == nil && sb.voter.HasVoted(ctx, last)
 	return without, without
+}
+
+// endDeadConnection ends a WAL receiver whose sender does not answer. One whose primary has lost power shows "streaming" until
+// wal_receiver_timeout, and the standby would not vote for so long. If the sender is alive after all, the next receiver reaches it.
+func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) {
+	if sb.conf.RemotePrimary != "" { // no election waits
+		return
+	}
+	switch ended, err := sb.db.RestartReceiver(ctx); {
+	case err != nil:
+		sb.log.Warnf("the WAL receiver cannot be started again: %v", err)
+	case ended:
+		sb.log.Infof("no node is promoted, and the WAL receiver's sender does not answer, so it was told to start again: %v", silence)
+	}
 }

@@ -2,6 +2,7 @@ package standby_test
 
 import (
 	"context"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -70,6 +71,8 @@ func (s silentAddress) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	return pg.Upstream{}, s.wait(ctx)
 }
 
+func (s silentAddress) RestartReceiver(context.Context) (bool, error) { return false, nil }
+
 func (s silentAddress) wait(ctx context.Context) error {
 	*s.queries++
 	<-ctx.Done()
@@ -95,4 +98,49 @@ func TestAMonitorsSecondQueryWaitsBrieflyForASilentAddress(t *testing.T) {
 		assert.Greater(t, queries, 1)
 		assert.Equal(t, timing.StandbyQueryTimeout+timing.SilentPrimaryTimeout, time.Since(began), "the last query gets a short time")
 	})
+}
+
+// lostSender is an instance whose primary_conninfo leads to a server that fails in some way.
+type lostSender struct {
+	system.Postgres
+	address string
+	err     error
+	ended   *bool
+}
+
+func (s lostSender) FirstServer(context.Context) (pg.Server, error) {
+	return pg.Server{Address: s.address}, s.err
+}
+
+func (s lostSender) RestartReceiver(context.Context) (bool, error) {
+	*s.ended = true
+	return true, nil
+}
+
+// A WAL receiver does not notice that its primary has lost power.
+func TestAConnectionToALostPrimaryIsEnded(t *testing.T) {
+	for name, c := range map[string]struct {
+		address, remote string
+		err             error
+		promoted, want  bool
+	}{
+		"no node has the address":   {err: syscall.EHOSTUNREACH, want: true},
+		"a node is promoted":        {err: syscall.EHOSTUNREACH, promoted: true},
+		"a standby site":            {err: syscall.EHOSTUNREACH, remote: "far"},
+		"a server answers, slowly":  {err: context.DeadlineExceeded, address: "b:5432"},
+		"the agent cannot ask that": {err: pg.ErrConninfo},
+	} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+		if cluster.PromotedNodes = nil; c.promoted {
+			cluster.PromotedNodes = []string{"b"}
+		}
+		var ended bool
+		a.DB, a.Conf.RemotePrimary = lostSender{a.DB, c.address, c.err, &ended}, c.remote
+		a.UseRunDir(t.TempDir())
+		a.Wire()
+		a.Standby.AfterStop()
+		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}})
+		assert.False(t, without, "%s: it votes only when PostgreSQL has stopped streaming", name)
+		assert.Equal(t, c.want, ended, name)
+	}
 }
