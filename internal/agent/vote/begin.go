@@ -65,7 +65,7 @@ func (v *Voter) announce(
 	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)
 	}
-	if err := v.checkVotesUnchanged(ctx, a.votes); err != nil {
+	if err := v.checkVotesUnchanged(ctx, a); err != nil {
 		return err
 	}
 	return v.checkNoNewWAL(ctx, a.me, a.votes, record)

@@ -30,8 +30,9 @@ func (v *Voter) NominateAmong(ctx context.Context, vacancy election.Vacancy, sco
 	return v.nominateAmong(ctx, vacancy, scores)
 }
 
-func (v *Voter) CheckVotesUnchanged(ctx context.Context, votes []election.Vote) error {
-	return v.checkVotesUnchanged(ctx, votes)
+func (v *Voter) CheckVotesUnchanged(ctx context.Context, q election.Question) error {
+	o := election.Confirm(q)
+	return v.checkVotesUnchanged(ctx, approval{me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled && !o.Unproved}, question: q})
 }
 
 func (v *Voter) AllowForUnseen(

@@ -152,13 +152,15 @@ func (v *Voter) decide(
 	return v.elect(ctx, me, record, t, e)
 }
 
-// approval is the result of decide for a promotion that may begin. A switchover has no term, loss or fetch.
+// approval is the result of decide for a promotion that may begin. A switchover has no question, term, loss or fetch.
 type approval struct {
 	me    election.Vote   // this node's, after any catch-up
 	votes []election.Vote // those of the other nodes
 	term  election.Term   // that the promotion begins; zero if it begins none
 	lost  election.Loss   // what the election says that this node lacks
 	fetch election.Fetch  // what this node must fetch first
+
+	question election.Question // of the election that this node has won
 
 	hasAllWAL bool // the old primary was shut down cleanly, and this node has reached the end of its WAL
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
@@ -98,20 +99,39 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 // checkVotesUnchanged reads the votes again after the record shows that this promotion has begun. A node that withdrew its
 // vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
 // If the record is left to the first monitor, the old primary is down and sends nothing.
-func (v *Voter) checkVotesUnchanged(ctx context.Context, votes []election.Vote) error {
+//
+// A node without its vote counts as absent, so the promotion goes on if the other votes are enough. Each node that is lost takes its vote
+// with it.
+func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL.
-	votes = slices.DeleteFunc(slices.Clone(votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
+	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
 	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
 		return nil
 	}
-	unchanged, err := v.ballots.StillPublished(ctx, votes)
+	withdrawn, replaced, err := v.ballots.Changes(ctx, votes)
 	if err != nil {
 		return reason.VotesUnavailable.Because(err)
 	}
-	if !unchanged {
+	if len(replaced) > 0 || len(withdrawn) > 0 && !v.winsWithout(ctx, a, withdrawn) {
 		return reason.VotesUnavailable.Because(errVotesChanged)
 	}
 	return nil
+}
+
+// winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
+// The term and the timeline stay: those nodes have told what they had stored, like any that is lost after this check.
+func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bool {
+	q := a.question
+	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(o election.Vote) bool { return slices.Contains(absent, o.Node) })
+	setup, err := v.Setup(ctx, q.Record, append([]election.Vote{q.Candidate}, q.Others...))
+	if err != nil {
+		v.log.Infof("the election cannot be repeated: %v", err)
+		return false
+	}
+	q.Setup.Nodes, q.Setup.WithoutData = setup.Nodes, setup.WithoutData
+	o := election.Confirm(q)
+	v.log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), o)
+	return o.Winner == a.me.Node && !o.Fetch.Needed() && (!a.lost.Settled || o.Settled && !o.Unproved)
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.

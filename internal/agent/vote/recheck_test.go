@@ -10,30 +10,63 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/election"
 )
 
-// A node that has withdrawn its vote may have acknowledged more WAL since, however recent this node's own vote is.
+// A node that has withdrawn its vote may have acknowledged more WAL since, however recent this node's own vote is. The old primary is a,
+// the candidate b.
 func TestAChangedVoteRefusesThePromotion(t *testing.T) {
-	a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": "2#501", "a lsn_location-pgsqld": "2#400"})
-	votes, err := a.Ballots.PresentVotes(t.Context(), []string{"a", "c"})
-	require.NoError(t, err)
-	require.Len(t, votes, 2)
-	require.NoError(t, a.Voter.CheckVotesUnchanged(t.Context(), votes))
-
-	cluster.Attributes["c ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
-	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "another one is being published")
-	delete(cluster.Attributes, "c ballot-pgsqld")
-	a.CRM = withoutBallots{a.CRM}
-	a.Wire()
-	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), errNoBallots)
-	a.CRM = cluster
-	a.Wire()
-	cluster.Attributes["c lsn_location-pgsqld"] = "2#502"
-	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "another one")
-	delete(cluster.Attributes, "c lsn_location-pgsqld")
-	require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), vote.ErrVotesChanged, "taken back")
-	votes[1].Replays = true
-	require.NoError(t, a.Voter.CheckVotesUnchanged(t.Context(), votes), "who replays receives nothing")
+	const ballot = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
+	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
+	for name, c := range map[string]struct {
+		changes   map[string]string // an empty value deletes the attribute
+		change    func(*agenttest.Agent, *election.Question)
+		refusedBy error
+	}{
+		"none has changed":               {},
+		"another one is being published": {changes: map[string]string{"c ballot": later}, refusedBy: vote.ErrVotesChanged},
+		"another one":                    {changes: map[string]string{"c ballot": later, "c lsn_location": "2#502"}, refusedBy: vote.ErrVotesChanged},
+		"another one of PAF's":           {changes: map[string]string{"c ballot": "", "c lsn_location": "2#502"}, refusedBy: vote.ErrVotesChanged},
+		"the old primary is lost":        {changes: map[string]string{"a ballot": "", "a lsn_location": ""}},
+		"between the two queries":        {changes: map[string]string{"a ballot": ""}},
+		"a standby's is not needed":      {changes: map[string]string{"c lsn_location": ""}},
+		"one of the two is needed":       {changes: map[string]string{"a lsn_location": "", "c lsn_location": ""}, refusedBy: vote.ErrVotesChanged},
+		"who replays receives nothing": {
+			changes: map[string]string{"a lsn_location": "", "c lsn_location": ""},
+			change:  func(_ *agenttest.Agent, q *election.Question) { q.Others[1].Replays = true },
+		},
+		"the old primary may have been alone": {
+			changes: map[string]string{"a lsn_location": ""}, refusedBy: vote.ErrVotesChanged,
+			change: func(_ *agenttest.Agent, q *election.Question) {
+				stored := &election.Knowledge{Version: q.Record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
+				q.Setup.SyncMode, q.Candidate.Knowledge, q.Others[0].Knowledge, q.Others[1].Knowledge = election.Prefer, stored, stored, stored
+			},
+		},
+		"the ballots cannot be read": {
+			change: func(a *agenttest.Agent, _ *election.Question) { a.CRM = withoutBallots{a.CRM} }, refusedBy: errNoBallots,
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			a, cluster, _ := agenttest.BeforePromotion(t)
+			for _, node := range []string{"a", "b", "c"} {
+				cluster.Attributes[node+" lsn_location-pgsqld"], cluster.Attributes[node+" ballot-pgsqld"] = "2#500", ballot
+			}
+			votes, err := a.Ballots.PresentVotes(t.Context(), []string{"b", "a", "c"})
+			require.NoError(t, err)
+			q := election.Question{Candidate: votes[0], Others: votes[1:], Record: a.Records.Stored().Record, Guard: true}
+			for attribute, value := range c.changes {
+				if cluster.Attributes[attribute+"-pgsqld"] = value; value == "" {
+					delete(cluster.Attributes, attribute+"-pgsqld")
+				}
+			}
+			if c.change != nil {
+				c.change(a, &q)
+				a.Wire()
+			}
+			require.Equal(t, "b", election.Confirm(q).Winner)
+			require.ErrorIs(t, a.Voter.CheckVotesUnchanged(t.Context(), q), c.refusedBy)
+		})
+	}
 }
 
 var errNoBallots = errors.New("no connection")

@@ -75,24 +75,31 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 	return inOrder(nodes, found), err
 }
 
-// StillPublished reports whether all votes are still published unchanged. It reads their two attributes at the same time: a vote that
-// is just being replaced or withdrawn differs in one of them, or has not changed yet.
-func (b *Box) StillPublished(ctx context.Context, votes []election.Vote) (bool, error) {
+// Changes returns the nodes whose votes are no longer published, and those that have given another one. It reads the two attributes at
+// the same time: a vote that is just being replaced or withdrawn differs in one of them, or has not changed yet.
+func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, replaced []string, err error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var positions, ballots map[string]string
 	var ballotsErr error
-	err := parallel.Beside(
+	err = parallel.Beside(
 		func() { ballots, ballotsErr = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot)) },
 		func() (err error) { positions, err = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote)); return err })
 	if err = cmp.Or(err, ballotsErr); err != nil {
-		return false, err
+		return nil, nil, err
 	}
-	return !slices.ContainsFunc(votes, func(was election.Vote) bool {
-		now, err := b.parseVote(was.Node, positions[was.Node], ballots[was.Node])
+	for _, was := range votes {
+		now, unread := b.parseVote(was.Node, positions[was.Node], ballots[was.Node])
 		now.Closed = was.Closed // a standby may open without having received anything
-		return err != nil || now.Ballot() != was.Ballot()
-	}), nil
+		switch {
+		case unread == nil && now.Ballot() == was.Ballot():
+		case positions[was.Node] == "", ballots[was.Node] == "" && now.Position == was.Position:
+			withdrawn = append(withdrawn, was.Node)
+		default:
+			replaced = append(replaced, was.Node)
+		}
+	}
+	return withdrawn, replaced, nil
 }
 
 // PresentTimelines returns the published votes without their ballots. A switchover needs only the timeline numbers that other

@@ -72,7 +72,8 @@ func TestAStandbyThatHasOpenedKeepsItsVote(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, votes[0].Closed)
 	cluster.Attributes["c ballot-pgsqld"] = ballot
-	unchanged, err := a.Ballots.StillPublished(t.Context(), votes)
+	withdrawn, replaced, err := a.Ballots.Changes(t.Context(), votes)
 	require.NoError(t, err)
-	assert.True(t, unchanged)
+	assert.Empty(t, withdrawn)
+	assert.Empty(t, replaced)
 }
