@@ -123,13 +123,15 @@ func TestCommitsAtRisk(t *testing.T) {
 func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
 	const (
 		forced    = "8:1795272000:n3:n1:fenced:%:?-,"
+		elected   = "8:1795272000:n3:n1:fenced:%:?+,"
 		abandoned = "7:1795271500:n2:n3:fenced:%:?+:n2@5#4096"
 		earlier   = ",6:1795271000:n1:n2:fenced:%:?+"
 	)
 	for record, proved := range map[string]bool{
-		"timeline=8 node=n1 from=7@0/2000,5@0/1000 past=" + forced + abandoned:           true,
-		"timeline=8 node=n1 from=5@0/1000 past=" + forced + abandoned:                    false,
-		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier: false,
+		"timeline=8 node=n1 from=7@0/2000,5@0/1000 past=" + forced + abandoned:            true,
+		"timeline=8 node=n1 from=5@0/1000 past=" + forced + abandoned:                     false,
+		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier:  false,
+		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + elected + abandoned + earlier: true, // no commit was acknowledged there
 	} {
 		s := past.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},

@@ -118,13 +118,15 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
 }
 
-// sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned, as a forced promotion does.
-// Only their votes prove anything of a diverged node: it may be on that timeline, on which commits were acknowledged.
+// sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned without a proof, as a forced
+// promotion does. Only their votes prove anything of a diverged node: it may be on that timeline, on which commits were acknowledged.
 func sinceLastAbandoned(r election.Record) []election.Promotion {
+	proved := true // all later promotions have kept every acknowledged commit
 	for n, p := range r.Past {
-		if p.Timeline != 0 && p.Timeline != r.History.Timeline && !r.History.IsAncestor(p.Timeline) {
+		if !proved && p.Timeline != 0 && p.Timeline != r.History.Timeline && !r.History.IsAncestor(p.Timeline) {
 			return r.Past[:n]
 		}
+		proved = proved && p.Lost.Settled
 	}
 	return r.Past
 }
