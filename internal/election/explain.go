@@ -28,6 +28,8 @@ func (o Outcome) String() string {
 		said = append(said, StatusWaits.Text(waits(o.Awaits)), o.closedSources(), o.whyNoWinner())
 	case o.Leader == "" && len(o.NeverPrimary) > 0:
 		said = append(said, StatusWaits.Text("a node that may be the primary"), o.whyNoWinner())
+	case o.Leader == "" && len(o.OtherSystem) > 0:
+		said = append(said, StatusWaits.Text("a node with the cluster's data"))
 	default:
 		said = append(said, "no node can be promoted without an administrator", o.whyNoWinner())
 	}

@@ -86,3 +86,17 @@ func TestOnlyARecordedPromotionKeepsTheSystem(t *testing.T) {
 	assert.Equal(t, "7", begun.Promoted("n2", winner.History.After(3, winner.Position.LSN), Rule{}).System)
 	assert.Empty(t, record.Promoted("n1", wal.History{Timeline: 1}, Rule{}).System, "upgraded and started by hand")
 }
+
+// Without synchronous replication no rule lacks a vote, but the election goes on as soon as a node with the cluster's data votes.
+func TestAnElectionWaitsForTheClustersData(t *testing.T) {
+	record, err := ParseRecord("serial=4 timeline=1 node=n1 sync=n1:0 system=7")
+	require.NoError(t, err)
+	v := Vacancy{Members: names("n1", "n2", "n3"), Votes: []Vote{voteOnTimeline("n2", "8", 1, 0x1500000)}, Record: &record}
+	assert.Equal(t, "waits for n1: n1 was the primary, and no node that voted has the cluster's data", Nominate(v).Reason)
+
+	v.Votes = append(v.Votes, voteOnTimeline("n1", "8", 1, 0x1500000))
+	assert.Contains(t, Nominate(v).Reason, "waits for a node with the cluster's data; the vote of n1 and n2 does not count")
+
+	v.Votes = append(v.Votes, voteOnTimeline("n3", "7", 1, 0x2000010))
+	assert.Equal(t, "n3", Nominate(v).Node)
+}

@@ -73,11 +73,12 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 	node := v.Record.Node
 	votes := v.votes(node)
 	member := containsName(v.Members, node)
+	leaderless := !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0
 	switch {
 	case votes || len(n.Outcome.Outside) > 0:
-	case !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0 && len(n.Outcome.Forked) > 0:
+	case leaderless && len(n.Outcome.Forked)+len(n.Outcome.OtherSystem) > 0:
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and no node that voted has the cluster's data", node))
-	case !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0 && slices.ContainsFunc(v.Votes, func(o Vote) bool { return o.Inconsistent }):
+	case leaderless && slices.ContainsFunc(v.Votes, func(o Vote) bool { return o.Inconsistent }):
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and has the WAL that makes a standby consistent", node))
 	case !v.Patient:
 	case member:
