@@ -153,13 +153,13 @@ func (c *tally) awaitUnrecorded(o *Outcome, counted []string) {
 		}
 	}
 	o.Unproved = slices.ContainsFunc(c.doubt(false).unrecordedRules(), func(r Rule) bool { return !r.settledBy(counted) })
-	c.awaitUnrecordedTimeline(o, d)
+	c.awaitUnrecordedTimeline(o, d, counted)
 }
 
 // awaitUnrecordedTimeline makes the election wait if a voter is on a timeline outside the lineage. That timeline may
 // belong to an absent node whose promotion the CIB has lost. The record's own primary is not awaited: it would have
-// continued along the lineage.
-func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt) {
+// continued along the lineage. The outsiders are, because they may have confirmed commits on that timeline.
+func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt, counted []string) {
 	foreign := slices.ContainsFunc(c.voters, func(v voter) bool {
 		own, found := c.line.Until(v.Position.Timeline)
 		return v.Knowledge != nil && v.forked && (!found || !own.Same(v.history))
@@ -169,6 +169,11 @@ func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt) {
 	}
 	for _, node := range union(except(d.absent, d.record.Node), absentCandidates(d.votes).Nodes()) {
 		o.Awaits = append(o.Awaits, Wait{Primary: node, Doubt: LaterTimeline})
+	}
+	for _, name := range except(d.outsiders, counted...) {
+		if containsName(d.nodes, name) && len(c.unrecordedTimelines()) > 0 {
+			o.Awaits = append(o.Awaits, Wait{Of: []string{name}, Short: 1, Doubt: LaterTimeline})
+		}
 	}
 }
 

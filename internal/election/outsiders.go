@@ -20,7 +20,7 @@ type Fetch struct {
 	Lineage   wal.History // along which it is fetched
 
 	// Unrecorded are the timelines that an absent node may have begun. An outsider that has one of them may have confirmed
-	// commits there, and does not count.
+	// commits there, and does not count. If there are any, that node may also have begun one below the lineage's.
 	Unrecorded []wal.Timeline
 }
 

@@ -55,6 +55,29 @@ func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
 	require.NotEmpty(t, unrecorded(settled, CandidateTerms{"n1": 1}))
 }
 
+// n1 and n2 were each promoted without the other, and the record is that of n2. The outsider may have confirmed commits of n1.
+func TestAnOutsiderMayBeOnTheTimelineOfAVoterThatHasDiverged(t *testing.T) {
+	record, err := ParseRecord("serial=2 timeline=4 node=n2 from=1@0/100 sync=n2:1:n1,barman")
+	require.NoError(t, err)
+	vote := func(node string, on wal.Timeline) Vote {
+		return Vote{
+			Node: node, Serial: 2, Position: wal.Position{Timeline: on, LSN: 0x200}, History: wal.History{Timeline: 1}.After(on, 0x100),
+			Knowledge: &Knowledge{Version: record.Version()},
+		}
+	}
+	q := Question{Candidate: vote("n2", 4), Others: []Vote{vote("n1", 3)}, Record: &record, Guard: true}
+	q.Setup = Setup{Nodes: names("n1", "n2"), Outsiders: names("barman"), SyncMode: Strict}
+	o := Decide(q)
+	require.Equal(t, "n2", o.Winner)
+	require.NotEmpty(t, o.Fetch.Unrecorded)
+
+	q.Setup.Unfetchable = true
+	require.Empty(t, Decide(q).Winner)
+
+	q.Candidate.Knowledge.Unbroken = true
+	require.Equal(t, "n2", Decide(q).Winner, "no other node was promoted since n2")
+}
+
 func TestANodeIsNeverAnOutsider(t *testing.T) {
 	require.Equal(t, names("barman"), OutsidersOf(names("N2", "barman"), names("n1", "n2")))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	"pgsqlms/internal/agent/system"
@@ -137,19 +138,39 @@ func (s *scan) backward(ctx context.Context) (delivery, error) {
 	return delivery{}, fmt.Errorf("restore_command finds neither the segment with %s nor an earlier one, expected one to show that it reaches the archive", s.own.LSN)
 }
 
+// unrecorded returns the timelines that an absent node may have begun, and that the outsider may have followed after the last one that it
+// is known to have. The lineage may have skipped such a number, or used it again.
+func (s *scan) unrecorded(known wal.Timeline) []wal.Timeline {
+	timelines := slices.Clone(s.job.Unrecorded)
+	for t := s.job.Lineage.Timeline; len(timelines) > 0 && t > known && t+election.MaxAncestors > s.job.Lineage.Timeline; t-- {
+		timelines = append(timelines, t)
+	}
+	return timelines
+}
+
+// findUnrecorded asks for a timeline's history file. That of the lineage counts as absent.
+func (s *scan) findUnrecorded(ctx context.Context, t wal.Timeline) error {
+	found, err := s.archive.History(ctx, t, false)
+	if want, ours := s.job.Lineage.Until(t); err == nil && ours && found.Same(want) {
+		return restored.ErrAbsent
+	}
+	return err
+}
+
 // expectAbsent asks for the next segment and for the timelines that the record may lack, all at once.
 func (s *scan) expectAbsent(ctx context.Context, last delivery, next wal.Position) error {
-	answers := make([]error, len(s.job.Unrecorded))
+	unrecorded := s.unrecorded(last.start.Timeline)
+	answers := make([]error, len(unrecorded))
 	var asking sync.WaitGroup
-	for n, t := range s.job.Unrecorded {
-		asking.Go(func() { _, answers[n] = s.archive.History(ctx, t, false) })
+	for n, t := range unrecorded {
+		asking.Go(func() { answers[n] = s.findUnrecorded(ctx, t) })
 	}
 	segment, err := s.archive.Segment(ctx, next, false)
 	asking.Wait()
 	if err == nil {
 		return fmt.Errorf("restore_command delivers %s, expected nothing after %s: WAL is missing between them, or is still being received", segment.Name, last.Name)
 	}
-	for n, t := range s.job.Unrecorded {
+	for n, t := range unrecorded {
 		if answers[n] == nil {
 			return fmt.Errorf("restore_command delivers %s: an absent node may have acknowledged commits on a timeline that the record lacks", t.HistoryFile())
 		}

@@ -95,3 +95,26 @@ func TestScan(t *testing.T) {
 		})
 	}
 }
+
+// The outsider has followed an absent node onto timeline 3, and has nothing of this node's timeline.
+func TestAnOutsiderMayBeOnATimelineBelowTheRecords(t *testing.T) {
+	first := wal.History{Timeline: 1}
+	for name, c := range map[string]struct {
+		lineage wal.History
+		refused bool
+	}{
+		"the number was skipped":    {first.After(4, 5800), true},
+		"the number was used again": {first.After(3, 5700), true},
+		"it is the lineage's":       {first.After(3, 5800).After(4, 5900), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			job := election.Fetch{Lineage: c.lineage, Unrecorded: []wal.Timeline{5, 6}}
+			s := scan{archive: &archive{ends: []wal.LSN{5800}, history: 3}, job: job, own: wal.Position{Timeline: c.lineage.Timeline, LSN: 5950}}
+			if err := s.run(t.Context()); c.refused {
+				require.ErrorContains(t, err, "00000003.history")
+			} else {
+				require.NoError(t, err)
+			}
+		})
+	}
+}

@@ -14,8 +14,8 @@ import (
 // the CIB has lost. Those nodes may come back with their timelines and their record. last is the highest timeline that is known to
 // be in use.
 //
-// With the guard the term is zero, because the stored votes limit it. Without, it is from the clock if any node is absent: that node
-// may have stored a record with such a term, even if it was never promoted.
+// With the guard the stored votes limit the term, so it is zero, but see sharesOnlyOutsiders. Without, it is from the
+// clock if any node is absent: that node may have stored a record with such a term, even if it was never promoted.
 func (v *Voter) allowForUnseen(
 	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
 ) (election.Term, wal.Timeline) {
@@ -26,13 +26,14 @@ func (v *Voter) allowForUnseen(
 	informed := v.knowsLastPrimary(r, voters)
 	if v.conf.SyncGuard && r.Synchronous() {
 		rival := elected && election.VotedForAbsent(append([]election.Vote{me}, votes...))
+		term := v.clockTermIf(v.sharesOnlyOutsiders(ctx, me, votes))
 		if informed && !rival {
-			return 0, last
+			return term, last
 		}
 		if nodes := v.databaseNodes(ctx); rival || r.SettledBy(append(action.Without(nodes, voters...), v.conf.SyncOutsiders...)) {
 			last = election.SkipToOwnTimeline(last, me.Node, nodes)
 		}
-		return 0, last
+		return term, last
 	}
 	if informed {
 		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), last
@@ -41,6 +42,13 @@ func (v *Voter) allowForUnseen(
 		return v.records.TermByClock(), election.SkipToOwnTimeline(last, me.Node, nodes)
 	}
 	return v.clockTermIf(!slices.Contains(voters, r.LastToldToPromote())), last
+}
+
+// sharesOnlyOutsiders reports whether the other of two nodes may have been elected without this one, as this one is now without it. An
+// outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
+func (v *Voter) sharesOnlyOutsiders(ctx context.Context, me election.Vote, votes []election.Vote) bool {
+	broken := me.Knowledge != nil && !me.Knowledge.Unbroken
+	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(v.databaseNodes(ctx)) == 2
 }
 
 func (v *Voter) clockTermIf(needed bool) election.Term {
