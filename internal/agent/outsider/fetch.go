@@ -123,12 +123,10 @@ func (s *scan) histories(ctx context.Context) error {
 // backward finds any segment of an outsider that is behind this node.
 func (s *scan) backward(ctx context.Context) (delivery, error) {
 	size, own := wal.LSN(s.archive.SegmentSize()), s.segmentAt(s.own.LSN)
-	var tries []wal.Position
-	if before := s.job.Lineage.At(own.LSN + 1); before != own.Timeline {
-		tries = append(tries, wal.Position{Timeline: before, LSN: own.LSN})
-	}
+	tries := s.beforeSwitch(own)
 	for behind := wal.LSN(1); behind <= maxBehind && behind*size < own.LSN; behind *= 2 {
-		tries = append(tries, s.segmentAt(own.LSN-behind*size))
+		start := s.segmentAt(own.LSN - behind*size)
+		tries = append(append(tries, start), s.beforeSwitch(start)...)
 	}
 	for _, start := range tries {
 		if segment, err := s.archive.Segment(ctx, start, false); !errors.Is(err, restored.ErrAbsent) {
@@ -136,6 +134,14 @@ func (s *scan) backward(ctx context.Context) (delivery, error) {
 		}
 	}
 	return delivery{}, fmt.Errorf("restore_command finds neither the segment with %s nor an earlier one, expected one to show that it reaches the archive", s.own.LSN)
+}
+
+// beforeSwitch returns a segment on the timeline on which it begins, if that is another one. An outsider that has stopped there has only that file.
+func (s *scan) beforeSwitch(start wal.Position) []wal.Position {
+	if before := s.job.Lineage.At(start.LSN + 1); before != start.Timeline {
+		return []wal.Position{{Timeline: before, LSN: start.LSN}}
+	}
+	return nil
 }
 
 // unrecorded returns the timelines that an absent node may have begun, and that the outsider may have followed after the last one that it

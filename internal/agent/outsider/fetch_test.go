@@ -118,3 +118,10 @@ func TestAnOutsiderMayBeOnATimelineBelowTheRecords(t *testing.T) {
 		})
 	}
 }
+
+// The outsider's only segment is the one in which timeline 2 has begun.
+func TestAnOutsiderIsFoundThatHasStoppedBeforeASwitchPoint(t *testing.T) {
+	job := election.Fetch{Lineage: wal.History{Timeline: 1}.After(2, 5800)}
+	s := scan{archive: &archive{ends: []wal.LSN{5700}}, job: job, own: wal.Position{Timeline: 2, LSN: 6500}}
+	require.NoError(t, s.run(t.Context()))
+}
