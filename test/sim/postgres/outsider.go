@@ -48,14 +48,21 @@ func (c *Cluster) StopOutsider(stopped bool) {
 	}
 }
 
-// OutsiderIsFarBehind reports whether the outsider lacks more segments of a node's WAL than it holds.
+// farthestBehind is how many segments the manual lets an outsider lack.
+const farthestBehind = 256
+
+// OutsiderIsFarBehind reports whether the outsider lacks more segments of a node's WAL than it holds, or than farthestBehind.
 func (c *Cluster) OutsiderIsFarBehind(m *machine.Node) bool {
 	o := c.outsider
 	if o == nil {
 		return false
 	}
 	own := o.logs[o.timeline]
-	return len(own.records) == 0 || 2*(own.last().end+segmentSize) < c.End(m).LSN
+	if len(own.records) == 0 {
+		return true
+	}
+	first, last := own.records[0].begin/segmentSize, (own.last().end-1)/segmentSize
+	return c.End(m).LSN/segmentSize > last+min(last-first+1, farthestBehind)
 }
 
 // CutArchive makes restore_command fail for all files, or work again. A quiet failure looks like a missing file, as with cp.
