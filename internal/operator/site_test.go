@@ -8,6 +8,8 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -237,4 +239,20 @@ func TestSiteAddress(t *testing.T) {
 	for _, address := range []string{"b1,", "b1:5433", "host=b1 password=x", "postgres://u:x@b1", "/tmp", "-b", "b 1", "fe80::1%x'y"} {
 		assert.False(t, isSiteAddress(address), address)
 	}
+}
+
+// attrd answers before it has set a value. A promotion without that attribute would begin a timeline that an absent node may have.
+func TestSitePromoteKeepsTheConstraintUntilTheTakeoverIsAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := fakeTools{t: t, dir: t.TempDir()}
+		for _, tool := range []string{"attrd_updater", "cibadmin", "crm_attribute"} {
+			w.tool(tool, "true")
+		}
+		r := siteChanger{runner: newRunner(&call{now: time.Now}), found: situation(t, "healthy")}
+		r.s.Cluster = crm.New(w.dir, nil)
+		require.ErrorContains(t, r.nominate(t.Context()), "the attribute takeover-pgsqld was not set on all nodes")
+		calls, err := os.ReadFile(w.dir + "/calls")
+		require.NoError(t, err)
+		assert.NotContains(t, string(calls), "rsc_location")
+	})
 }

@@ -269,22 +269,41 @@ func (r *siteChanger) nominate(ctx context.Context) error {
 	if err := r.forget(ctx); err != nil {
 		return err
 	}
-	var changes []siteStep
-	for _, node := range r.onlineNodes() {
-		changes = append(changes, func(ctx context.Context) error {
-			return cluster.SetPrivate(ctx, node, crm.TakeoverAttribute(name), "yes")
-		})
+	if err := r.announceTakeover(ctx); err != nil {
+		return err
 	}
-	changes = append(changes,
+	err := r.change(ctx,
 		func(ctx context.Context) error {
 			return cluster.SetScore(ctx, r.v.Target, name, election.ScoreFirstStart)
 		},
 		cluster.RaiseAdminEpoch,
 		func(ctx context.Context) error { return cluster.UnbanSite(ctx, r.v.Resource) })
-	if err := r.change(ctx, changes...); err != nil {
+	if err != nil {
 		return err
 	}
 	r.say("the constraint is removed, and %s is the candidate", r.v.Target)
+	return nil
+}
+
+// announceTakeover has the next promotion skip timeline numbers, and waits until that can be read. attrd answers before it has set
+// a value, and a node that has nominated itself is promoted as soon as the constraint is gone.
+func (r *siteChanger) announceTakeover(ctx context.Context) error {
+	attribute, nodes := crm.TakeoverAttribute(r.found.Resource.Name), r.onlineNodes()
+	for _, node := range nodes {
+		if err := r.change(ctx, func(ctx context.Context) error { return r.s.Cluster.SetPrivate(ctx, node, attribute, "yes") }); err != nil {
+			return err
+		}
+	}
+	missing, _ := r.eagerly().await(ctx, applyWait, func(ctx context.Context) (missing, fatal error) {
+		values, err := r.s.Cluster.PrivateOfAll(ctx, attribute)
+		if err == nil && slices.ContainsFunc(nodes, func(node string) bool { return values[node] == "" }) {
+			err = errNotYet
+		}
+		return err, nil
+	})
+	if missing != nil {
+		return fmt.Errorf("the attribute %s was not set on all nodes within %s: %w", attribute, console.Duration(applyWait), missing)
+	}
 	return nil
 }
 

@@ -149,7 +149,11 @@ func (c *cluster) takeOver() bool {
 		return false
 	}
 	c.forgetRecord()
+	announced := c.members()
 	c.announceTakeover("yes")
+	if !c.awaitSiteStep(func() bool { return c.isTakeoverAnnounced(announced) }) {
+		return false
+	}
 	c.pacemaker.SetScore(c.console(), target.Node, election.ScoreFirstStart)
 	c.pacemaker.RaiseAdminEpoch(c.console())
 	c.pacemaker.BanSite(c.console(), false)
@@ -172,6 +176,12 @@ func (c *cluster) announceTakeover(value string) {
 	for _, n := range c.members() {
 		c.pacemaker.SetPrivate(c.console(), n.Node, crm.TakeoverAttribute(c.resource), value)
 	}
+}
+
+func (c *cluster) isTakeoverAnnounced(nodes []*node) bool {
+	return !slices.ContainsFunc(nodes, func(n *node) bool {
+		return c.pacemaker.Private(c.console(), n.Node, crm.TakeoverAttribute(c.resource)) == ""
+	})
 }
 
 // siteHolders returns the nodes whose WAL the command takes into account.
