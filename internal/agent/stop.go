@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
@@ -58,7 +59,7 @@ func (a *agent) handOver(ctx context.Context) {
 	if err == nil && control.State == pg.StateShutDown {
 		err = parallel.Beside(
 			func() { a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control)) },
-			func() error { return a.Records.ConsentTo(ctx, a.Req.Transition().Voters) })
+			func() error { return a.Records.ConsentTo(ctx, action.Lists(a.Req.Notify).Candidates()) })
 	}
 	if err != nil {
 		a.Log.Infof("the promotion of another node may wait for this one's vote: %v", err)

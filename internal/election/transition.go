@@ -89,6 +89,13 @@ func (l Lists) running() []string {
 	return nodes
 }
 
+// Candidates returns the nodes that a primary votes for when it hands over: the one that is to be promoted, and those that run before
+// and after the transition. A node that is only to be started may be unable to. It would then never vote, and elections would wait for it.
+func (l Lists) Candidates() []string {
+	known := slices.Concat(l.Promote, l.Active, l.Promoted, l.Unpromoted)
+	return slices.DeleteFunc(l.running(), func(node string) bool { return !slices.Contains(known, node) })
+}
+
 func first(names []string) string {
 	if len(names) == 0 {
 		return ""

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 )
 
 func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
@@ -56,5 +57,23 @@ func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
 		known, err := a.Records.Published(t.Context())
 		require.NoError(t, err)
 		assert.Equal(t, c.unbroken, known["b"].Unbroken, name)
+	}
+}
+
+// c may fail to start, as with data that a repair has left half replaced. A vote for it would have each election wait for it.
+func TestAPrimaryThatHandsOverDoesNotVoteForANodeThatIsOnlyToBeStarted(t *testing.T) {
+	for name, c := range map[string]struct {
+		lists ocf.Notification
+		want  []string
+	}{
+		"started":              {ocf.Notification{Unpromoted: []string{"b"}, Stop: []string{"a"}}, []string{"b"}},
+		"started and promoted": {ocf.Notification{Promote: []string{"c"}, Stop: []string{"a"}}, []string{"c"}},
+		"restarted":            {ocf.Notification{Unpromoted: []string{"c"}, Stop: []string{"a", "c"}}, []string{"c"}},
+	} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=a revision=1 sync=a:1:b", map[string]string{})
+		a.Req.Notify = c.lists
+		a.Req.Notify.Promoted, a.Req.Notify.Demote, a.Req.Notify.Start = []string{"a"}, []string{"a"}, []string{"c"}
+		require.NoError(t, a.Records.ConsentToMove(t.Context()))
+		assert.Equal(t, c.want, a.Records.Stored().VotedFor.Nodes(), name)
 	}
 }

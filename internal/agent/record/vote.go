@@ -3,6 +3,7 @@ package record
 import (
 	"context"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 )
@@ -62,7 +63,7 @@ func (rk *Keeper) beginUnbroken(ctx context.Context) {
 func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownAtVote }
 
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
-// with the end of its WAL, for whichever other node Pacemaker finally chooses.
+// with the end of its WAL, for whichever running node Pacemaker finally chooses.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
 	defer cancel()
@@ -72,7 +73,7 @@ func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	case t.Kind == election.Switchover && t.Candidate != "":
 		candidates = []string{t.Candidate}
 	case t.Kind == election.Handover && t.OldPrimary == self:
-		candidates = t.Voters
+		candidates = action.Lists(rk.req.Notify).Candidates()
 	}
 	return rk.ConsentTo(ctx, candidates)
 }
