@@ -128,6 +128,12 @@ func (c *cluster) awaitsDamagedNode() bool {
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
 }
 
+// awaitsReplacedData reports whether the election waits for a node whose data are half replaced, and that may have been the primary.
+// Its repair cannot end without a primary.
+func (c *cluster) awaitsReplacedData() bool {
+	return c.primary() == nil && c.awaits(func(n *node) bool { return c.postgres.IsHalfReplaced(n.Node) }) && c.mayMissPrimary(c.nodes)
+}
+
 // staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail, and say so.
 func (c *cluster) staysInconsistent(n *node) bool {
 	return n.damagedAt != never && c.postgres.EndsBeforeConsistency(n.Node)
@@ -192,7 +198,7 @@ func (c *cluster) expectRecovery() {
 	c.lastFault = c.world.Elapsed()
 	if c.attendUntil(recoveryWait, func() bool {
 		if c.unattended() {
-			return c.calm() && c.held() == ""
+			return c.calm() && c.held() == "" || c.awaitsReplacedData()
 		}
 		return c.calm() && c.held() == "" && c.allCascade() || c.awaitsDamagedNode() || c.awaitsLostData() || c.tookUnfencedPrimaryForOutsider()
 	}) {

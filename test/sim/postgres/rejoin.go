@@ -49,6 +49,12 @@ func (c *Cluster) Rejoin(p *machine.Process) *Rejoin {
 // IsRejoining reports whether a node has the work directory of a rejoin.
 func (c *Cluster) IsRejoining(m *machine.Node) bool { return c.on(m).data.rejoining }
 
+// IsHalfReplaced reports whether only a primary can make the node's data whole again.
+func (c *Cluster) IsHalfReplaced(m *machine.Node) bool {
+	d := c.on(m).data
+	return d.changed && !d.filled && d.wayBack == nil
+}
+
 // NeedsClone reports whether a node or a primary has removed WAL without which pg_rewind cannot bring the node back. It is false for
 // data that a rejoin has left unfinished, which every repair may replace.
 func (c *Cluster) NeedsClone(m, from *machine.Node) bool {
