@@ -34,6 +34,14 @@ func CatchUpFailed(why string) string { return catchUpStatus + why }
 // IsCatchUpFailure reports whether a status is from CatchUpFailed.
 func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, catchUpStatus) }
 
+// NoStreaming begins the status of a standby that has not streamed for some time.
+const NoStreaming = "does not stream"
+
+// ShowsNoStreaming reports whether a status is such a standby's, and does not just say that it is not that far yet.
+func ShowsNoStreaming(status string) bool {
+	return strings.HasPrefix(status, NoStreaming) && !strings.HasPrefix(status, NoStreaming+" yet")
+}
+
 // closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name follows.
 const closedSourceStatus = "no WAL can be fetched from a standby that accepts no connections and may not be the primary: "
 

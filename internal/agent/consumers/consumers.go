@@ -22,6 +22,7 @@ import (
 
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
+	CIB(ctx context.Context) (crm.CIB, error)
 	State(ctx context.Context) (crm.State, error)
 }
 

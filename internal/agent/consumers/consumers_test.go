@@ -9,6 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
@@ -179,4 +180,27 @@ func TestConsumersDoNotWaitForANodeWhosePacemakerIsStopped(t *testing.T) {
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
 	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
 	assert.Empty(t, db.found.Setting)
+}
+
+// With asynchronous replication nothing else would end the wait for a standby that needs a re-clone.
+func TestConsumersDoNotWaitForAStandbyThatCannotStream(t *testing.T) {
+	for status, want := range map[string]string{
+		"": "pgsqlms_a",
+		"does not stream yet: it replays the WAL that it was started with":                    "pgsqlms_a",
+		"does not stream: database system identifier differs between the primary and standby": "",
+		"does not stream, though the primary would let it":                                    "",
+	} {
+		a, db := newAgent()
+		db.found.Setting = "pgsqlms_a"
+		cluster := a.CRM.(*agenttest.FakeCluster)
+		cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Unclean: true}, {Name: "c"}}
+		var err error
+		cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><nodes><node uname="a"/><node uname="b"/><node uname="c"/></nodes></configuration>
+			<status><node_state uname="a"><transient_attributes><instance_attributes><nvpair name="pgsqld-status" value="` + status + `"/>
+			</instance_attributes></transient_attributes></node_state></status></cib>`)
+		require.NoError(t, err)
+		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
+		a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+		assert.Equal(t, want, db.found.Setting, status)
+	}
 }

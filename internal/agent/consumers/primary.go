@@ -40,7 +40,10 @@ func (k *Keeper) MonitorPrimary(ctx context.Context, status pg.Status) {
 			return nil
 		default:
 			k.markAway(ctx, all)
-			slots, _ = awaited(rule, all)
+			if slots, _ = awaited(rule, all); rule.Need == 0 && len(slots) > 0 {
+				k.markStranded(ctx, all)
+				slots, _ = awaited(rule, all)
+			}
 		}
 		return s.await(ctx, slots)
 	})
@@ -112,5 +115,20 @@ func (k *Keeper) markAway(ctx context.Context, all []standby) {
 		if n := slices.IndexFunc(all, func(s standby) bool { return s.name == node.Name }); n >= 0 {
 			all[n].away = !node.Unclean && (!node.Online || s.IsStopped(k.req.Instance, node.Name))
 		}
+	}
+}
+
+// markStranded reads which standbys have shown that they do not stream. Without an answer none has. Such a standby may need a
+// person, and consumers would receive nothing until then.
+func (k *Keeper) markStranded(ctx context.Context, all []standby) {
+	ctx, cancel := timing.Part(ctx, pacemakerShare)
+	defer cancel()
+	cib, err := k.crm.CIB(ctx)
+	if err != nil {
+		k.log.Infof("it is not known which standbys cannot stream: %v", err)
+		return
+	}
+	for n := range all {
+		all[n].stranded = election.ShowsNoStreaming(cib.Status(all[n].name, k.req.Instance))
 	}
 }
