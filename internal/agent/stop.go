@@ -33,6 +33,8 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("stop-down")
 	if undemoted {
 		a.handOver(ctx)
+	} else {
+		a.Ballots.RenewHandover(ctx)
 	}
 	a.withdraw(ctx)
 	return ocf.Success, nil

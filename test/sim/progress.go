@@ -250,7 +250,13 @@ func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n != last && n.lastAway >= since })
 	r, err := c.recordOn(dc)
 	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !c.lacksVoters(dc, voters, last) && !c.votedForAbsent(voters, voters) &&
-		!lacksVoteForEarlierPrimary(r, voters)
+		!lacksVoteForEarlierPrimary(r, voters) && !c.cameTooLateForVote(candidate, last)
+}
+
+// cameTooLateForVote reports whether a candidate was started after the last commit, and lacks the stored vote of the last primary. A
+// stopped node gets no notifications, so the election has to have it probed.
+func (c *cluster) cameTooLateForVote(candidate, last *node) bool {
+	return candidate.startBegan > c.ledger.last.acknowledged && last.host.Stored().VotedFor[candidate.Name] == 0
 }
 
 // lacksVoteForEarlierPrimary reports whether the record still has the rule of an earlier primary, and the voters do not settle it. Such

@@ -40,6 +40,25 @@ func (b *Box) PublishStopped(ctx context.Context) {
 	}
 }
 
+// RenewHandover has a primary that an aborted transition has demoted vote for the candidates of this one, before its instance is
+// stopped for good. Its shutdown LSN counts only for a candidate that it has voted for, and it hears of no later transition.
+func (b *Box) RenewHandover(ctx context.Context) {
+	self, n := b.req.Node(), b.req.Notify
+	candidates := action.Lists(n).Candidates()
+	if len(candidates) == 0 || len(n.Promoted) > 0 || slices.Contains(n.Start, self) || !b.records.Stored().Record.PromotedLast(self) {
+		return
+	}
+	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
+	defer cancel()
+	_, published, err := b.ShutdownLSN(ctx, self)
+	if published {
+		err = b.records.ConsentTo(ctx, candidates)
+	}
+	if err != nil {
+		b.log.Infof("the promotion of another node may wait for this one's vote: %v", err)
+	}
+}
+
 // ShutdownLSNOf returns the position just past the start of the last checkpoint record, which ends a stopped primary's WAL.
 func ShutdownLSNOf(control pg.ControlData) wal.Position {
 	return wal.Position{Timeline: control.Timeline, LSN: control.Checkpoint + 1}
