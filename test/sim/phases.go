@@ -115,14 +115,15 @@ func (c *cluster) awaitsAbsentNode() bool {
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
 // consistent, or whose data a rejoin has left half replaced. Only sync_guard=false ends that, which gives up the guarantee. If all
-// other nodes that may be the primary have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start.
+// other nodes that may be the primary have diverged from that one, they may show their divergence instead, or that PostgreSQL refuses to start,
+// or the election's status names them.
 func (c *cluster) awaitsDamagedNode() bool {
 	damaged := func(n *node) bool {
 		return c.failsForDamage(n) || c.staysInconsistent(n) || c.postgres.IsRejoining(n.Node) && !n.rejoins()
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {
-			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n)
+			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n) && !c.isNamedAsDiverged(other, n)
 		})
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
@@ -147,6 +148,16 @@ func (c *cluster) failsForFork(n, other *node) bool {
 // haveForked reports whether each of two nodes has WAL that the other lacks.
 func (c *cluster) haveForked(n, other *node) bool {
 	return c.postgres.Diverged(n.Node, other.Node) && c.postgres.Diverged(other.Node, n.Node)
+}
+
+// isNamedAsDiverged reports whether a node's WAL has left the history of the record's primary, and the election that waits names it.
+// Without a primary such a node keeps running.
+func (c *cluster) isNamedAsDiverged(n, primary *node) bool {
+	if !c.awaits(func(named *node) bool { return named == n }) {
+		return false
+	}
+	r, err := c.recordOn(c.pacemaker.DC())
+	return err == nil && r.Node == primary.Name && !r.History.Contains(c.postgres.End(n.Node))
 }
 
 func (c *cluster) showsDivergence(n *node) bool {

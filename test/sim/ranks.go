@@ -74,7 +74,7 @@ func (c *cluster) canGetAllOf(n *node, voters, others []*node) bool {
 func (c *cluster) awaitsEligibleNode() bool {
 	dc, last := c.pacemaker.DC(), c.lastPrimary()
 	eligible := func(n *node) bool {
-		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last)
+		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n, last)
 	}
 	return dc != nil && !slices.ContainsFunc(c.nodes, eligible) &&
 		slices.ContainsFunc(c.nodes, func(n *node) bool {
