@@ -50,6 +50,16 @@ func (c *Cluster) Idle() bool {
 	return l.corosync.ring.intact() && l.transition == nil && !l.wanted && !l.needsJoin()
 }
 
+// StartsSlowResource reports whether a promotion waits for the resource of DelayPromotion.
+func (c *Cluster) StartsSlowResource() bool {
+	dc := c.DC()
+	if dc == nil {
+		return false
+	}
+	t := c.nodes[dc.Index].daemons.leader.transition
+	return t != nil && t.slow
+}
+
 // StartsAwaitProbe reports whether the DC starts no instance because it cannot probe a node on which only Corosync runs.
 func (c *Cluster) StartsAwaitProbe() bool {
 	dc := c.DC()

@@ -13,6 +13,7 @@ type transition struct {
 	actions  []*scheduler.Action
 	progress map[*scheduler.Action]progress
 	aborted  bool
+	slow     bool // the resource of DelayPromotion is starting
 }
 
 type progress int
@@ -87,8 +88,9 @@ func (t *transition) begin(a *scheduler.Action) {
 // promotion does not begin.
 func (t *transition) startSlowResource(promote *scheduler.Action, on *daemons) {
 	l := t.leader
-	t.progress[promote] = running
+	t.progress[promote], t.slow = running, true
 	l.after(l.cluster.slowStart, func() {
+		t.slow = false
 		if l.transition == t && t.progress[promote] == running {
 			l.cluster.slowOn, t.progress[promote] = on, waiting
 			t.advance()
