@@ -69,12 +69,8 @@ func (o Outcome) whyNoWinner() string {
 	var said []string
 	for _, w := range o.Awaits {
 		switch {
-		case w.Doubt == LaterRecord:
-			said = append(said, list(w.Of)+" has stored a later record than the CIB has")
-		case w.Doubt == LaterRule:
-			said = append(said, nameText(w.Rule.Primary)+" may have acknowledged commits that the voters do not know of")
-		case w.Doubt == LaterTimeline:
-			said = append(said, nameText(w.Primary)+" may have begun a timeline that the record lacks")
+		case w.Doubt != NoDoubt:
+			said = append(said, w.doubtText())
 		case w.Rule.IsAlone():
 			said = append(said, fmt.Sprintf("%s may have acknowledged commits while no standby could confirm them", nameText(w.Rule.Primary)))
 		case w.Rule.Need > 0:
@@ -96,6 +92,19 @@ func (o Outcome) whyNoWinner() string {
 		said = append(said, "no node that voted has the cluster's data")
 	}
 	return strings.Join(said, "; ")
+}
+
+// doubtText says why a vote is awaited that the record does not require.
+func (w Wait) doubtText() string {
+	switch {
+	case w.Doubt == LaterRecord:
+		return list(w.Of) + " has stored a later record than the CIB has"
+	case w.Doubt == LaterRule:
+		return nameText(w.Rule.Primary) + " may have acknowledged commits that the voters do not know of"
+	case w.Primary == "":
+		return list(w.Of) + " may have confirmed commits on a timeline that the record lacks"
+	}
+	return nameText(w.Primary) + " may have begun a timeline that the record lacks"
 }
 
 // closedSources names the closed standbys whose WAL the leader lacks, unless a vote is missing anyway.

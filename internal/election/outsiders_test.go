@@ -73,6 +73,7 @@ func TestAnOutsiderMayBeOnTheTimelineOfAVoterThatHasDiverged(t *testing.T) {
 
 	q.Setup.Unfetchable = true
 	require.Empty(t, Decide(q).Winner)
+	require.Contains(t, Decide(q).String(), "waits for barman; barman may have confirmed commits")
 
 	q.Candidate.Knowledge.Unbroken = true
 	require.Equal(t, "n2", Decide(q).Winner, "no other node was promoted since n2")
