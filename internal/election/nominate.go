@@ -65,7 +65,18 @@ func Nominate(v Vacancy) Nomination {
 	if later := v.Record.laterOn(v.Known); later != "" && n.Node != "" && v.Guard && v.Record.Synchronous() {
 		return v.wait(n, later, later+" has stored a later record than the CIB has") // the promotion would be refused, and count as a failure
 	}
-	return v.awaitLastPrimary(n)
+	return v.awaitLastPrimary(v.withInconsistentPrimary(n))
+}
+
+// withInconsistentPrimary returns n, with the reason for it if nobody leads and the record's node is not consistent, as after damage to its WAL.
+// A standby that has followed it may still come.
+func (v Vacancy) withInconsistentPrimary(n Nomination) Nomination {
+	o, node := n.Outcome, v.Record.Node
+	inconsistent := slices.ContainsFunc(v.Votes, func(vote Vote) bool { return sameName(vote.Node, node) && vote.Inconsistent })
+	if inconsistent && n.Node == "" && o.Leader == "" && len(o.Awaits)+len(o.Outside)+len(o.NeverPrimary) == 0 {
+		n.Reason = StatusWaits.Text("a node with the cluster's data: " + node + " was the primary, and is not consistent")
+	}
+	return n
 }
 
 // awaitLastPrimary returns n, unless the record's node has to be waited for.
