@@ -32,9 +32,8 @@ type exposure struct {
 	lastOutside    time.Duration   // when it last was no member of a partition with a quorum
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
-	abandonedAt    time.Duration   // when Pacemaker was killed there, until it is a member again; PostgreSQL may have run on
+	abandoned      bool            // Pacemaker was killed there, and is no member again yet; PostgreSQL may have run on
 	promotedAt     time.Duration   // when PostgreSQL was last told to promote
-	lastDown       time.Duration   // when Pacemaker last did not run there
 	runWasFull     time.Duration   // until when nothing could be written below /run
 
 	harms           int // faults of PostgreSQL, its storage or the whole node that last yet
@@ -47,7 +46,7 @@ type exposure struct {
 
 func newExposure(nodes int) exposure {
 	return exposure{
-		liedAt: never, abandonedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
+		liedAt: never, damagedAt: never, selfRestarted: never, harmEnded: never, runWasFull: never, haltedAt: never,
 		reachableSince: slices.Repeat([]time.Duration{never}, nodes), wentOnBlind: slices.Repeat([]time.Duration{never}, nodes),
 	}
 }
@@ -55,7 +54,7 @@ func newExposure(nodes int) exposure {
 func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
 		n := c.of(change.Node)
-		n.liedAt, n.abandonedAt = never, never
+		n.liedAt, n.abandoned = never, false
 	}
 	c.observeAll()
 }
@@ -76,13 +75,10 @@ func (c *cluster) observe(n *node) {
 	if !present || n.SystemDisk.Hung() { // a vote is stored before it is given
 		n.lastAway = now
 	}
-	if !member {
-		n.lastOutside = now
-	}
 	if member {
-		n.abandonedAt = never
-	} else if !c.pacemaker.IsUp(n.Node) {
-		n.lastDown = now
+		n.abandoned = false
+	} else {
+		n.lastOutside = now
 	}
 	if from := n.server.streamsFrom(); from != nil {
 		n.followedUnfenced = c.of(from).liedAt != never
@@ -122,32 +118,21 @@ func (c *cluster) noteKilled(p *machine.Process) {
 }
 
 // noteAbandoned is called before Pacemaker is killed on a node.
-func (c *cluster) noteAbandoned(n *node) {
-	if n.abandonedAt == never {
-		n.abandonedAt = c.world.Elapsed()
-	}
-}
+func (c *cluster) noteAbandoned(n *node) { n.abandoned = true }
 
 // noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node without any fencing.
-// It does so if it was killed there, and the other nodes have restarted since, and have seen only Corosync there.
+// Pacemaker fences only a node that it has seen join. One of which it has seen only Corosync, or whose return it has missed, is taken to be down.
+// A node that was shut down is no such case: there the agent has reported a stop.
 func (c *cluster) noteUnfenced(promoted *node) {
+	state := c.pacemaker.State(promoted.Node)
 	for _, n := range c.others(promoted) {
-		abandoned := n.abandonedAt != never && promoted.lastDown >= n.abandonedAt && n.server.writable()
-		if n.liedAt == never && (abandoned || c.isUnknownToDC(n)) {
+		shown, _ := state.Node(n.Name)
+		takenForDown := state.Quorum && !shown.Unclean && (!shown.Online || shown.Pending)
+		if n.liedAt == never && takenForDown && c.postgres.IsPrimary(n.Node) && (n.abandoned || c.pacemaker.IsUp(n.Node)) {
 			n.Notef("is not fenced")
 			n.liedAt = c.world.Elapsed()
 		}
 	}
-}
-
-// isUnknownToDC reports whether the DC was wrongly reported as fenced before a primary's promotion, and takes that node for one that is down.
-func (c *cluster) isUnknownToDC(primary *node) bool {
-	dc := c.pacemaker.DC()
-	if dc == nil || c.of(dc).liedAt == never || c.of(dc).liedAt > primary.promotedAt || !c.postgres.IsPrimary(primary.Node) {
-		return false
-	}
-	shown, _ := c.pacemaker.State(dc).Node(primary.Name)
-	return !shown.Online && !shown.Unclean
 }
 
 // giveUpAbsentWAL forgets the commits of which site promote says that they may be lost: only nodes that do not answer hold them.
