@@ -110,7 +110,7 @@ func (d doubt) unrecordedRules() (rules []Rule) {
 
 // suspects returns the absent nodes that may have been a primary under a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
-	found = absentCandidates(d.votes).Nodes()
+	found = slices.DeleteFunc(absentCandidates(d.votes).Nodes(), d.wasBlocked)
 	if d.record.SettledBy(d.unbroken) {
 		return found
 	}
@@ -123,6 +123,13 @@ func (d doubt) suspects() (found []string) {
 		}
 	}
 	return union(found)
+}
+
+// wasBlocked reports whether the unbroken voters that have stored no vote for a candidate settle the record. It was not promoted then: see
+// Record.BlockingNodes. An election among those voters alone would not doubt it either.
+func (d doubt) wasBlocked(candidate string) bool {
+	others := slices.DeleteFunc(slices.Clone(d.votes), func(v Vote) bool { return v.Knowledge.HasVotedFor(candidate) })
+	return d.record.SettledBy(unbroken(others, false))
 }
 
 // loosestRules returns the loosest rules that primary can have had while it waited for at least one standby.
