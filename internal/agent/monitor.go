@@ -22,7 +22,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()
 		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
-			a.Status.PublishVersionInProbe(ctx)
+			a.Status.PublishVersionAgain(ctx)
 		}
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()

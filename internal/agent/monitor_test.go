@@ -79,3 +79,15 @@ func TestWithRepairAProbePublishesTheVersion(t *testing.T) {
 		require.Equal(t, want, cluster.Attributes["b "+crm.VersionAttribute("pgsqld")])
 	}
 }
+
+// Failures may keep the instance stopped. The other nodes have it probed only if they see its version, which a restart of attrd loses.
+func TestAStopPublishesTheVersionForARepair(t *testing.T) {
+	for repair, want := range map[string]string{metadata.RepairRewind: "1.0", metadata.RepairOff: ""} {
+		a, cluster := agenttest.New(map[string]string{})
+		a.Program, a.Conf.Repair = "1.0", repair
+		a.Wire()
+		agenttest.NextAction(a, metadata.Stop, "stop_uname=b")
+		actionsOn(a.Parts).withdraw(t.Context())
+		require.Equal(t, want, cluster.Attributes["b "+crm.VersionAttribute("pgsqld")], repair)
+	}
+}

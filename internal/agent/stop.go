@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
 )
 
 // stop shuts the instance down and verifies that. It uses only the parameters that locate the instance, because a failed stop gets
@@ -70,6 +71,10 @@ func (a *agent) handOver(ctx context.Context) {
 
 // withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, and the unbroken streaming.
 func (a *agent) withdraw(ctx context.Context) {
+	defer a.Background.Wait()
+	if a.Conf.Repair != metadata.RepairOff { // failures may keep the instance stopped, and the other nodes have only their own version probed
+		a.Background.Go(func() { a.Status.PublishVersionAgain(ctx) })
+	}
 	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
 		if !a.Req.RestartsWithoutPrimary() {
 			a.Records.MarkBroken(ctx)

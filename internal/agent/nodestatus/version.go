@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
 )
 
 // PublishVersion writes this program's version into a private attribute, which causes no transition. `pgsqlms check` compares the
@@ -16,9 +17,9 @@ func (r *Reporter) PublishVersion(ctx context.Context) {
 	}
 }
 
-// PublishVersionInProbe is PublishVersion for a node on which no monitor may follow.
-func (r *Reporter) PublishVersionInProbe(ctx context.Context) {
-	if r.req.Probe() && r.req.Node() != "" {
+// PublishVersionAgain is PublishVersion for a probe or a stop, which no monitor may follow. A restart of attrd may have lost the attribute.
+func (r *Reporter) PublishVersionAgain(ctx context.Context) {
+	if (r.req.Probe() || r.req.Action == metadata.Stop) && r.req.Node() != "" {
 		r.publishVersion(ctx)
 	}
 }
