@@ -29,6 +29,7 @@ var attributes = []Attribute{
 	{"checkpoint-RESOURCE", "private node attribute", "a rejoin of that node asks the primary's agent for the first checkpoint on this timeline"},
 	{"repairing-RESOURCE", "private node attribute", "changes as long as the repair process lives; if it stands still, another node has this one probed"},
 	{"pgsqlms.command-CONSTRAINT", "cluster property, and private node attribute", "names the node of the command that has created that constraint; the agents remove both when that node is lost"},
+	{"switchover-target-RESOURCE", "node attribute, until the node's reboot", "the node is the target of `pgsqlms switchover`, whose constraint applies only while this is set"},
 	{"restart-RESOURCE", "private node attribute", "`pgsqlms restart` asks the agent there to restart the primary in place; gone within seconds"},
 	{"next-start-RESOURCE", "private node attribute", "what a restart of PostgreSQL there brings, and SQL does not tell: the version of newer binaries, new values of settings such as `max_connections`"},
 	{"misses-RESOURCE", "private node attribute", "monitors in a row without an answer, where `/run` cannot be written to"},

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/beevik/etree"
 )
 
 // MoveID returns the id of the constraint that `crm_resource --move` creates. There is one per resource, so a second move
@@ -17,19 +19,53 @@ func IsMove(id string) bool {
 	return strings.HasPrefix(id, "cli-prefer-") || strings.HasPrefix(id, "cli-ban-")
 }
 
-// MovePromoted asks Pacemaker to move the promoted role of a clone to a node, and does not wait for it. It creates the
-// location constraint named by MoveID, replacing any earlier one. The constraint expires after lifetime: the end is
-// computed with this node's clock, and checked with the DC's. version is Pacemaker's, as in State.Version.
-//
-// With a lifetime, crm_resource writes a rule and puts the role outside it, where Pacemaker ignores it
-// (generate_location_rule in pcmk_sched_location.c). The constraint therefore prefers the node for every role. Promotion
-// goes by the sum of both scores (add_sort_index_to_node_score in pcmk_sched_promotable.c), so the role moves anyway.
-func (c *Cluster) MovePromoted(ctx context.Context, clone, node, version string, lifetime time.Duration) error {
-	_, err := c.run(ctx, "crm_resource", MoveArguments(clone, node, version, lifetime)...)
+// TargetAttribute returns the name of the transient node attribute that marks the target of a switchover. Pacemaker deletes it when
+// the node leaves the cluster.
+func TargetAttribute(resource string) string { return "switchover-target-" + resource }
+
+// MarkTarget sets a node's TargetAttribute. It returns before the CIB has it.
+func (c *Cluster) MarkTarget(ctx context.Context, node, resource string) error {
+	_, err := c.run(ctx, "attrd_updater", "-n", TargetAttribute(resource), "-N", node, "--update=true")
 	return err
 }
 
-// MoveArguments returns the arguments that MovePromoted passes to crm_resource.
+// UnmarkTarget deletes a node's TargetAttribute. A missing one is not an error, and causes no transition.
+func (c *Cluster) UnmarkTarget(ctx context.Context, node, resource string) error {
+	_, err := c.run(ctx, "attrd_updater", "-n", TargetAttribute(resource), "-N", node, "-D")
+	if isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
+// MovePromoted asks Pacemaker to move the promoted role of a resource to a node, and does not wait for it. It creates the
+// location constraint named by MoveID, or updates an earlier one that has a lifetime. The constraint applies only while the node
+// has the TargetAttribute, and expires at until, by the DC's clock.
+//
+// Apart from that attribute it is what crm_resource writes for MoveArguments, with the ids that `crm_resource --clear` looks for.
+// The role is outside the rule, where Pacemaker 2.1.5 ignores it (generate_location_rule in pcmk_sched_location.c). The constraint
+// then prefers the node for every role. Promotion goes by the sum of both scores (add_sort_index_to_node_score in
+// pcmk_sched_promotable.c), so the role moves anyway.
+func (c *Cluster) MovePromoted(ctx context.Context, cib CIB, r Resource, node string, until time.Time) error {
+	doc, id := etree.NewDocument(), func(part string) string { return MoveID(part + "-" + r.Clone) }
+	location := addElement(&doc.Element, "rsc_location", "id", MoveID(r.Clone), "rsc", r.Clone, "role", cib.promotedRole())
+	rule := addElement(location, "rule", "id", id("rule"), "score", "INFINITY", "boolean-op", "and")
+	addElement(rule, "expression", "id", id("expr"), "attribute", "#uname", "operation", "eq", "value", node, "type", "string")
+	addElement(rule, "expression", "id", id("target"), "attribute", TargetAttribute(r.Name), "operation", "defined")
+	addElement(rule, "date_expression", "id", id("lifetime-end"), "operation", "lt", "end", until.UTC().Format("2006-01-02 15:04:05Z"))
+	return c.writeConstraint(ctx, doc, "--modify", "--allow-create")
+}
+
+// promotedRole returns the name of the promoted role that the CIB's schema allows. An upgrade of Pacemaker leaves the schema as it is.
+func (c CIB) promotedRole() string {
+	schema := parseFeatureSet(strings.TrimPrefix(attr(c.root, "validate-with"), "pacemaker-"))
+	if schema.atLeast(featureSet{3, 7}) {
+		return string(RolePromoted)
+	}
+	return "Master"
+}
+
+// MoveArguments returns the arguments with which crm_resource moves the promoted role. version is Pacemaker's, as in State.Version.
 func MoveArguments(clone, node, version string, lifetime time.Duration) []string {
 	role := "--promoted" // since 2.1.0
 	if before21(version) {

@@ -56,3 +56,29 @@ func TestRules(t *testing.T) {
 	require.Equal(t, []string{"s"}, c.OrderSets)
 	require.Equal(t, []Order{{ID: "o", First: "c", FirstAction: "start", Then: "g", ThenAction: "start", Symmetrical: true, Mandatory: true}}, c.Orders)
 }
+
+// Older agents and commands read the constraint by the same node and end.
+func TestAMoveAppliesOnlyToAMarkedTarget(t *testing.T) {
+	dir, until := t.TempDir(), time.Date(2130, 1, 2, 3, 4, 5, 0, time.UTC)
+	require.NoError(t, os.WriteFile(dir+"/cibadmin", []byte("#!/bin/sh\nprintf %s \"$6\" >\"$0.xml\"\n"), 0o700))
+	read := func(schema, constraint, attribute string) CIB {
+		cib, err := ParseCIB(`<cib validate-with="` + schema + `"><configuration><nodes><node id="2" uname="n2"/></nodes><resources>
+			<clone id="db-clone"><primitive id="db" type="pgsqlms"/></clone></resources><constraints>` + constraint + `</constraints></configuration>
+			<status><node_state id="2" uname="n2"><transient_attributes id="2"><instance_attributes id="s">
+			<nvpair id="a" name="` + attribute + `" value="true"/></instance_attributes></transient_attributes></node_state></status></cib>`)
+		require.NoError(t, err)
+		return cib
+	}
+	for schema, role := range map[string]string{"pacemaker-3.6": "Master", "pacemaker-3.10": "Promoted", "pacemaker-4.0": "Promoted"} {
+		cib := read(schema, "", "other")
+		r := cib.Resources[0]
+		require.NoError(t, New(dir, nil).MovePromoted(t.Context(), cib, r, "n2", until))
+		written, err := os.ReadFile(dir + "/cibadmin.xml")
+		require.NoError(t, err)
+		require.Contains(t, string(written), `role="`+role+`"`)
+		require.Empty(t, read(schema, string(written), "other").InEffect(State{Asked: time.Now()}, r))
+		found := read(schema, string(written), TargetAttribute("db")).InEffect(State{Asked: time.Now()}, r)
+		require.Len(t, found, 1)
+		require.True(t, CommandNote{Constraint: MoveID("db-clone"), On: "n2", Until: until}.Describes(found[0]))
+	}
+}

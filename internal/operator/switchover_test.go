@@ -30,8 +30,8 @@ type switchoverFixture struct {
 	m   *mover
 }
 
-// newSwitchoverFixture makes tools that serve files: now.mon and now.cib until crm_resource has been
-// called, then moved.mon and moved.cib; a delete goes back to now.cib.
+// newSwitchoverFixture makes tools that serve files: now.mon and now.cib until the constraint has been
+// created, then moved.mon and moved.cib; a delete goes back to now.cib.
 func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	t.Helper()
 	w := &switchoverFixture{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
@@ -45,10 +45,12 @@ func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	w.write("now.cib", cib)
 	w.write("moved.mon", switched(mon))
 	w.write("moved.cib", strings.Replace(switchedScores(cib), "</constraints>", moveConstraint+"</constraints>", 1))
-	w.tool("crm_resource", `touch "$d/moved" "$d/constraint"`)
+	w.write("create", `touch "$d/moved" "$d/constraint"`)
+	w.tool("attrd_updater", "")
 	w.tool("crm_mon", `if [ -e "$d/moved" ]; then cat "$d/moved.mon"; else cat "$d/now.mon"; fi`)
 	w.tool("crm_node", "echo n1")
 	w.tool("cibadmin", `case "$1" in
+--modify) . "$d/create";;
 --delete) [ -e "$d/stuck" ] && { rm "$d/stuck"; echo no >&2; exit 1; }; rm -f "$d/constraint";;
 *) if [ -e "$d/constraint" ]; then cat "$d/moved.cib"; else cat "$d/now.cib"; fi;;
 esac`)
@@ -103,7 +105,8 @@ func (w *switchoverFixture) requireConstraintRemoved() {
 	require.True(w.t, w.m.v.Cleared)
 	require.Contains(w.t, w.calls(), "cibadmin --delete --xpath //constraints/rsc_location[@id='cli-prefer-pgsqld-clone' and "+
 		"(@node='n2' or rule/expression[@attribute='#uname' and @operation='eq' and @value='n2'])]\n")
-	require.Equal(w.t, 1, strings.Count(w.calls(), "crm_resource"), w.calls())
+	require.Equal(w.t, 1, strings.Count(w.calls(), "cibadmin --modify"), w.calls())
+	require.Contains(w.t, w.calls(), "attrd_updater -n switchover-target-pgsqld -N n2 -D\n")
 }
 
 // switched exchanges n1 and n2 in crm_mon's output, which also puts the virtual IP on n2.
@@ -123,13 +126,34 @@ func exchange(text, a, b string) string {
 	return before + strings.NewReplacer(a, b, b, a).Replace(resources)
 }
 
+const markCall = "attrd_updater -n switchover-target-pgsqld -N n2 --update=true\n"
+
+func TestSwitchoverNeedsTheMarkOfItsTarget(t *testing.T) {
+	w := newSwitchoverFixture(t)
+	w.tool("attrd_updater", "echo 'not connected' >&2; exit 102")
+	_, err := w.m.execute(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, outcomeRefused, w.m.v.Outcome)
+	require.NoFileExists(t, filepath.Join(w.dir, "moved"))
+}
+
+func TestSwitchoverRenewsTheMarkUntilTheDemotion(t *testing.T) {
+	w := newSwitchoverFixture(t)
+	w.m.renewMark(t.Context())
+	w.m.renewMark(t.Context())
+	require.Equal(t, markCall, w.calls(), "not at each poll")
+	w.m.marked, w.m.progress.demoted = time.Time{}, true
+	w.m.renewMark(t.Context())
+	require.Equal(t, markCall, w.calls())
+}
+
 func TestSwitchoverDone(t *testing.T) {
 	w := newSwitchoverFixture(t)
 	code, err := w.m.execute(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ExitWell, code, w.out.String())
 	require.Equal(t, outcomeDone, w.m.v.Outcome)
-	require.Contains(t, w.calls(), "crm_resource --move --resource pgsqld-clone --promoted --node n2 --lifetime PT1080S\n")
+	require.Contains(t, w.calls(), markCall+`cibadmin --modify --allow-create --scope constraints --xml-text <rsc_location id="cli-prefer-pgsqld-clone"`)
 	for _, line := range []string{"n1 is demoted", "n2 is promoted", "pgsql-vip is started on n2", "the constraint is removed", "n2 is the primary now"} {
 		require.Contains(t, w.out.String(), line)
 	}
@@ -492,9 +516,9 @@ func TestSwitchoverRemovesItsConstraint(t *testing.T) {
 			w.requireConstraintRemoved()
 		}
 	})
-	t.Run("after a signal before crm_resource has ended", func(t *testing.T) {
+	t.Run("after a signal before cibadmin has ended", func(t *testing.T) {
 		w := newSwitchoverFixture(t)
-		w.tool("crm_resource", `sleep 0.3; touch "$d/moved" "$d/constraint"`)
+		w.write("create", `sleep 0.3; touch "$d/moved" "$d/constraint"`)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(100*time.Millisecond, cancel)
 		_, err := w.m.execute(ctx)
@@ -511,13 +535,13 @@ func TestSwitchoverRemovesItsConstraint(t *testing.T) {
 		require.Equal(t, outcomeTimeout, w.m.v.Outcome)
 		w.requireConstraintRemoved()
 	})
-	t.Run("when crm_resource fails and has made it", func(t *testing.T) {
+	t.Run("when cibadmin fails and has made it", func(t *testing.T) {
 		w := newSwitchoverFixture(t)
-		w.tool("crm_resource", `touch "$d/constraint"; echo 'timed out' >&2; exit 124`)
+		w.write("create", `touch "$d/constraint"; echo 'timed out' >&2; exit 124`)
 		code, err := w.m.execute(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, ExitUnknown, code)
-		require.Contains(t, w.out.String(), "no switchover took place: crm_resource ended with exit code 124: timed out")
+		require.Contains(t, w.out.String(), "no switchover took place: cibadmin ended with exit code 124: timed out")
 		w.requireConstraintRemoved()
 	})
 	t.Run("when it does not succeed at once", func(t *testing.T) {

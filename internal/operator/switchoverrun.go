@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/survey"
@@ -16,6 +17,7 @@ import (
 const (
 	probeInterval = 200 * time.Millisecond // between two queries of PostgreSQL
 	quietWait     = 2 * time.Second        // how long Pacemaker must be idle after the constraint is removed; it reacts within a second
+	markInterval  = 2 * time.Second        // between two renewals of the target's attribute
 	noteMargin    = 2 * time.Minute        // from the note of the constraint to its creation, at most
 )
 
@@ -26,6 +28,7 @@ type mover struct {
 	found    survey.Survey
 	v        switchoverView
 	moved    time.Time // when the target was first seen with the role, and with the best score
+	marked   time.Time // when the target's attribute was last set
 	progress progress
 	keeper   *keeperProcess // nil for none
 
@@ -46,16 +49,46 @@ func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView)
 func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()
-	// The pools are paused afterwards, so that they do not wait for the note. crm_resource counts the lifetime from its own start.
-	until := m.c.now().Add(m.v.lifetime + noteMargin + slowness(ctx, noteAnswers+creationAnswers))
+	// The pools are paused afterwards, so that they do not wait for the note. The lifetime counts from the creation of the constraint.
+	until := m.c.now().Add(m.v.lifetime + noteMargin + slowness(ctx, noteAnswers+markAnswers+creationAnswers))
 	forget := m.noteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Until: until})
 	defer forget()
-	if err := m.pausePools(ctx); err != nil {
+	defer m.unmarkTarget(ctx)
+	err := m.markTarget(ctx)
+	if err == nil {
+		err = m.pausePools(ctx)
+	}
+	if err != nil {
 		m.v.Refused, m.v.Reason = true, err.Error()
 		return m.v.end(m.c, outcomeRefused)
 	}
 	m.move(ctx)
 	return m.finish()
+}
+
+// markAnswers is how many answers of Pacemaker markTarget waits for.
+const markAnswers = 1
+
+// markTarget sets the attribute without which the constraint does nothing.
+func (m *mover) markTarget(ctx context.Context) error {
+	ctx, cancel := command.WithTimeout(ctx, constraintWait)
+	defer cancel()
+	m.marked = m.c.now()
+	return m.crm.MarkTarget(ctx, m.v.Target, m.found.Resource.Name)
+}
+
+// renewMark sets the attribute again until the demotion. It is lost if attrd restarts, and the primary deletes it if the target has
+// been disconnected for a moment.
+func (m *mover) renewMark(ctx context.Context) {
+	if !m.progress.demoted && m.c.now().Sub(m.marked) >= markInterval {
+		_ = m.markTarget(ctx) // the next renewal tries again
+	}
+}
+
+func (m *mover) unmarkTarget(ctx context.Context) {
+	ctx, cancel := command.WithTimeout(context.WithoutCancel(ctx), removalWait)
+	defer cancel()
+	_ = m.crm.UnmarkTarget(ctx, m.v.Target, m.found.Resource.Name) // it does nothing without the constraint
 }
 
 // move creates the constraint, waits for the result, and removes the constraint. It is removed on every path, even after ctx
@@ -68,7 +101,7 @@ func (m *mover) move(ctx context.Context) {
 
 	constraint := &activeConstraint{constraint: crm.MoveID(m.found.Resource.Clone), remove: m.removeOnce, byHand: m.v.clearByHand()}
 	err := m.c.createConstraint(ctx, constraint, func(ctx context.Context) error {
-		return m.crm.MovePromoted(ctx, m.found.Resource.Clone, m.v.Target, m.found.State.Version, m.v.lifetime)
+		return m.crm.MovePromoted(ctx, m.found.CIB, m.found.Resource, m.v.Target, m.c.now().Add(m.v.lifetime))
 	})
 	if err != nil {
 		m.v.Outcome, m.v.Reason = outcomeFailed, console.FirstLine(err)
@@ -107,6 +140,7 @@ func (m *mover) awaitOutcome(ctx context.Context) (o outcome, reason string) {
 			return err, nil
 		}
 		if o, reason = m.outcomeOf(ctx, state); o == proceed {
+			m.renewMark(ctx)
 			return errNotYet, nil
 		}
 		return nil, nil

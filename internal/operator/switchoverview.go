@@ -63,7 +63,7 @@ func (v switchoverView) planText(s console.Style) string {
 		return b.String()
 	}
 	s.Steps(&b, v.Steps)
-	fmt.Fprintf(&b, "  with: %s\n  waits at most %s\n", console.Clean(v.Command), console.Duration(v.Bound))
+	fmt.Fprintf(&b, "  like: %s\n  waits at most %s\n", console.Clean(v.Command), console.Duration(v.Bound))
 	return b.String()
 }
 

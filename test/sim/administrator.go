@@ -192,23 +192,24 @@ func (i *injection) await(done func() bool, then func()) {
 }
 
 // constrain plays a command that creates a constraint and removes it when done. It ends with the node on which it was typed, and
-// leaves the constraint to the agents then.
-func (i *injection) constrain(note crm.CommandNote, create func(on *machine.Node) bool, done func() bool) bool {
-	on := i.console()
+// leaves the constraint to the agents then. end is told which of the two has happened.
+func (i *injection) constrain(note crm.CommandNote, on *machine.Node, create func() bool, done func() bool, end func(lost bool)) bool {
 	boots := on.Boots()
 	note.Node = on.Name
-	if !i.pacemaker.SetPrivate(on, on, note.Name(), note.String()) || !i.pacemaker.SetProperty(on, note.Name(), note.String()) || !create(on) {
+	if !i.pacemaker.SetPrivate(on, on, note.Name(), note.String()) || !i.pacemaker.SetProperty(on, note.Name(), note.String()) || !create() {
 		return false
 	}
 	lost := func() bool { return !on.On() || on.Boots() != boots }
 	i.await(func() bool { return lost() || done() }, func() {
 		if lost() {
+			end(true)
 			return
 		}
 		on.After(0, func() { // not while it is frozen
 			i.pacemaker.Unban(on, note.Constraint)
 			i.pacemaker.SetProperty(on, note.Name(), "")
 			i.pacemaker.SetPrivate(on, on, note.Name(), "")
+			end(false)
 		})
 	})
 	return true
@@ -224,8 +225,24 @@ func switchover(i *injection) func() {
 	if to.server.streamsFrom() != from.Node || i.isDelayed(to) {
 		return nil
 	}
-	move := func(on *machine.Node) bool { return i.pacemaker.Move(on, to.Node, 0) }
-	if i.constrain(crm.CommandNote{Constraint: crm.MoveID(i.clone), On: to.Name}, move, func() bool { return i.primary() == to && i.pacemaker.Idle() }) {
+	on := i.console()
+	if i.fault.With != "" {
+		i.lastTarget = i.find(i.fault.With)
+		on = i.lastTarget.Node
+	}
+	note := crm.CommandNote{Constraint: crm.MoveID(i.clone), On: to.Name, Until: on.Now().Add(moveLifetime)}
+	create := func() bool {
+		return i.pacemaker.SetTarget(on, to.Node, "true") && i.pacemaker.MoveToTarget(on, to.Node, note.Until)
+	}
+	end := func(lost bool) {
+		if lost {
+			i.move.lostAt = i.world.Elapsed()
+		} else {
+			i.pacemaker.SetTarget(on, to.Node, "")
+		}
+	}
+	if i.constrain(note, on, create, func() bool { return i.primary() == to && i.pacemaker.Idle() }, end) {
+		i.move = move{to: to, toBoots: to.Boots()}
 		from.askedToHandOver = true
 		to.Notef("is the target")
 	}
@@ -272,9 +289,10 @@ func restart(i *injection) func() {
 		})
 		return nil
 	}
-	note := crm.CommandNote{Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: i.console().Now().Add(2 * commandWait)}
-	ban := func(on *machine.Node) bool { return i.pacemaker.Ban(on, note.Constraint, n.Node, note.Until) }
-	i.constrain(note, ban, func() bool { return !n.server.running() && i.pacemaker.Idle() })
+	on := i.console()
+	note := crm.CommandNote{Constraint: crm.RestartBanID(i.clone, n.Name), On: n.Name, Until: on.Now().Add(2 * commandWait)}
+	ban := func() bool { return i.pacemaker.Ban(on, note.Constraint, n.Node, note.Until) }
+	i.constrain(note, on, ban, func() bool { return !n.server.running() && i.pacemaker.Idle() }, func(bool) {})
 	return nil
 }
 

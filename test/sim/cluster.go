@@ -45,6 +45,7 @@ type cluster struct {
 	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
 	progress            progress
 	comeback            comeback
+	move                move
 	lastRecord          *parsedRecord
 	lastTarget          *node
 	lastFault           time.Duration
@@ -158,7 +159,7 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 	if s.NoQuorumFreeze {
 		config.NoQuorumPolicy = crm.NoQuorumFreeze
 	}
-	config.Run, config.Finished = c.runAction, c.checkAction
+	config.Run, config.Finished, config.Moves = c.runAction, c.checkAction, c.checkMove
 	config.AddressChanged = func(n *machine.Node, _ bool) { c.of(n).addressSince = c.world.Elapsed() }
 	reboots := c.world.Rand("reboots")
 	config.PowerCycle = func(n *machine.Node) { c.fence(c.of(n), reboots.Between(3*time.Second, 20*time.Second)) }

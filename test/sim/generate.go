@@ -32,6 +32,7 @@ func NewPlan(seed uint64) Plan {
 	siteAt := machine.NewRand(seed, "site").IntN(8 * episodes) // so one seed in eight has it
 	disks := machine.NewRand(seed, "disks")
 	lossy := machine.Pick(disks, 0, 0, 0, 0.4) // the share of the episodes that follow the loss of a disk
+	commands := machine.NewRand(seed, "lost commands")
 	for episode := range episodes {
 		if disks.Chance(lossy) {
 			g.addDiskEpisode()
@@ -39,6 +40,7 @@ func NewPlan(seed uint64) Plan {
 		if episode == siteAt {
 			g.addSiteEpisodes()
 		}
+		g.addLostSwitchover(commands)
 		g.addLossAfterRewind(closed)
 		g.addEpisode()
 	}
@@ -54,7 +56,9 @@ func (g *generator) planForInit(r *machine.Rand) Plan {
 	g.chooseHabits()
 	g.chooseKinds()
 	closed := g.drawClosed()
+	commands := machine.NewRand(g.plan.Seed, "lost commands")
 	for range 4 + g.IntN(8) {
+		g.addLostSwitchover(commands)
 		g.addLossAfterRewind(closed)
 		machine.Pick(g.Rand, g.addDoubleLoss, g.addLossDuringRepair, g.addEpisode, g.addEpisode, g.addEpisode)()
 	}

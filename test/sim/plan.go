@@ -25,6 +25,7 @@ type Fault struct {
 	// From is the moment from which For counts. So faults overlap, and end at moments that matter.
 	From Moment `json:",omitempty"`
 	// With is a node that a partition leaves on the target's side, as the only one. Without it, Choice decides.
+	// For a switchover it is the node on which the command runs, by default the DC.
 	With Target `json:",omitempty"`
 	// Choice decides all else, such as which standby is meant, or in which order nodes boot.
 	Choice uint64

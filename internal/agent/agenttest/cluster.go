@@ -51,6 +51,13 @@ func (f *FakeCluster) DeleteLocation(_ context.Context, id string) error {
 	return f.Failing
 }
 
+func (f *FakeCluster) UnmarkTarget(_ context.Context, node, resource string) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	delete(f.Attributes, node+" "+crm.TargetAttribute(resource))
+	return f.Failing
+}
+
 func (f *FakeCluster) DeleteCommandNote(_ context.Context, n crm.CommandNote) error {
 	delete(f.Configuration.Properties, n.Name())
 	return f.Failing

@@ -43,13 +43,18 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	return failed
 }
 
-// end removes a command's constraint, and then its note.
+// end removes a command's constraint, the attribute of a switchover's target, and then the note.
 func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) error {
 	if hasConstraint {
 		if err := f.crm.DeleteLocation(ctx, note.Constraint); err != nil {
 			return err
 		}
 		f.log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
+	}
+	if crm.IsMove(note.Constraint) {
+		if err := f.crm.UnmarkTarget(ctx, note.On, f.req.Instance); err != nil {
+			return err
+		}
 	}
 	return f.crm.DeleteCommandNote(ctx, note)
 }

@@ -22,6 +22,7 @@ type Cluster interface {
 	State(ctx context.Context) (crm.State, error)
 	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)
 	DeletePrivate(ctx context.Context, node, name string) error
+	UnmarkTarget(ctx context.Context, node, resource string) error
 	DeleteLocation(ctx context.Context, id string) error
 	DeleteCommandNote(ctx context.Context, n crm.CommandNote) error
 	Probe(ctx context.Context, resource, node string) error

@@ -56,6 +56,7 @@ func (w *world) move() crm.CommandNote {
 	until := w.now.Add(10 * time.Minute).Truncate(time.Second)
 	note := crm.CommandNote{Constraint: crm.MoveID("db"), Node: "a", On: "c", Until: until}
 	w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(), note.String()
+	w.cluster.Attributes["c "+crm.TargetAttribute("pgsqld")] = "true"
 	w.cluster.Configuration.Locations = []crm.Location{{ID: note.Constraint, Node: "c", Until: until.Add(-time.Minute)}}
 	return note
 }
@@ -84,6 +85,7 @@ func TestACommandsConstraintEndsWithItsNode(t *testing.T) {
 		w.monitors(11 * time.Second)
 		assert.Equal(t, c.constraint, len(w.cluster.Configuration.Locations) == 1, name)
 		assert.Equal(t, c.noted, len(w.cluster.Configuration.CommandNotes()) == 1, name)
+		assert.Equal(t, c.noted, w.cluster.Attributes["c "+crm.TargetAttribute("pgsqld")] != "", name)
 	}
 }
 

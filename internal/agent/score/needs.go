@@ -15,6 +15,7 @@ type Cluster interface {
 	Members(ctx context.Context) ([]string, error)
 	Scores(ctx context.Context, resource string, nodes []string) (scores map[string]int, err error)
 	SetScore(ctx context.Context, node, resource string, score int) error
+	UnmarkTarget(ctx context.Context, node, resource string) error
 	RefreshAttributes(ctx context.Context) error
 	StoredScore(ctx context.Context, node, resource string) (score int, ok bool, err error)
 }

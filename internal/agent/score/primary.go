@@ -32,6 +32,7 @@ func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wa
 	}
 	failpoint.Hit("monitor-scores")
 	wanted := k.keepOrder(&m, election.Scores(k.input(self, status, m, h)))
+	k.unmarkReturning(ctx, self, m.Scores, wanted)
 	err = k.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {

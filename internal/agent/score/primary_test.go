@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -77,4 +78,17 @@ func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) { m.Promoted = ago(30) })
 	assert.True(t, a.Scores.VerifyDue(ago(25)))
 	assert.False(t, a.Scores.VerifyDue(ago(5)))
+}
+
+func TestASwitchoverEndsBeforeItsTargetIsPromotableAgain(t *testing.T) {
+	lsn, mark := wal.LSN(1<<24), "c "+crm.TargetAttribute("pgsqld")
+	status := pg.Status{Standbys: []pg.Standby{{ApplicationName: "c", State: "streaming", Sent: &lsn, Write: &lsn}}}
+	for before, stays := range map[int]bool{election.ScoreBanned: false, election.ScoreNotConnected: false, 990: true, election.ScoreBest: true} {
+		a, cluster := agenttest.New(nil)
+		cluster.ScoreOf, cluster.Attributes[mark] = map[string]int{"b": election.ScorePrimary, "c": before}, "true"
+		_, err := a.Scores.Update(t.Context(), "b", status, wal.History{Timeline: 1})
+		assert.NoError(t, err)
+		assert.Equal(t, election.ScoreBest, cluster.ScoreOf["c"], before)
+		assert.Equal(t, stays, cluster.Attributes[mark] != "", before)
+	}
 }

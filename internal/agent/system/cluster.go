@@ -24,6 +24,7 @@ type Cluster interface {
 	AllowPromotion(ctx context.Context, clone, node string) error
 	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
 	LetCrashedStart(ctx context.Context, clone, node string) error
+	UnmarkTarget(ctx context.Context, node, resource string) error
 	DeleteLocation(ctx context.Context, id string) error
 	DeleteCommandNote(ctx context.Context, n crm.CommandNote) error
 	MayHavePermanentScores(ctx context.Context, resource string) bool

@@ -70,13 +70,24 @@ func (c *Cluster) SetMaintenance(on *machine.Node, maintenance bool) bool {
 	return c.configure(on, "maintenance mode", func(conf *configuration) bool { return set(&conf.maintenance, maintenance) })
 }
 
-// Move moves the promoted role as crm.Cluster.MovePromoted does. With a lifetime the constraint holds for any role.
+// Move moves the promoted role as crm_resource --move does. With a lifetime the constraint holds for any role.
 func (c *Cluster) Move(on, target *machine.Node, lifetime time.Duration) bool {
 	l := scheduler.Location{ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity, Promoted: lifetime == 0}
 	if lifetime > 0 {
 		l.Until = on.Now().Add(lifetime).Truncate(time.Second).UTC()
 	}
 	return c.configure(on, "move to "+target.Name, setLocation(l))
+}
+
+// MoveToTarget is crm.Cluster.MovePromoted.
+func (c *Cluster) MoveToTarget(on, target *machine.Node, until time.Time) bool {
+	l := scheduler.Location{ID: crm.MoveID(c.config.Clone), Node: target.Name, Score: crm.Infinity, Until: until.Truncate(time.Second).UTC(), IfTarget: true}
+	return c.configure(on, "move to "+target.Name, setLocation(l))
+}
+
+// SetTarget sets a node's crm.TargetAttribute, or deletes it if the value is empty.
+func (c *Cluster) SetTarget(on, target *machine.Node, value string) bool {
+	return c.setAttribute(on, update{node: c.nodes[target.Index], name: crm.TargetAttribute(c.config.Resource), text: value})
 }
 
 // ClearMove removes the constraint of Move.

@@ -89,6 +89,10 @@ func (t tools) SetScore(ctx context.Context, node, resource string, score int) e
 	return t.update(ctx, "SetScore", node, update{name: crm.ScoreAttribute(resource), text: strconv.Itoa(score)})
 }
 
+func (t tools) UnmarkTarget(ctx context.Context, node, resource string) error {
+	return t.update(ctx, "UnmarkTarget", node, update{name: crm.TargetAttribute(resource)})
+}
+
 func (t tools) SetStatus(ctx context.Context, node, resource, text string) error {
 	return t.update(ctx, "SetStatus", node, update{name: crm.StatusAttribute(resource), text: text[:min(len(text), maxStatus)]})
 }

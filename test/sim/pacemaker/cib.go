@@ -204,7 +204,7 @@ func (d *daemons) input() scheduler.Input {
 		s := &d.cib.nodes[i]
 		n := scheduler.Node{Name: c.nodes[i].Name, Membership: s.Membership, Standby: d.cib.standby[i], History: s.history}
 		n.Score, n.HasScore = parseScore(s.attributes[crm.ScoreAttribute(c.config.Resource)])
-		n.FailCount = s.failCount()
+		n.FailCount, n.Target = s.failCount(), s.attributes[crm.TargetAttribute(c.config.Resource)] != ""
 		in.Nodes = append(in.Nodes, n)
 	}
 	return in

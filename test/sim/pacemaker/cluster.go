@@ -34,6 +34,8 @@ type Config struct {
 	PowerCycle     func(*machine.Node)
 	AddressChanged func(n *machine.Node, has bool)
 	Finished       func(Result)
+	// Moves is called for a transition that demotes a node only because of the constraint of Move.
+	Moves func(from *machine.Node)
 }
 
 // OnSchedule, if set, sees each input of the scheduler in any cluster of this process. Package crosscheck samples them that way from

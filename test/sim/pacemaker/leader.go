@@ -166,11 +166,36 @@ func (l *leader) schedule() {
 	if OnSchedule != nil {
 		OnSchedule(in)
 	}
+	l.reportMove(in)
 	l.wanted = false
 	l.recheck.Stop()
 	l.recheck = l.after(untilRecheck(&in), func() { l.abort("it is time to recheck") })
 	l.transition = newTransition(l, l.withReloads(&in, scheduler.Schedule(in)))
 	l.transition.advance()
+}
+
+// reportMove compares the transition with the one that there would be without the constraint of Move.
+func (l *leader) reportMove(in scheduler.Input) {
+	config := &l.cluster.config
+	isMove := func(c scheduler.Location) bool { return c.ID == crm.MoveID(config.Clone) }
+	if config.Moves == nil || !slices.ContainsFunc(in.Locations, isMove) {
+		return
+	}
+	with := demoted(in)
+	in.Locations = slices.DeleteFunc(slices.Clone(in.Locations), isMove)
+	if with != "" && demoted(in) == "" {
+		config.Moves(l.World.Node(with))
+	}
+}
+
+// demoted returns a node that the transition demotes, or "".
+func demoted(in scheduler.Input) string {
+	for _, a := range scheduler.Schedule(in).Actions {
+		if a.Task == scheduler.Demote {
+			return a.Node
+		}
+	}
+	return ""
 }
 
 // untilRecheck returns the time until the first constraint expires, or cluster-recheck-interval (pe__update_recheck_time).

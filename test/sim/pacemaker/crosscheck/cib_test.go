@@ -101,6 +101,9 @@ func (c *cib) constraints() {
 		end := time.Now().UTC().AddDate(0, 0, l.Until.Compare(c.Now))
 		c.printf(`<rsc_location id=%q rsc=%q><rule id="%[1]s-rule" score="%[3]d" boolean-op="and"%s>`, l.ID, config.Clone, l.Score, role)
 		c.printf(`<expression id="%s-node" attribute="#uname" operation="eq" value=%q/>`, l.ID, l.Node)
+		if l.IfTarget {
+			c.printf(`<expression id="%s-target" attribute=%q operation="defined"/>`, l.ID, crm.TargetAttribute(config.Resource))
+		}
 		c.printf(`<date_expression id="%s-end" operation="lt" end="%sZ"/></rule></rsc_location>`, l.ID, end.Format(time.DateTime))
 	}
 	c.printf(`</constraints>`)
@@ -114,6 +117,9 @@ func (c *cib) nodeState(n scheduler.Node) {
 	attributes := []string{"fail-count-" + config.Resource + "#monitor_0", fmt.Sprint(n.FailCount), "shutdown", word(n.Shutdown, "1", "0")}
 	if n.HasScore {
 		attributes = append(attributes, crm.ScoreAttribute(config.Resource), fmt.Sprint(n.Score))
+	}
+	if n.Target {
+		attributes = append(attributes, crm.TargetAttribute(config.Resource), "true")
 	}
 	c.printf(`<transient_attributes id=%q>`, n.Name[1:])
 	c.set("instance_attributes", "status-"+n.Name, attributes...)

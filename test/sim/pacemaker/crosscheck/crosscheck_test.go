@@ -186,7 +186,7 @@ func describe(in scheduler.Input) string {
 	for _, n := range scheduler.Status(&in) {
 		b.WriteString(n.Name)
 		flags := map[string]bool{
-			"offline": !n.Online, "unclean": n.Unclean, "pending": n.Pending, "standby": n.Standby, "shutdown": n.Shutdown,
+			"offline": !n.Online, "unclean": n.Unclean, "pending": n.Pending, "standby": n.Standby, "shutdown": n.Shutdown, "target": n.Target,
 			fmt.Sprint("score=", n.Score): n.HasScore, fmt.Sprint("failures=", n.FailCount): n.FailCount > 0,
 		}
 		maps.DeleteFunc(flags, func(_ string, set bool) bool { return !set })

@@ -54,6 +54,7 @@ type Node struct {
 	Standby   bool
 	Score     int // the promotion score
 	HasScore  bool
+	Target    bool       // it has crm.TargetAttribute
 	FailCount int        // of the clone, in all operations
 	History   [2]History // by Resource
 }
@@ -75,6 +76,7 @@ type Location struct {
 	Score    int
 	Promoted bool      // it is for the promoted role only
 	Until    time.Time // zero for a constraint without a rule
+	IfTarget bool      // its rule needs crm.TargetAttribute
 	Unprobed bool      // resource-discovery=never
 }
 

@@ -72,7 +72,7 @@ func (p *plan) cloneWeight(n *NodeStatus) int {
 
 func (p *plan) locationScore(n *NodeStatus, promoted bool) (sum int) {
 	for _, l := range p.Locations {
-		if l.Node == n.Name && l.Promoted == promoted && l.InEffect(p.Now) {
+		if l.Node == n.Name && l.Promoted == promoted && l.InEffect(p.Now) && (n.Target || !l.IfTarget) {
 			sum = addScores(sum, l.Score)
 		}
 	}

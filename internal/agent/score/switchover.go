@@ -1,0 +1,38 @@
+package score
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/timing"
+)
+
+// This file ends a switchover whose target has dropped out, by deleting crm.TargetAttribute. The command may be lost, and its
+// constraint would demote the next primary as soon as the target runs and has a score that is not negative.
+
+// UnmarkSelf ends a switchover to this node, whose instance is being started. It may have kept its score.
+func (k *Keeper) UnmarkSelf(ctx context.Context) {
+	if k.req.Node() == "" {
+		return
+	}
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	k.unmark(ctx, k.req.Node())
+}
+
+// unmarkReturning ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the two changes.
+func (k *Keeper) unmarkReturning(ctx context.Context, self string, have, want map[string]int) {
+	ctx, cancel := timing.Part(ctx, 0.5) // a failover needs the scores in any case
+	defer cancel()
+	k.unmark(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(node string) bool {
+		return node == self || want[node] < 0 || currentOf(have, node).atLeast(0)
+	})...)
+}
+
+func (k *Keeper) unmark(ctx context.Context, nodes ...string) {
+	if err := parallel.Each(nodes, func(node string) error { return k.crm.UnmarkTarget(ctx, node, k.req.Instance) }); err != nil {
+		k.log.Infof("the constraint of an earlier switchover may still apply: %v", err)
+	}
+}
