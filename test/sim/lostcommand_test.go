@@ -10,7 +10,7 @@ import (
 
 func TestALostSwitchoverDemotesNoLaterPrimary(t *testing.T) {
 	for name, seeds := range map[string][]uint64{
-		"the target reboots":                           {10, 12, 38},
+		"the target reboots":                           {8, 16, 31},
 		"it loses the election, and streams again":     {6, 18, 77},
 		"it loses the election, and keeps a low score": {150, 303},
 	} {
