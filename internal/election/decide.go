@@ -241,6 +241,7 @@ func (c *tally) awaitVotes(o *Outcome, outsiders []string) {
 	}
 	if len(o.Awaits) == 0 {
 		c.awaitUnrecorded(o, counted)
+		c.awaitSecondVote(o)
 	}
 }
 

@@ -99,6 +99,8 @@ func (w Wait) doubtText() string {
 	switch {
 	case w.Doubt == LaterRecord:
 		return list(w.Of) + " has stored a later record than the CIB has"
+	case w.Doubt == LaterRule && w.Rule.Primary == "":
+		return "the other nodes may have held an election"
 	case w.Doubt == LaterRule:
 		return nameText(w.Rule.Primary) + " may have acknowledged commits that the voters do not know of"
 	case w.Primary == "":

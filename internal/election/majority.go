@@ -36,6 +36,27 @@ func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
 	return size > 0 && size == len(s.Nodes) && s.WithoutData == 0 && 2*len(counted) > size
 }
 
+// awaitSecondVote keeps the record's primary from being elected by its own vote if it has only proposed to go on alone. The other nodes
+// may not know of that, and could hold an election by the record from before. With no voter in common, either record could then win.
+func (c *tally) awaitSecondVote(o *Outcome) {
+	r := c.q.Record
+	if r.Majority == 0 || !r.Alone() || len(c.voters) != 1 {
+		return
+	}
+	if k := c.voters[0].Knowledge; k != nil && !k.Unbroken && k.Version.Before(r.Version()) {
+		o.Awaits = append(o.Awaits, Wait{Of: o.doubt.absent, Short: 1, Doubt: LaterRule})
+	}
+}
+
+// AfterSeeingAs is AfterSeeing for the given node. It does not store its own proposal to go on alone, so that its votes show that it has
+// not acted on that: a primary stores the record before it empties its list.
+func (s Stored) AfterSeeingAs(node string, r Record) Stored {
+	if sameName(r.Node, node) && r.Majority > 0 && r.Alone() && s.Record.SamePromotion(&r) && !s.Record.Alone() {
+		return s
+	}
+	return s.AfterSeeing(r)
+}
+
 // ConfirmedBy is Confirmed for a standby. It counts only if the primary does: an older agent may leave the record as it is.
 func (s Stored) ConfirmedBy(primary Knowledge) Stored {
 	s = s.Confirmed()

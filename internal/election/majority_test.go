@@ -36,6 +36,34 @@ func TestAMajorityRulesOutAPrimaryThatWasAlone(t *testing.T) {
 	}
 }
 
+// The record says that n1 is alone. n3 is absent.
+func TestOnlyAPrimaryThatHasGoneOnAloneIsElectedByItsOwnVote(t *testing.T) {
+	for name, c := range map[string]struct {
+		stored        string
+		n2Votes, wins bool
+	}{
+		"it has gone on alone":    {"5.2", false, true},
+		"it has only proposed to": {"5.1", false, false},
+		"it has a second vote":    {"5.1", true, true},
+		"it was never away":       {"5.1 unbroken=yes", false, true},
+	} {
+		q := Question{Guard: true, Setup: Setup{SyncMode: Prefer, Nodes: names("n1", "n2", "n3")}}
+		q.Record = recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n1 majority=3")
+		var err error
+		q.Candidate, err = ParseBallot("n1", "serial=5 timeline=1 lsn=0/100 for=n1:1 stored="+c.stored)
+		require.NoError(t, err)
+		if c.n2Votes {
+			n2, err := ParseBallot("n2", "serial=5 timeline=1 lsn=0/100 for=n1:1 stored=5.2")
+			require.NoError(t, err)
+			q.Others = []Vote{n2}
+		}
+		o := Confirm(q)
+		if assert.Equal(t, c.wins, o.Winner == "n1", "%s: %s", name, o); !c.wins {
+			assert.Contains(t, o.String(), "waits for n2 or n3; the other nodes may have held an election")
+		}
+	}
+}
+
 // n3 is off.
 func TestWhoKeepsAPrimaryFromGoingOnAlone(t *testing.T) {
 	for name, c := range map[string]struct {

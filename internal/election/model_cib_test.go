@@ -120,7 +120,7 @@ func (w *lossyWorld) recordInUse(m *machine) Record {
 		*cib = r
 	}
 	if m != w.primary || !h.stored.Record.SamePromotion(&r) {
-		h.stored = h.stored.AfterSeeing(r)
+		h.stored = h.stored.AfterSeeingAs(m.name, r)
 	}
 	return r
 }
@@ -523,6 +523,41 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 			require.Equal(t, keeping == Prefer, alone > 0)
 			require.Equal(t, keeping == Prefer, remembered > 0)
 		})
+	}
+}
+
+// n1 has proposed to go on alone, and is restarted before a majority knows. Then n2 and n3 hold an election by the record from before.
+// Random steps find this too seldom.
+func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
+	for seed := range uint64(1000) {
+		w := newLossyWorld(seed, Prefer)
+		if w.cib.Majority != 3 {
+			continue
+		}
+		n1, n2, n3 := w.machines[0], w.machines[1], w.machines[2]
+		w.monitorPrimary()
+		w.monitorStandbys()
+		w.monitorStandbys()
+		before := w.cib
+		w.powerOff(n3)
+		n2.up, w.hosts[n2].unbroken = false, false
+		for range 4 {
+			w.commit()
+			w.monitorPrimary()
+			w.primary, w.hosts[n1].unbroken = nil, false
+			w.holdElection()
+		}
+		w.powerOff(n1)
+		w.cib, n2.up, n3.up, w.hosts[n3].on = before, true, true, true
+		for range 4 {
+			w.holdElection()
+			w.monitorPrimary()
+			w.commit()
+		}
+		w.primary = nil
+		w.recordInUse(n1)
+		w.recover()
+		require.Empty(t, w.lost, "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
 	}
 }
 

@@ -77,3 +77,15 @@ func TestAPrimaryThatHandsOverDoesNotVoteForANodeThatIsOnlyToBeStarted(t *testin
 		assert.Equal(t, c.want, a.Records.Stored().VotedFor.Nodes(), name)
 	}
 }
+
+// An election tells by the vote whether the primary has gone on alone.
+func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
+	proposed, err := election.ParseRecord("serial=5 timeline=1 node=a revision=2 sync=a:1:a majority=3")
+	require.NoError(t, err)
+	for node, want := range map[string]uint64{"a": 1, "b": 2} {
+		a, _, _ := agenttest.MonitoredWith(t, node, "serial=5 timeline=1 node=a revision=1 sync=a:1:b,c majority=3", map[string]string{})
+		k, err := a.Records.StoreVote(t.Context(), &proposed, "a")
+		require.NoError(t, err)
+		assert.Equal(t, want, k.Version.Revision, node)
+	}
+}

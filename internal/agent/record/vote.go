@@ -25,7 +25,7 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		rk.knownAtVote = nil
 	}
 	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
-		return s.AfterSeeing(*record).Voting(known, candidates...)
+		return s.AfterSeeingAs(rk.req.Node(), *record).Voting(known, candidates...)
 	})
 	if storeErr != nil {
 		return nil, storeErr
