@@ -34,12 +34,12 @@ func CatchUpFailed(why string) string { return catchUpStatus + why }
 // IsCatchUpFailure reports whether a status is from CatchUpFailed.
 func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, catchUpStatus) }
 
-// NoStreaming begins the status of a standby that has not streamed for some time.
-const NoStreaming = "does not stream"
+// noStreaming begins the status of a standby that has not streamed for some time.
+const noStreaming = "does not stream"
 
 // ShowsNoStreaming reports whether a status is such a standby's, and does not just say that it is not that far yet.
 func ShowsNoStreaming(status string) bool {
-	return strings.HasPrefix(status, NoStreaming) && !strings.HasPrefix(status, NoStreaming+" yet")
+	return strings.HasPrefix(status, noStreaming) && !strings.HasPrefix(status, noStreaming+" yet")
 }
 
 // closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name follows.

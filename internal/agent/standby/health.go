@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -269,22 +268,22 @@ func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 }
 
 // notice returns why the standby does not stream, once that has lasted. A mistake in primary_conninfo is shown at once, because it
-// does not pass by itself.
+// does not pass by itself. The primary reads these texts with election.ShowsNoStreaming.
 func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.Notice) {
 	switch up := a.Upstream; {
 	case a.Err != nil && s.NotStreamingCount >= unreachable.MonitorsAt(interval), pg.IsConninfoRefused(a.Err):
-		why.Text = election.NoStreaming + ": " + a.Err.Error()
+		why.Text = "does not stream: " + a.Err.Error()
 	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
 	case up.Refusal != "":
-		why = nodestatus.Notice{Subject: string(up.Cause), Text: election.NoStreaming + ": " + up.Refusal}
+		why = nodestatus.Notice{Subject: string(up.Cause), Text: "does not stream: " + up.Refusal}
 	case up.Divergence != nil && up.Divergence.Unread:
-		why.Text = election.NoStreaming + ": its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
+		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
 	case up.Delayed: // by design
 	case up.Replaying:
-		why.Text = election.NoStreaming + " yet: it replays the WAL that it was started with"
+		why.Text = "does not stream yet: it replays the WAL that it was started with"
 	case s.PrimaryAcceptsCount == 1: // the obstacle has just gone, and the standby may be connecting
 	default:
-		why.Text = election.NoStreaming + ", though the primary would let it"
+		why.Text = "does not stream, though the primary would let it"
 	}
 	return why
 }
