@@ -584,7 +584,7 @@ func TestCommitsAreLostWhereTheCIBIsTrusted(t *testing.T) {
 // losingSeeds are where the default run starts to search for a loss without each safeguard: the seeds that the full run
 // logs. If a change of the model makes them stale, the test still finds a loss, but takes longer.
 var losingSeeds = map[safeguard]uint64{
-	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 14617, informsMajority: 12829,
+	storesRecord: 24, storesVotes: 591, primaryVouches: 1293, beginsTerms: 1085, confirmsLoosened: 86680, informsMajority: 12829,
 }
 
 func TestEachSafeguardIsNeeded(t *testing.T) {
