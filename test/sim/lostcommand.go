@@ -47,7 +47,9 @@ func (c *cluster) checkMove(from *machine.Node) {
 	if m.lostAt == 0 || c.primary() != c.of(from) {
 		return
 	}
-	if isBack := m.to.Boots() != m.toBoots && c.pacemaker.IsUp(m.to.Node); isBack || c.of(from).promotedAt > m.lostAt {
+	// Until the target has joined, the DC may not have noticed its reboot, and goes on with the first handover.
+	isBack := m.to.Boots() != m.toBoots && c.pacemaker.IsUp(m.to.Node) && c.pacemaker.Quorate(m.to.Node)
+	if isBack || c.of(from).promotedAt > m.lostAt {
 		c.violate(LostCommandMoves, "from %s to %s", from.Name, m.to.Name)
 	}
 }
