@@ -26,6 +26,7 @@ type Postgres interface {
 	History(t wal.Timeline) (wal.History, error)
 	NewestTimeline() (wal.Timeline, error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
+	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
 	ReplayedLocalWAL(ctx context.Context) (bool, error)
 	Settings(ctx context.Context, names ...string) (map[string]string, error)
 	UnfinishedRejoin() (found string, err error)

@@ -118,11 +118,20 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
 	own := control.LatestTimeline()
 	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || !complete && t <= own }
-	if !left(own) {
+	if !left(own) && (!left(control.Timeline) || !left(j.replayEndsOn(ctx, control))) {
 		return false, false
 	}
 	refusal, err := j.askFirstServer(ctx, left)
 	return refusal != nil, refusal != nil || isSilent(err)
+}
+
+// replayEndsOn returns the timeline that the WAL receiver asks for, or an earlier one if the WAL is not read in time. Damaged WAL can
+// end the replay before the timeline of the minimum recovery point.
+func (j *Judge) replayEndsOn(ctx context.Context, control pg.ControlData) wal.Timeline {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	end, _ := j.db.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
+	return end.Timeline
 }
 
 // isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.

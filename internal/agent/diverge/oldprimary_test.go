@@ -49,6 +49,30 @@ func TestAHoldDoesNotRunOutBesideAnOldPrimary(t *testing.T) {
 	}
 }
 
+// replaysUpTo has a checkpoint on timeline 1, and a minimum recovery point on timeline 2.
+type replaysUpTo struct {
+	besideOldPrimary
+	end wal.Position
+}
+
+func (replaysUpTo) Control(context.Context) (pg.ControlData, error) {
+	return pg.ControlData{Timeline: 1, Redo: 0x100, MinRecovery: wal.Position{Timeline: 2, LSN: 0x230}}, nil
+}
+
+func (r replaysUpTo) ReplayEnd(context.Context, pg.ControlData, wal.Position) (wal.Position, error) {
+	return r.end, nil
+}
+
+func TestAHoldGoesByTheTimelineOnWhichTheReplayEnds(t *testing.T) {
+	for end, want := range map[wal.Position]bool{{Timeline: 1, LSN: 0x180}: true, {Timeline: 2, LSN: 0x230}: false} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
+		a.DB = replaysUpTo{besideOldPrimary{a.DB}, end}
+		a.Wire()
+		answers, _ := a.Divergence.MayMeetOldPrimary(t.Context())
+		assert.Equal(t, want, answers, end)
+	}
+}
+
 func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 	promoted := wal.Position{Timeline: 2, LSN: 0x230}
 	for name, c := range map[string]struct {
