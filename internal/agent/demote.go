@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -19,7 +20,7 @@ import (
 // starts it.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
-	a.Voter.CompleteStops()
+	stops.Complete(a.Req, a.Dir)
 	if err := a.Claim.TakeOver(ctx); err != nil {
 		return a.stateUnknown(err)
 	}

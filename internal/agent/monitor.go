@@ -100,7 +100,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 		if !a.Storage.IsStalled() {
 			a.Records.NoteHeld(ctx, status)
 			a.Settings.Monitor(ctx)
-			a.discardOutdatedUnlogged(ctx, status)
+			a.KeptRows.DiscardOutdated(ctx, status)
 		}
 	}
 	return code, err

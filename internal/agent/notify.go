@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/standby"
-	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -35,7 +35,7 @@ func idle(r ocf.Request) bool {
 	}
 	phase := r.Notify.Phase()
 	if phase == action.PrePromote { // in a switchover nobody votes
-		return r.Notify.Problem() == nil && !vote.HasStopsToNote(r, r.Notify.Promote) &&
+		return r.Notify.Problem() == nil && !stops.HasAnyToNote(r, r.Notify.Promote) &&
 			election.Classify(action.Lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == action.PostPromote {
@@ -87,7 +87,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
-	noted := a.Voter.NoteStops(a.Req.Notify.Demote)
+	noted := stops.Note(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
 	a.Demoted.StartIfDeferred(ctx)
 	a.Primary.AnnouncePromotion(ctx)

@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -15,7 +16,7 @@ import (
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
-	a.Voter.CompleteStops() // beside fencing, Pacemaker names only one of the nodes that it stops
+	stops.Complete(a.Req, a.Dir) // beside fencing, Pacemaker names only one of the nodes that it stops
 	a.Demoted.StartIfDeferred(ctx)
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {
@@ -42,7 +43,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(a.refuseInconsistent(ctx))
 	}
 	a.Consumers.BeforePromotion(ctx)
-	a.discardSupersededUnlogged(ctx)
+	a.KeptRows.DiscardSuperseded(ctx)
 
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
 	if err := a.Voter.Prepare(ctx, status); err != nil {

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/election"
 )
 
@@ -39,8 +40,8 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			_, err := actionsOn(a.Parts).promote(t.Context())
 			require.Error(t, err, "there is no PostgreSQL")
 			assert.Equal(t, c.want, a.Req.Transition())
-			assert.Equal(t, c.doubt, a.Voter.StopsInDoubt())
-			assert.NoFileExists(t, a.Voter.StopsFile().Path)
+			assert.Equal(t, c.doubt, a.Req.StopsInDoubt)
+			assert.NoFileExists(t, stops.File(a.Dir).Path)
 		})
 	}
 }

@@ -138,7 +138,7 @@ func TestRealUnloggedRowsAreNotBroughtBack(t *testing.T) {
 			for _, node := range []string{"b", "c"} {
 				require.NotEmpty(t, keptFiles(t, a))
 				a.KnowsOnly(election.Record{Serial: 1, Node: node, History: wal.History{Timeline: 1}}.String())
-				actionsOn(a.Parts).discardSupersededUnlogged(t.Context())
+				a.KeptRows.DiscardSuperseded(t.Context())
 			}
 		},
 		"if a file is missing": func(t *testing.T, a agenttest.RealInstance) {

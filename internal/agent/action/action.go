@@ -19,6 +19,8 @@ type Request struct {
 	ocf.Request
 	names    nodeNamer
 	nodeName string // cached by NodeName
+
+	StopsInDoubt bool // the transition may stop more instances than the lists say; see package stops
 }
 
 // nodeNamer asks the cluster for the local node's name.

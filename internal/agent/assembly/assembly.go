@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
+	"pgsqlms/internal/agent/keptrows"
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
@@ -84,6 +85,7 @@ type Parts struct {
 	Cause      *cause.Finder
 	Records    *record.Keeper
 	Storage    *storage.Checker
+	KeptRows   *keptrows.Discarder
 	Judge      *judge.Judge
 	Promoter   *promotion.Promoter
 	Archive    *archive.Keeper
@@ -150,6 +152,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 	a.Archive = archive.New(
 		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,
 	)
+	a.KeptRows = keptrows.New(a.Req, a.Log, a.DB, a.Records)
 	a.Outsiders = outsider.New(&a.Conf, a.Log, a.DB, a.Host, state.Field(all, outsiderPart), a.Launcher, a.Dir, a.Nodes)
 	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
 	a.Consumers = consumers.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, consumersPart), a.Nodes)

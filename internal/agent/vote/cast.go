@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
@@ -21,7 +22,7 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	if err := v.req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := v.NoteStops(v.req.Notify.Promote)
+	noted := stops.Note(v.req, v.dir, v.req.Notify.Promote)
 	if v.req.Transition().Kind == election.Switchover {
 		return noted
 	}

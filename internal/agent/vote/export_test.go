@@ -20,8 +20,6 @@ func (v *Voter) Decide(
 	return a.votes, err
 }
 
-func (v *Voter) DoubtStops() { v.stopsInDoubt = true }
-
 func (v *Voter) Gather(ctx context.Context, self string, t election.Transition) evidence {
 	return v.gather(ctx, self, t)
 }

@@ -145,7 +145,7 @@ func (v *Voter) decide(
 		v.banPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
-		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.stopsInDoubt}
+		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.req.StopsInDoubt}
 		unproved := switchover.New(v.req, v.log, v.crm, v.db, v.dir, v.scores, v.ballots).Check(ctx, me, record, old)
 		return approval{me: me, votes: e.votes, hasAllWAL: true}, cmp.Or(unproved, e.votesErr)
 	}

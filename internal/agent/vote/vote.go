@@ -48,8 +48,7 @@ type Voter struct {
 	nodes      *nodes.Reader
 	catchUp    *catchup.Runner
 
-	stopsInDoubt bool // more nodes may be stopped than this action's lists say; see CompleteStops
-	abandoned    bool // this action has left the role to the old primary; see abandonPromotion
+	abandoned bool // this action has left the role to the old primary; see abandonPromotion
 }
 
 // New returns the Voter of one action.
