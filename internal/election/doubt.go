@@ -52,7 +52,8 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Serial != r.Serial })
 	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
 	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
-	return replays || elsewhere || !r.SettledBy(unbroken(votes, false)) || len(absentCandidates(votes)) > 0
+	proposed := slices.ContainsFunc(votes, r.onlyProposesAlone)
+	return replays || elsewhere || proposed || !r.SettledBy(unbroken(votes, false)) || len(absentCandidates(votes)) > 0
 }
 
 // unbroken returns the voters that cannot have missed a newer record (see Knowledge.Unbroken). An older agent does not

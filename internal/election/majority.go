@@ -38,14 +38,16 @@ func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
 
 // awaitSecondVote keeps the record's primary from being elected by its own vote if it has only proposed to go on alone. The other nodes
 // may not know of that, and could hold an election by the record from before. With no voter in common, either record could then win.
+// That holds for an unbroken primary, too: its promotion would store the proposal, and its next election could not tell it from a fact.
 func (c *tally) awaitSecondVote(o *Outcome) {
-	r := c.q.Record
-	if r.Majority == 0 || !r.Alone() || len(c.voters) != 1 {
-		return
-	}
-	if k := c.voters[0].Knowledge; k != nil && !k.Unbroken && k.Version.Before(r.Version()) {
+	if len(c.voters) == 1 && c.q.Record.onlyProposesAlone(c.voters[0].Vote) {
 		o.Awaits = append(o.Awaits, Wait{Of: o.doubt.absent, Short: 1, Doubt: LaterRule})
 	}
+}
+
+// onlyProposesAlone reports whether the record has a primary go on alone, and the voter has not stored that: see AfterSeeingAs.
+func (r *Record) onlyProposesAlone(v Vote) bool {
+	return r.Majority > 0 && r.Alone() && v.Knowledge != nil && v.Knowledge.Version.Before(r.Version())
 }
 
 // AfterSeeingAs is AfterSeeing for the given node. It does not store its own proposal to go on alone, so that its votes show that it has

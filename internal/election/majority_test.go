@@ -45,7 +45,7 @@ func TestOnlyAPrimaryThatHasGoneOnAloneIsElectedByItsOwnVote(t *testing.T) {
 		"it has gone on alone":    {"5.2", false, true},
 		"it has only proposed to": {"5.1", false, false},
 		"it has a second vote":    {"5.1", true, true},
-		"it was never away":       {"5.1 unbroken=yes", false, true},
+		"it was never away":       {"5.1 unbroken=yes", false, false}, // its promotion would store the proposal
 	} {
 		q := Question{Guard: true, Setup: Setup{SyncMode: Prefer, Nodes: names("n1", "n2", "n3")}}
 		q.Record = recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n1 majority=3")
@@ -56,6 +56,9 @@ func TestOnlyAPrimaryThatHasGoneOnAloneIsElectedByItsOwnVote(t *testing.T) {
 			n2, err := ParseBallot("n2", "serial=5 timeline=1 lsn=0/100 for=n1:1 stored=5.2")
 			require.NoError(t, err)
 			q.Others = []Vote{n2}
+		}
+		if !q.Record.NeedsNodes(append(q.Others, q.Candidate)) {
+			q.Setup.Nodes = nil
 		}
 		o := Confirm(q)
 		if assert.Equal(t, c.wins, o.Winner == "n1", "%s: %s", name, o); !c.wins {

@@ -527,9 +527,10 @@ func TestNoCommitIsLostWhateverTheCIBLoses(t *testing.T) {
 }
 
 // n1 has proposed to go on alone, and is restarted before a majority knows. Then n2 and n3 hold an election by the record from before.
-// Random steps find this too seldom.
+// In every second run the first restart is one in place. Random steps find this too seldom.
 func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
-	for seed := range uint64(1000) {
+	for run := range uint64(2000) {
+		seed, inPlace := run/2, run%2 == 1
 		w := newLossyWorld(seed, Prefer)
 		if w.cib.Majority != 3 {
 			continue
@@ -541,10 +542,10 @@ func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 		before := w.cib
 		w.powerOff(n3)
 		n2.up, w.hosts[n2].unbroken = false, false
-		for range 4 {
+		for restart := range 4 {
 			w.commit()
 			w.monitorPrimary()
-			w.primary, w.hosts[n1].unbroken = nil, false
+			w.primary, w.hosts[n1].unbroken = nil, inPlace && restart == 0
 			w.holdElection()
 		}
 		w.powerOff(n1)
