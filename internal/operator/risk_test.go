@@ -141,6 +141,30 @@ func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
 	}
 }
 
+// n2 was promoted by force without the commits that n1 and n3 hold, and lost before a standby had followed it. The votes for n4 prove only
+// that it has what n2 had.
+func TestAnElectionDoesNotProveWhatAForcedPromotionGaveUp(t *testing.T) {
+	const elected = "serial=9 timeline=8 node=n4 from=6@0/1000 sync=n4:1:n1,n2,n3 past=8:1795272000:n2:n4:fenced:%:?+"
+	for name, c := range map[string]struct {
+		past, node string
+		proved     bool
+	}{
+		"it may hold those commits":    {",7:1795271500:n1:n2:fenced:%:?-", "n1", false},
+		"a later attempt was given up": {":n3@6#4096,7:1795271500:n1:n2:fenced:%:?-", "n1", false},
+		"it is the forced primary":     {",7:1795271500:n1:n2:fenced:%:?-", "n2", true},
+		"n2 was elected":               {",7:1795271500:n1:n2:fenced:%:?+", "n1", true},
+		"the force was used earlier":   {",6:1795271500:n1:n2:fenced:%:?+,5:1795271000:n1:n3:fenced:%:?-", "n1", true},
+	} {
+		s := past.Sources{
+			Resource: crm.Resource{Name: "pgsqld"},
+			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): elected + c.past}},
+		}
+		d := past.Divergence{Left: at(6, 0x1000), Bytes: 8}
+		assert.Equal(t, c.proved, s.IsProvedHarmless(c.node, d), name)
+		assert.Equal(t, c.proved, s.Risk(c.node, d) == "", name)
+	}
+}
+
 // Without a proof, the first diverged node waits, for a bounded time, while it is unknown whether most nodes have diverged.
 func TestRepairWaitsForNodesThatMayHaveDiverged(t *testing.T) {
 	withoutStandby := func(record string) repairSurvey {

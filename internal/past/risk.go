@@ -94,6 +94,9 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	if err != nil {
 		return "", false
 	}
+	if p, found := abandonedWithoutProof(r, node, d.Left.Timeline); found {
+		return unprovedRisk(p), false
+	}
 	unbroken := sinceLastAbandoned(r)
 	for _, p := range unbroken {
 		if p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) }) {
@@ -109,13 +112,29 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	case !found:
 		return "", false
 	case p.Timeline != 0 && !p.Lost.Settled && r.Synchronous():
-		return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To, p.Timeline)), false
+		return unprovedRisk(p), false
 	case fork != d.Left.LSN:
 		return unexplained, false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
 		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
 	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+}
+
+func unprovedRisk(p election.Promotion) Risk {
+	return Risk(fmt.Sprintf("no votes proved that %s had them all when it was promoted to timeline %d", p.To, p.Timeline))
+}
+
+// abandonedWithoutProof returns a promotion of another node that no votes have proved, between timeline t and the lineage's next one.
+// The election that has abandoned it went by its record, so it proves nothing of the commits that were given up before.
+func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (election.Promotion, bool) {
+	next, _, _ := promotionFrom(r, t)
+	for _, p := range r.Past {
+		if t < p.Timeline && p.Timeline < next.Timeline && !p.Lost.Settled && p.To != node && r.Synchronous() {
+			return p, true
+		}
+	}
+	return election.Promotion{}, false
 }
 
 // sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned without a proof, as a forced
