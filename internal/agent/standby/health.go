@@ -27,7 +27,7 @@ const (
 	Streaming          Health = iota // it streams, or no monitor has found otherwise
 	Disconnected                     // it does not stream, and the reason is not known yet
 	NoPrimary                        // an election waits
-	PrimaryUnreachable               // a node has a promotion score, but no server answers at the primary's address
+	PrimaryUnreachable               // a node has a promotion score, but no server at the primary's address lets the standby in
 	PrimaryRefuses                   // the primary answers, and would not let the standby stream, or the standby awaits its delay
 	PrimaryAccepts                   // the primary would let the standby stream
 )
@@ -137,14 +137,20 @@ func Step(s State, o Observation) (State, Decision) {
 	case ElectionFailed, ElectionWaits, JustVoted, PrimaryExpected:
 		return stepElection(s, o)
 	case PrimaryAsked:
-		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil, s.PrimaryUnreachableCount)
 		up := o.Answer.Upstream
+		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil || refusedConnection(up), s.PrimaryUnreachableCount)
 		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed, s.PrimaryAcceptsCount)
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
 	}
 	return s, Decision{}
+}
+
+// refusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign of a primary: a
+// standby that has kept the virtual IP is refused by its own pg_hba.conf.
+func refusedConnection(up pg.Upstream) bool {
+	return up.Refusal != "" && up.Timeline == 0 && !up.Foreign
 }
 
 // stepDoesNotStream lets the first monitor pass: the standby may have just been started, or have just lost its primary.

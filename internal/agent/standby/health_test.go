@@ -19,7 +19,7 @@ import (
 
 var (
 	noAnswer = diverge.Answer{Err: syscall.ECONNREFUSED}
-	refusal  = diverge.Answer{Upstream: pg.Upstream{Refusal: "no entry"}}
+	refusal  = diverge.Answer{Upstream: pg.Upstream{Timeline: 3, Refusal: "the WAL is gone"}}
 	accepted = diverge.Answer{Upstream: pg.Upstream{Timeline: 3}}
 
 	// examples has a state for each Health, in the order of the constants.
@@ -87,6 +87,18 @@ func TestStep(t *testing.T) {
 			assert.Equal(t, c.health[from], state.Health(), "%s, from state %d", name, from)
 			assert.Equal(t, c.action[from], decision.Action, "%s, from state %d", name, from)
 		}
+	}
+}
+
+// A standby that has kept the virtual IP is refused by its own pg_hba.conf.
+func TestARefusedConnectionIsNoSignOfAPrimary(t *testing.T) {
+	for want, a := range map[bool]diverge.Answer{true: {Upstream: pg.Upstream{Refusal: "pg_hba.conf rejects"}}, false: refusal} {
+		s := State{NotStreaming: true}
+		for range 5 {
+			asked(&s, time.Minute, a, 0)
+		}
+		d := play(&s, time.Minute, Observation{Event: DoesNotStream})
+		assert.Equal(t, want, d.Election.DoubtStopped && d.Election.DoubtScores)
 	}
 }
 

@@ -20,7 +20,7 @@ type State struct {
 	NotStreamingCount       int     `json:"mute,omitempty"`      // there was a primary, and the standby did not stream from it
 	LastReplayLSN           wal.LSN `json:"stood,omitempty"`     // its replay position then
 	SameReplayCount         int     `json:"stands,omitempty"`    // the replay position was the same
-	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // no server answered at the primary's address
+	PrimaryUnreachableCount int     `json:"silent,omitempty"`    // no server at the primary's address let the standby in
 	PrimaryAcceptsCount     int     `json:"willing,omitempty"`   // the primary would have let the standby stream
 
 	// The primary's timeline for which a restart of this instance has been requested, and that for which it has taken place. The request
