@@ -63,6 +63,7 @@ type node struct {
 	host   *host.Host
 	server server
 	exposure
+	nodeComeback
 
 	heldOff       int              // faults that keep the node without power
 	heldStopped   int              // faults that keep Pacemaker from running

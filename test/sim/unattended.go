@@ -50,21 +50,26 @@ func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 
 // comeback is what these checks remember.
 type comeback struct {
-	needsPerson bool                    // Pacemaker has omitted a fencing
-	lastExcused time.Duration           // when the guarantee last did not apply
-	lastSlow    time.Duration           // when slowness last went on
-	lastWell    map[*node]time.Duration // when a node last streamed, or was not expected to
-	lastApart   map[*node]time.Duration // when it last neither streamed nor took writes
-	setAside    map[*node]bool          // Pacemaker has stopped it while it had a quorum, and it has not been confirmed since
-	needsClone  map[*node]bool          // WAL that it needs was gone when it should have begun to stream
-	attended    map[*node]bool          // for that reason the administrator looks after it
+	begun       bool          // the checks have looked at the cluster
+	needsPerson bool          // Pacemaker has omitted a fencing
+	lastExcused time.Duration // when the guarantee last did not apply
+	lastSlow    time.Duration // when slowness last went on
+}
+
+// nodeComeback is what they remember of a node.
+type nodeComeback struct {
+	lastWell   time.Duration // when it last streamed, or was not expected to
+	lastApart  time.Duration // when it last neither streamed nor took writes
+	setAside   bool          // Pacemaker has stopped it while it had a quorum, and it has not been confirmed since
+	needsClone bool          // WAL that it needs was gone when it should have begun to stream
+	attended   bool          // for that reason the administrator looks after it
 }
 
 // unattended reports whether the cluster has to do without an administrator's repairs.
 func (c *cluster) unattended() bool { return c.plan.Setup.Init && !c.comeback.needsPerson }
 
 // isLeftAlone reports whether that holds for a node.
-func (c *cluster) isLeftAlone(n *node) bool { return c.unattended() && !c.comeback.attended[n] }
+func (c *cluster) isLeftAlone(n *node) bool { return c.unattended() && !n.attended }
 
 // checkComeback looks at a cluster that init has made.
 func (c *cluster) checkComeback() {
@@ -73,10 +78,7 @@ func (c *cluster) checkComeback() {
 	if !c.unattended() {
 		return
 	}
-	if b.lastWell == nil {
-		b.lastWell, b.lastApart, b.setAside = map[*node]time.Duration{}, map[*node]time.Duration{}, map[*node]bool{}
-		b.needsClone, b.attended = map[*node]bool{}, map[*node]bool{}
-	}
+	b.begun = true
 	if c.goesOn(func(k Kind) bool { return slices.Contains(slowness, k) }) {
 		b.lastSlow = now
 	}
@@ -157,7 +159,7 @@ func (c *cluster) hasSpareCopy(n *node, up []*node) bool {
 // not if it had begun to, or if too many of them were stopped beside it.
 func (c *cluster) rememberAbsent(up []*node) bool {
 	r, err := c.recordOn(c.pacemaker.DC())
-	remembering := slices.DeleteFunc(slices.Clone(up), func(n *node) bool { return c.comeback.setAside[n] })
+	remembering := slices.DeleteFunc(slices.Clone(up), func(n *node) bool { return n.setAside })
 	return err == nil && !r.Alone() && 2*len(remembering) > len(c.nodes)
 }
 
@@ -165,23 +167,23 @@ func (c *cluster) rememberAbsent(up []*node) bool {
 func (c *cluster) noteStop(n *node) {
 	otherRuns := slices.ContainsFunc(c.others(n), func(other *node) bool { return !other.heldAway() && other.server.streamsFrom() != nil })
 	counts := n.heldStandby > 0 && otherRuns && !c.hasFailed(n.Node, n)
-	if c.comeback.setAside != nil && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !counts {
-		c.comeback.setAside[n] = true
+	if c.comeback.begun && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !counts {
+		n.setAside = true
 	}
 }
 
 // noteConfirmed ends that for the nodes that have taken part in the replication for some monitors. Of two nodes, one that is away
 // is the last standby, and no majority remembers for it.
 func (c *cluster) noteConfirmed() {
-	b, now, primary := &c.comeback, c.world.Elapsed(), c.primary()
+	now, primary := c.world.Elapsed(), c.primary()
 	for _, n := range c.nodes {
 		if len(c.nodes) == 2 && n.heldAway() {
-			b.setAside[n] = true
+			n.setAside = true
 		}
 		if primary == nil || n != primary && !c.streamsFrom(n, primary) || !c.faultsHaveStopped() {
-			b.lastApart[n] = now
-		} else if now > b.lastApart[n]+c.delayed(confirmedAfter, b.lastApart[n]) {
-			b.setAside[n] = false
+			n.lastApart = now
+		} else if now > n.lastApart+c.delayed(confirmedAfter, n.lastApart) {
+			n.setAside = false
 		}
 	}
 }
@@ -208,21 +210,21 @@ func (c *cluster) checkWrites() {
 }
 
 func (c *cluster) checkStreaming() {
-	b, now, primary := &c.comeback, c.world.Elapsed(), c.primary()
+	now, primary := c.world.Elapsed(), c.primary()
 	for _, n := range c.nodes {
 		if primary == nil || n == primary || n.heldAway() || c.streamsFrom(n, primary) || c.postgres.Replays(n.Node) {
-			b.lastWell[n] = now
+			n.lastWell = now
 		}
-		since := max(b.lastWell[n], b.lastExcused)
+		since := max(n.lastWell, c.comeback.lastExcused)
 		switch {
 		case primary != nil && (n == primary || c.streamsFrom(n, primary)):
-			b.needsClone[n], b.attended[n] = false, false
-		case since == now, b.attended[n]:
+			n.needsClone, n.attended = false, false
+		case since == now, n.attended:
 		case now-since <= c.delayed(writesWithin, since):
-			b.needsClone[n] = c.postgres.NeedsClone(n.Node, primary.Node)
+			n.needsClone = c.postgres.NeedsClone(n.Node, primary.Node)
 		case now-since <= c.delayed(streamsWithin, since):
-		case b.needsClone[n]: // which repair=rewind does not allow
-			b.attended[n] = true
+		case n.needsClone: // which repair=rewind does not allow
+			n.attended = true
 		default:
 			c.violate(StaysOut, "%s, for %s: %s", n.Name, (now - since).Round(time.Second), c.describe())
 		}
@@ -235,7 +237,7 @@ func (c *cluster) checkFirstAttempt(r pacemaker.Result) {
 		return
 	}
 	last, whole := c.ledger.last.node, c.progress.lastWhole
-	othersStay := !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.lastAway >= whole || c.comeback.setAside[n] })
+	othersStay := !slices.ContainsFunc(c.others(last), func(n *node) bool { return n.lastAway >= whole || n.setAside })
 	record, err := c.recordOn(r.Node)
 	if othersStay && last.heldOff > 0 && err == nil && !record.Alone() && c.onlyFaults(whole, slices.Concat(slowness, []Kind{PowerLoss})...) {
 		c.violate(SlownessFails, "on %s: %s", r.Node.Name, r.Reason)
