@@ -562,6 +562,45 @@ func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 	}
 }
 
+// n2 is promoted with an empty list, so its record says that it may be alone. It is restarted, and no other node sees that record. Then n1
+// and n3 hold an election by the record from before.
+func TestARecordThatOnlyItsPrimaryKnowsDoesNotWin(t *testing.T) {
+	for seed := range uint64(2000) {
+		w := newLossyWorld(seed, Prefer)
+		if w.cib.Majority != 3 {
+			continue
+		}
+		n1, n2, n3 := w.machines[0], w.machines[1], w.machines[2]
+		w.monitorPrimary()
+		w.monitorStandbys()
+		w.monitorStandbys()
+		before := w.cib
+		n2.setting = parsed("")
+		w.powerOff(n1)
+		if w.holdElection(); w.primary != n2 {
+			continue
+		}
+		n3.up, w.hosts[n3].unbroken = false, false
+		for range 4 {
+			w.commit()
+			w.monitorPrimary()
+			w.primary, w.hosts[n2].unbroken = nil, false
+			w.holdElection()
+		}
+		w.powerOff(n2)
+		w.cib, n1.up, n3.up, w.hosts[n1].on = before, true, true, true
+		for range 4 {
+			w.holdElection()
+			w.monitorPrimary()
+			w.commit()
+		}
+		w.primary = nil
+		w.recordInUse(n2)
+		w.recover()
+		require.Empty(t, w.lost, "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
+	}
+}
+
 // firstLoss returns the first seed, starting at from, with which a commit is lost.
 func firstLoss(from uint64, keeping SyncMode, lacks ...safeguard) (seed uint64, found bool) {
 	for seed := from; seed < from+100_000; seed++ {

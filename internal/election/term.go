@@ -96,7 +96,13 @@ func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
 // needsTerm reports whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
 	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })
-	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken)
+	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken) && !d.electsItself()
+}
+
+// electsItself reports whether the only vote is that of a primary which may have been alone. If a majority knows of that, no other node
+// has held an election. If not, the others can still hold one, and their record must be the later one.
+func (d doubt) electsItself() bool {
+	return d.record.Majority > 0 && d.record.Alone() && len(d.votes) == 1
 }
 
 // InTerm returns the record for a promotion that begins term t; see Outcome.Term.
