@@ -38,3 +38,22 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 		})
 	}
 }
+
+// PostgreSQL shows a halted WAL receiver as streaming. A monitor that believed it would not vote again after the hold.
+func TestAHaltedReceiverEndsNoCandidacy(t *testing.T) {
+	a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+	a.UseRunDir(t.TempDir())
+	a.Wire()
+	ballot := "a " + a.Req.Attribute("ballot")
+	cluster.Attributes[ballot] = "serial=5 timeline=1 lsn=0/500"
+	a.Remember(func(m *assembly.ActionState) { m.NotStreaming, m.Voted = true, true })
+	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
+
+	a.Standby.ClearTrouble(t.Context())
+	assert.NotEmpty(t, cluster.Attributes[ballot])
+	assert.True(t, a.Remembered().NotStreaming, "the first monitor after the hold looks where it streams from")
+
+	a.Receiver.File().Remove()
+	a.Standby.ClearTrouble(t.Context())
+	assert.Empty(t, cluster.Attributes[ballot])
+}
