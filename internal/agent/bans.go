@@ -5,7 +5,6 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
@@ -38,8 +37,8 @@ func (a *agent) recallConstraints(ctx context.Context) {
 }
 
 // startOrRepair is the action start. If it fails, Pacemaker bans the node, so only a process that is left now can try again.
-func (a *agent) startOrRepair(ctx context.Context) (code ocf.ExitCode, err error) {
-	err = parallel.Beside(func() { a.Scores.UnmarkSelf(ctx) }, func() (err error) { code, err = a.start(ctx); return err })
+func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
+	code, err := a.start(ctx)
 	if code != ocf.Success {
 		a.Divergence.AfterFailedStart(ctx)
 	}

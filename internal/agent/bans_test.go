@@ -96,12 +96,12 @@ func TestAStartRemovesTheConstraintThatAWatcherHasLeft(t *testing.T) {
 	})
 }
 
-func TestAStartEndsASwitchoverToItsNode(t *testing.T) {
+func TestAStopEndsASwitchoverToItsNode(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	mark := crm.TargetAttribute("pgsqld")
 	cluster.Attributes["b "+mark], cluster.Attributes["c "+mark] = "true", "true"
 	a.Req.Deadline = time.Now().Add(time.Minute)
-	_, _ = actionsOn(a.Parts).startOrRepair(t.Context())
+	actionsOn(a.Parts).withdraw(t.Context())
 	assert.NotContains(t, cluster.Attributes, "b "+mark)
 	assert.Contains(t, cluster.Attributes, "c "+mark)
 }

@@ -69,9 +69,11 @@ func (a *agent) handOver(ctx context.Context) {
 	}
 }
 
-// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, and the unbroken streaming.
+// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, the unbroken streaming, and being
+// the target of a switchover.
 func (a *agent) withdraw(ctx context.Context) {
 	defer a.Background.Wait()
+	a.Background.Go(func() { a.Scores.UnmarkSelf(ctx) })
 	if a.Conf.Repair != metadata.RepairOff { // failures may keep the instance stopped, and the other nodes have only their own version probed
 		a.Background.Go(func() { a.Status.PublishVersionAgain(ctx) })
 	}

@@ -12,7 +12,8 @@ import (
 // This file ends a switchover whose target has dropped out, by deleting crm.TargetAttribute. The command may be lost, and its
 // constraint would demote the next primary as soon as the target runs and has a score that is not negative.
 
-// UnmarkSelf ends a switchover to this node, whose instance is being started. It may have kept its score.
+// UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would be too late:
+// the primary is demoted before it.
 func (k *Keeper) UnmarkSelf(ctx context.Context) {
 	if k.req.Node() == "" {
 		return
