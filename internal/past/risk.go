@@ -98,10 +98,8 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 		return unprovedRisk(p), false
 	}
 	unbroken := sinceLastAbandoned(r)
-	for _, p := range unbroken {
-		if p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) }) {
-			return "", true
-		}
+	if gaveUpWithProof(unbroken, node, d) {
+		return "", true
 	}
 	unexplained := Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 	if d.Left.Timeline == r.History.Timeline && len(r.Next) == 0 { // a promotion that is under way may still explain it
@@ -135,6 +133,13 @@ func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (elec
 		}
 	}
 	return election.Promotion{}, false
+}
+
+// gaveUpWithProof reports whether one of the promotions was proved, and gave up the unfinished one by which the node has diverged.
+func gaveUpWithProof(promotions []election.Promotion, node string, d Divergence) bool {
+	return slices.ContainsFunc(promotions, func(p election.Promotion) bool {
+		return p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) })
+	})
 }
 
 // sinceLastAbandoned returns the promotions after the last one whose timeline the lineage has abandoned without a proof, as a forced
