@@ -49,17 +49,17 @@ func (sb *Monitor) MonitorRefused(ctx context.Context) {
 }
 
 // ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote, because from now
-// on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, and changes nothing.
+// on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, so that vote stays.
 func (sb *Monitor) ClearTrouble(ctx context.Context) {
-	if _, halted := sb.receiver.Current(); halted {
-		return
-	}
 	o := Observation{Event: Streams, Leftovers: sb.voter.HasCandidacy() || sb.status.ShowsMoreThanWarning()}
 	if _, d := Step(sb.state.Get(), o); d.Action != Clear {
 		return
 	}
 	if sb.status.ShowsMoreThanWarning() {
 		sb.status.ShowText(ctx, "")
+	}
+	if _, halted := sb.receiver.Current(); halted {
+		return
 	}
 	sb.voter.EndCandidacy(ctx)
 	sb.step(o) // last, so that the next monitor repeats this if the action is killed
