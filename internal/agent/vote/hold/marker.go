@@ -64,8 +64,8 @@ func (h *Holder) State() State {
 
 // isCurrent reports whether the hold of m has been neither ended nor replaced by a later one.
 func (h *Holder) isCurrent(m Marker) bool {
-	current, held := h.Current()
-	return held && current.Since.Equal(m.Since)
+	_, current := h.reread(m)
+	return current
 }
 
 // HasJustVoted reports whether the follower of a recent vote waits for the new primary, and will compare the histories. A monitor
