@@ -550,14 +550,7 @@ func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 		}
 		w.powerOff(n1)
 		w.cib, n2.up, n3.up, w.hosts[n3].on = before, true, true, true
-		for range 4 {
-			w.holdElection()
-			w.monitorPrimary()
-			w.commit()
-		}
-		w.primary = nil
-		w.recordInUse(n1)
-		w.recover()
+		w.goOnThenRestoreRecordOf(n1)
 		require.Empty(t, w.lost, "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
 	}
 }
@@ -589,16 +582,22 @@ func TestARecordThatOnlyItsPrimaryKnowsDoesNotWin(t *testing.T) {
 		}
 		w.powerOff(n2)
 		w.cib, n1.up, n3.up, w.hosts[n1].on = before, true, true, true
-		for range 4 {
-			w.holdElection()
-			w.monitorPrimary()
-			w.commit()
-		}
-		w.primary = nil
-		w.recordInUse(n2)
-		w.recover()
+		w.goOnThenRestoreRecordOf(n2)
 		require.Empty(t, w.lost, "seed %d:\n%s", seed, strings.Join(w.story, "\n"))
 	}
+}
+
+// goOnThenRestoreRecordOf lets the nodes that are up elect a primary and commit. Then that primary ends, and the cluster recovers after
+// the record of m has come back.
+func (w *lossyWorld) goOnThenRestoreRecordOf(m *machine) {
+	for range 4 {
+		w.holdElection()
+		w.monitorPrimary()
+		w.commit()
+	}
+	w.primary = nil
+	w.recordInUse(m)
+	w.recover()
 }
 
 // firstLoss returns the first seed, starting at from, with which a commit is lost.
