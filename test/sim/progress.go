@@ -95,7 +95,7 @@ func (c *cluster) checkElection(last *node) {
 	winner := c.certainWinner(last)
 	if p.winnerCertain = winner != nil; winner == nil {
 		p.lastUnsolved = now
-	} else if c.pacemaker.StartsSlowResource() {
+	} else if c.pacemaker.StartsSlowResource() || c.pacemaker.FailsToFence() {
 		p.lastUnsolved += progressEvery // that time does not count, but the time before it still does
 	} else if waited := now - p.lastUnsolved; waited > c.needlessWait() {
 		c.violate(NeedlessWait, "%s could be promoted for %s: %s", winner.Name, waited.Round(time.Second), c.describe())

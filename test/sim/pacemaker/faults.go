@@ -74,14 +74,14 @@ func (c *Cluster) CrashPacemaker(on *machine.Node) {
 	}
 }
 
-// SetFencing sets how the fence devices behave from now on. A DC that has given up on them tries again, as after
-// stonith_admin --cleanup.
+// SetFencing sets how the fence devices behave from now on. A DC that has given up on them tries again, as when the
+// administrator asks for it.
 func (c *Cluster) SetFencing(f Fencing) {
 	c.fencing = f
 	for _, n := range c.nodes {
 		if d := n.daemons; d != nil && d.leader != nil && d.leader.fenceFailures > 0 {
 			d.leader.fenceFailures = 0
-			d.abort("the fencing history was cleaned up")
+			d.abort("the fence device has been repaired")
 		}
 	}
 }

@@ -60,6 +60,13 @@ func (c *Cluster) StartsSlowResource() bool {
 	return t != nil && t.slow
 }
 
+// FailsToFence reports whether a node is still unclean after a failed fencing. No node is promoted meanwhile.
+func (c *Cluster) FailsToFence() bool {
+	dc := c.DC()
+	return dc != nil && c.nodes[dc.Index].daemons.leader.fenceFailures > 0 &&
+		slices.ContainsFunc(c.State(dc).Nodes, func(n crm.Node) bool { return n.Unclean })
+}
+
 // StartsAwaitProbe reports whether the DC starts no instance because it cannot probe a node on which only Corosync runs.
 func (c *Cluster) StartsAwaitProbe() bool {
 	dc := c.DC()
