@@ -46,9 +46,8 @@ func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, comp
 	return j.records.Stored(), j.records.StoredIfComplete().Record != nil
 }
 
-// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby that has WAL
-// of the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind. But a crashed primary
-// replays from its last checkpoint: if that is on an earlier timeline, damaged WAL may end the replay there.
+// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby whose replay
+// reaches the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
 func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
 	if j.req.Node() == "" {
 		return nil
@@ -62,17 +61,10 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 	left := func(t wal.Timeline) bool {
 		return record.HasLeft(t, promoted...) || elected && t <= record.History.Timeline
 	}
-	wait := timing.StandbyQueryTimeout
-	switch {
-	case left(control.LatestTimeline()):
-	case control.State == pg.StateInProduction && left(control.Timeline):
-		wait = timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
-	default:
+	if !j.mayAskFor(ctx, control, left) {
 		return nil
 	}
-	asking, cancel := context.WithTimeout(ctx, wait)
-	defer cancel()
-	s, err := j.firstServer(asking)
+	s, err := j.firstServer(ctx)
 	if err != nil || !s.Primary {
 		return nil //nolint:nilerr // a server that does not answer gets no acknowledgement
 	}
@@ -118,20 +110,23 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
 	own := control.LatestTimeline()
 	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || !complete && t <= own }
-	if !left(own) && (!left(control.Timeline) || !left(j.replayEndsOn(ctx, control))) {
+	if !j.mayAskFor(ctx, control, left) {
 		return false, false
 	}
 	refusal, err := j.askFirstServer(ctx, left)
 	return refusal != nil, refusal != nil || isSilent(err)
 }
 
-// replayEndsOn returns the timeline that the WAL receiver asks for, or an earlier one if the WAL is not read in time. Damaged WAL can
-// end the replay before the timeline of the minimum recovery point.
-func (j *Judge) replayEndsOn(ctx context.Context, control pg.ControlData) wal.Timeline {
+// mayAskFor reports whether the WAL receiver may ask for a timeline for which left is true. A replay begins at the last checkpoint, and
+// damaged WAL can end it before the timeline of the minimum recovery point. WAL that is not read in time counts as damaged.
+func (j *Judge) mayAskFor(ctx context.Context, control pg.ControlData, left func(wal.Timeline) bool) bool {
+	if latest := left(control.LatestTimeline()); latest || !left(control.Timeline) {
+		return latest
+	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	end, _ := j.db.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
-	return end.Timeline
+	return left(end.Timeline)
 }
 
 // isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.

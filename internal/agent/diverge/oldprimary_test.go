@@ -74,18 +74,21 @@ func TestAHoldGoesByTheTimelineOnWhichTheReplayEnds(t *testing.T) {
 }
 
 func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
-	promoted := wal.Position{Timeline: 2, LSN: 0x230}
+	promoted, damage := wal.Position{Timeline: 2, LSN: 0x230}, wal.Position{Timeline: 1, LSN: 0x180}
 	for name, c := range map[string]struct {
 		control pg.ControlData
+		end     wal.Position // of the replay
 		refused bool
 	}{
-		"a standby on the old timeline":            {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1}, true},
-		"a standby on the new timeline":            {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, false},
-		"crashed before the checkpoint of its own": {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, true},
-		"crashed after it":                         {pg.ControlData{State: pg.StateInProduction, Timeline: 2}, false},
+		"a standby on the old timeline":     {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1}, damage, true},
+		"a standby on the new timeline":     {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, promoted, false},
+		"the same with damaged WAL":         {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, damage, true},
+		"crashed before its own checkpoint": {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, promoted, false},
+		"crashed with damaged WAL":          {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, damage, true},
+		"crashed after its own checkpoint":  {pg.ControlData{State: pg.StateInProduction, Timeline: 2}, promoted, false},
 	} {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
-		a.DB = besideOldPrimary{a.DB}
+		a.DB = replaysUpTo{besideOldPrimary{a.DB}, c.end}
 		a.Wire()
 		assert.Equal(t, c.refused, a.Divergence.RefuseOldPrimary(t.Context(), c.control) != nil, name)
 	}
