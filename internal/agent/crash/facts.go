@@ -43,7 +43,7 @@ func (h *Handler) measureBacklog(ctx context.Context, control pg.ControlData) (b
 func (h *Handler) checkRestart(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) error {
 	err := h.server.EndOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
-		proof := restartProof{self: h.req.Node(), guard: h.conf.SyncGuard, record: m.Record}
+		proof := restartProof{self: h.req.Node(), guard: h.conf.SyncGuard, record: m.Record, held: m.Held}
 		err = proveRestart(ctx, h.db, control, proof, runningStandbys(s, h.req.Instance, h.req.Node()))
 	}
 	if err != nil {

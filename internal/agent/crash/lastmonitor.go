@@ -2,6 +2,7 @@ package crash
 
 import (
 	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/wal"
 )
 
 // LastMonitor is what the primary's last monitor left in the state file. The watcher outlives many monitors, so it reads this
@@ -10,6 +11,7 @@ type LastMonitor struct {
 	Parameters State
 	Scores     score.State
 	Record     string
+	Held       wal.LSN // see record.State
 }
 
 // State holds the current values of the parameters that the watcher needs. Its own environment has those from when it was

@@ -27,6 +27,7 @@ type restartProof struct {
 	self       string
 	guard      bool    // the parameter sync_guard
 	record     string  // the cluster's record, as the last monitor saw it
+	held       wal.LSN // how far that monitor found the WAL flushed
 	checkpoint wal.LSN // the location of the last checkpoint record
 	local      pg.CrashEnd
 	standbys   []standbyEnd // every standby that Pacemaker runs
@@ -90,9 +91,12 @@ func proveRestart(ctx context.Context, db Postgres, control pg.ControlData, p re
 // objection returns nil if crash recovery keeps every acknowledged commit, and every complete record that a standby has.
 func (p restartProof) objection() error {
 	end := p.local.End
-	if end.LSN <= p.checkpoint {
+	switch {
+	case end.LSN <= p.checkpoint:
 		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s",
 			errWALDamaged, end.LSN, p.checkpoint)
+	case end.LSN < p.held && p.held != election.HeldUnknown: // a standby that is stopped may have the rest
+		return fmt.Errorf("%w: found its end at %s, expected %s, which a monitor has found flushed", errWALDamaged, end.LSN, p.held)
 	}
 	var voters []string
 	for _, s := range p.standbys {

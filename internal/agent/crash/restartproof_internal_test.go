@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -20,6 +21,9 @@ func TestARestartInPlaceNeedsProof(t *testing.T) {
 			p.standbys, p.record = p.standbys[:n], "serial=2 timeline=2 node=b from=1@0/1000 "+rules
 		}
 	}
+	aloneAfterHolding := func(lsn wal.LSN) func(*restartProof) {
+		return func(p *restartProof) { answers(0, "sync=b:1:b")(p); p.held = lsn }
+	}
 	const short, few = "its WAL is damaged or cut short", "expected enough to hold every commit"
 	for name, c := range map[string]struct {
 		change    func(*restartProof)
@@ -32,6 +36,9 @@ func TestARestartInPlaceNeedsProof(t *testing.T) {
 		"one has more of it":          {flushed(reach+8, length), short},
 		"its length is damaged here":  {flushed(reach, 100), short},
 		"damage before a checkpoint":  {func(p *restartProof) { p.checkpoint = end }, short},
+		"a monitor has seen as much":  {func(p *restartProof) { p.held = end }, ""},
+		"a monitor has seen more":     {aloneAfterHolding(end + 8), short + ": found its end at 0/5000100, expected 0/5000108, which a monitor"},
+		"a monitor has noted no LSN":  {aloneAfterHolding(election.HeldUnknown), ""},
 		"one does not answer":         {func(p *restartProof) { p.standbys[1].err = errors.New("refused") }, "how far c has flushed: refused"},
 		"one is on a later timeline":  {func(p *restartProof) { p.standbys[1].flushed.Timeline = 3 }, "found c on timeline 3"},
 		"one that confirms is away":   {answers(1, "sync=b:1:a,c"), few},
