@@ -97,15 +97,17 @@ func (p *progress) lastLoss() (at time.Duration) {
 	return at
 }
 
-// awaitsLostData reports whether the election waits for a node that has lost a disk, or WAL behind a damaged page. Only
-// sync_guard=false ends that.
+// awaitsLostData reports whether the election waits for a node that has lost a disk or WAL. Only sync_guard=false ends that.
 func (c *cluster) awaitsLostData() bool {
 	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL)
 }
 
-// mayLackConfirmedWAL reports whether a node has lost a disk, or WAL behind a damaged page, and no monitor has seen it catch up.
+// mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and no monitor has seen it catch up.
+// Such WAL lies behind a damaged page, or came from a primary from which the node has diverged although no history shows it.
 func (c *cluster) mayLackConfirmedWAL(n *node) bool {
-	return n.lostData || n.damagedAt != never && n.host.Stored().Held > c.postgres.End(n.Node).LSN
+	hasDiverged := func(other *node) bool { return c.hidesDivergence(n, other) }
+	return n.lostData ||
+		n.host.Stored().Held > c.postgres.End(n.Node).LSN && (n.damagedAt != never || slices.ContainsFunc(c.others(n), hasDiverged))
 }
 
 // furthest returns the node with the most WAL.
