@@ -2,7 +2,6 @@ package agent
 
 import (
 	"context"
-	"slices"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
@@ -44,7 +43,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 // isUndemotedPrimary reports whether a primary runs here that is to stay down, while Pacemaker knows of no primary. After a reload it
 // takes the primary for a standby until the next monitor, and stops it without a demotion.
 func (a *agent) isUndemotedPrimary() bool {
-	if n := a.Req.Notify; !n.Present() || len(n.Promoted) > 0 || slices.Contains(n.Start, a.Req.Node()) {
+	if !a.Req.Notify.Present() || !a.Req.StaysDownWithoutPrimary() {
 		return false
 	}
 	if processes, err := a.DB.Processes(); err != nil || processes.Postmaster == 0 {

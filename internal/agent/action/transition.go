@@ -65,6 +65,11 @@ func Without(nodes []string, others ...string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return slices.Contains(others, n) })
 }
 
+// StaysDownWithoutPrimary reports whether this transition does not start the instance, and Pacemaker knows of no primary.
+func (r *Request) StaysDownWithoutPrimary() bool {
+	return len(r.Notify.Promoted) == 0 && !slices.Contains(r.Notify.Start, r.Node())
+}
+
 // RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary meanwhile. Any
 // other stop may leave a primary waiting for this node: a restart can be aborted.
 func (r *Request) RestartsWithoutPrimary() bool {

@@ -43,9 +43,8 @@ func (b *Box) PublishStopped(ctx context.Context) {
 // RenewHandover has a primary that an aborted transition has demoted vote for the candidates of this one, before its instance is
 // stopped for good. Its shutdown LSN counts only for a candidate that it has voted for, and it hears of no later transition.
 func (b *Box) RenewHandover(ctx context.Context) {
-	self, n := b.req.Node(), b.req.Notify
-	candidates := action.Lists(n).Candidates()
-	if len(candidates) == 0 || len(n.Promoted) > 0 || slices.Contains(n.Start, self) || !b.records.Stored().Record.PromotedLast(self) {
+	self, candidates := b.req.Node(), action.Lists(b.req.Notify).Candidates()
+	if len(candidates) == 0 || !b.req.StaysDownWithoutPrimary() || !b.records.Stored().Record.PromotedLast(self) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
