@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
-	"pgsqlms/metadata"
 )
 
 // PublishVersion writes this program's version into a private attribute, which causes no transition. `pgsqlms check` compares the
@@ -19,7 +18,7 @@ func (r *Reporter) PublishVersion(ctx context.Context) {
 
 // PublishVersionAgain is PublishVersion for a probe or a stop, which no monitor may follow. A restart of attrd may have lost the attribute.
 func (r *Reporter) PublishVersionAgain(ctx context.Context) {
-	if (r.req.Probe() || r.req.Action == metadata.Stop) && r.req.Node() != "" {
+	if r.req.Node() != "" {
 		r.publishVersion(ctx)
 	}
 }
