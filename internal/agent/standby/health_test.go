@@ -12,6 +12,7 @@ import (
 
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
@@ -246,4 +247,22 @@ func TestAnInvalidConninfoIsShownAtOnce(t *testing.T) {
 	assert.Empty(t, asked(&State{NotStreaming: true}, 0, noAnswer, 0).Notice.Text)
 	invalid := diverge.Answer{Err: libpq.ErrRefused}
 	assert.Equal(t, "does not stream: "+libpq.ErrRefused.Error(), asked(&State{NotStreaming: true}, 0, invalid, 0).Notice.Text)
+}
+
+// The primary goes by these texts when it decides for which standbys the consumers of logical slots wait.
+func TestThePrimaryCanReadWhyAStandbyDoesNotStream(t *testing.T) {
+	for name, c := range map[string]struct {
+		answer diverge.Answer
+		lasts  bool
+	}{
+		"no answer":    {noAnswer, true},
+		"refused":      {diverge.Answer{Upstream: pg.Upstream{Refusal: "no entry"}}, true},
+		"unread WAL":   {diverge.Answer{Upstream: pg.Upstream{Divergence: &pg.Divergence{Unread: true}}}, true},
+		"no obstacle":  {accepted, true},
+		"replays only": {diverge.Answer{Upstream: pg.Upstream{Replaying: true}}, false},
+	} {
+		text := State{NotStreamingCount: 100}.notice(c.answer, time.Minute).Text
+		require.NotEmpty(t, text, name)
+		assert.Equal(t, c.lasts, election.ShowsNoStreaming(text), name)
+	}
 }
