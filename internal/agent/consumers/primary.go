@@ -41,7 +41,7 @@ func (k *Keeper) MonitorPrimary(ctx context.Context, status pg.Status) {
 		default:
 			k.markAway(ctx, all)
 			if slots, _ = awaited(rule, all); rule.Need == 0 && len(slots) > 0 {
-				k.markStranded(ctx, all)
+				k.markNotStreaming(ctx, all)
 				slots, _ = awaited(rule, all)
 			}
 		}
@@ -118,9 +118,9 @@ func (k *Keeper) markAway(ctx context.Context, all []standby) {
 	}
 }
 
-// markStranded reads which standbys have shown that they do not stream. Without an answer none has. Such a standby may need a
+// markNotStreaming reads which standbys have shown that they do not stream. Without an answer none has. Such a standby may need a
 // person, and consumers would receive nothing until then.
-func (k *Keeper) markStranded(ctx context.Context, all []standby) {
+func (k *Keeper) markNotStreaming(ctx context.Context, all []standby) {
 	ctx, cancel := timing.Part(ctx, pacemakerShare)
 	defer cancel()
 	cib, err := k.crm.CIB(ctx)
@@ -129,6 +129,6 @@ func (k *Keeper) markStranded(ctx context.Context, all []standby) {
 		return
 	}
 	for n := range all {
-		all[n].stranded = election.ShowsNoStreaming(cib.Status(all[n].name, k.req.Instance))
+		all[n].notStreaming = election.ShowsNoStreaming(cib.Status(all[n].name, k.req.Instance))
 	}
 }

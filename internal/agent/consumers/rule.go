@@ -9,17 +9,17 @@ import (
 
 // standby is another node with PostgreSQL, or an outsider that streams by a physical slot.
 type standby struct {
-	name, slot string
-	outsider   bool
-	candidate  bool // it may become the primary
-	follows    bool // it streams from this primary by a valid slot, has caught up, and has not stalled
-	away       bool // Pacemaker has stopped its instance, or its node is down
-	stranded   bool // its status says that it does not stream
+	name, slot   string
+	outsider     bool
+	candidate    bool // it may become the primary
+	follows      bool // it streams from this primary by a valid slot, has caught up, and has not stalled
+	away         bool // Pacemaker has stopped its instance, or its node is down
+	notStreaming bool // its status says that it does not stream
 }
 
 // awaited returns the slots for which a primary's consumers wait, given the rule by which its commits wait. PostgreSQL waits for
 // all of them, so a standby that does not follow is listed only if safety needs it. stuck reports that this may be the case:
-// only then does it matter which standbys are away or stranded.
+// only then does it matter which standbys are away, or show that they do not stream.
 //
 // Every candidate that follows is listed, because a standby copies a slot only while it is not behind the slot's consumer.
 func awaited(rule election.Rule, all []standby) (slots []string, stuck bool) {
@@ -36,7 +36,7 @@ func awaited(rule election.Rule, all []standby) (slots []string, stuck bool) {
 
 	if rule.Need == 0 { // any candidate that runs may be promoted, and the one with the most WAL is
 		if stuck = len(listed) == 0; stuck {
-			add(never, func(s standby) bool { return s.candidate && !s.away && !s.stranded })
+			add(never, func(s standby) bool { return s.candidate && !s.away && !s.notStreaming })
 		}
 		return slotsOf(listed), stuck
 	}
