@@ -26,7 +26,7 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 	case metadata.Monitor:
 		n.wasHealthy = c.healthy(n)
 	case metadata.Start:
-		n.startBegan = c.world.Elapsed()
+		n.startBegan, n.saidStopped = c.world.Elapsed(), false
 	case metadata.Stop:
 		c.noteStop(n)
 	case metadata.Notify:
@@ -73,6 +73,9 @@ func (l agentLog) Write(line []byte) (int, error) {
 
 // checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
+	if r.Task == scheduler.Stop && r.Code == ocf.Success && !r.Killed {
+		c.of(r.Node).saidStopped = true
+	}
 	c.checkPromotion(r)
 	c.checkFirstAttempt(r)
 	c.checkStart(r)

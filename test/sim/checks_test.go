@@ -59,6 +59,31 @@ func TestChecksFail(t *testing.T) {
 	}
 }
 
+// Pacemaker sees only Corosync on the primary's node. That is the agent's fault if it has reported a stop.
+func TestAWrongReportOfAStopIsNoOmittedFencing(t *testing.T) {
+	for _, reported := range []bool{false, true} {
+		sabotage(t, DefaultSetup(), func(c *cluster) {
+			old := c.primary()
+			if reported {
+				c.checkAction(pacemaker.Result{Node: old.Node, Task: scheduler.Stop, Code: ocf.Success})
+			}
+			for _, n := range c.nodes {
+				c.noteAbandoned(n)
+				c.pacemaker.KillCorosync(n.Node)
+			}
+			c.world.Run(10 * time.Second)
+			c.pacemaker.Start(old.Node)
+			c.runUntil(time.Minute, func() bool { return c.pacemaker.StopPacemaker(old.Node) }) // before it has joined
+			for _, n := range c.others(old) {
+				c.pacemaker.Start(n.Node)
+			}
+			c.pollUntil(time.Minute, func() bool { return c.pacemaker.DC() != nil && c.pacemaker.Idle() })
+			c.noteUnfenced(c.others(old)[0])
+			assert.Equal(t, !reported, old.liedAt != never, "reported: %t", reported)
+		})
+	}
+}
+
 // sabotage does to a healthy cluster what no plan does, and returns the check that has failed.
 func sabotage(t *testing.T, setup Setup, spoil func(*cluster)) (failed Check) {
 	synctest.Test(t, func(t *testing.T) {

@@ -33,6 +33,7 @@ type exposure struct {
 	damagedAt      time.Duration   // its WAL
 	selfRestarted  time.Duration   // PostgreSQL, after the crash of a backend
 	abandoned      bool            // Pacemaker was killed there, and is no member again yet; PostgreSQL may have run on
+	saidStopped    bool            // a stop has reported success since the last start
 	promotedAt     time.Duration   // when PostgreSQL was last told to promote
 	runWasFull     time.Duration   // until when nothing could be written below /run
 
@@ -122,13 +123,14 @@ func (c *cluster) noteAbandoned(n *node) { n.abandoned = true }
 
 // noteUnfenced treats a primary like one that was wrongly reported as fenced, if Pacemaker promotes another node without any fencing.
 // Pacemaker fences only a node that it has seen join. One of which it has seen only Corosync, or whose return it has missed, is taken to be down.
-// A node that was shut down is no such case: there the agent has reported a stop.
+// A node that was shut down is no such case, nor is any other on which the agent has reported a stop.
 func (c *cluster) noteUnfenced(promoted *node) {
 	state := c.pacemaker.State(promoted.Node)
 	for _, n := range c.others(promoted) {
 		shown, _ := state.Node(n.Name)
 		takenForDown := state.Quorum && !shown.Unclean && (!shown.Online || shown.Pending)
-		if n.liedAt == never && takenForDown && c.postgres.IsPrimary(n.Node) && (n.abandoned || c.pacemaker.IsUp(n.Node)) {
+		neverStopped := !n.saidStopped && (n.abandoned || c.pacemaker.IsUp(n.Node))
+		if n.liedAt == never && takenForDown && c.postgres.IsPrimary(n.Node) && neverStopped {
 			n.Notef("is not fenced")
 			n.liedAt = c.world.Elapsed()
 		}
