@@ -28,7 +28,7 @@ func (c *cluster) runAction(p *machine.Process, action string, environ []string,
 	case metadata.Start:
 		n.startBegan, n.saidStopped = c.world.Elapsed(), false
 	case metadata.Stop:
-		c.noteStop(n)
+		c.noteStop(n, ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
 	case metadata.Notify:
 		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
 	}

@@ -163,10 +163,12 @@ func (c *cluster) rememberAbsent(up []*node) bool {
 	return err == nil && !r.Alone() && 2*len(remembering) > len(c.nodes)
 }
 
-// noteStop is called when Pacemaker stops an instance. A node in standby mode goes on counting while another standby runs.
-func (c *cluster) noteStop(n *node) {
+// noteStop is called when Pacemaker stops an instance. Unless that has failed, its node goes on counting if no primary stays,
+// and in standby mode while another standby runs.
+func (c *cluster) noteStop(n *node, lists ocf.Notification) {
+	primaryStays := slices.ContainsFunc(lists.Promoted, func(name string) bool { return !slices.Contains(lists.Demote, name) })
 	otherRuns := slices.ContainsFunc(c.others(n), func(other *node) bool { return !other.heldAway() && other.server.streamsFrom() != nil })
-	counts := n.heldStandby > 0 && otherRuns && !c.hasFailed(n.Node, n)
+	counts := (!primaryStays || n.heldStandby > 0 && otherRuns) && !c.hasFailed(n.Node, n)
 	if c.comeback.begun && c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !counts {
 		n.setAside = true
 	}
