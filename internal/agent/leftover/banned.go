@@ -53,7 +53,7 @@ func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (fai
 			seen = Banned{Repairing: values[node], Since: f.host.Now()}
 		}
 		if !system.Within(f.host, seen.Since, bannedInterval) && (!hasPrimary || !f.isLeftAlone(node, seen, record)) {
-			failed = errors.Join(failed, f.probe(ctx, node, seen))
+			failed = errors.Join(failed, f.probe(ctx, cib, node, seen))
 			seen = Banned{Since: f.host.Now()}
 		}
 		now[node] = seen
@@ -69,9 +69,10 @@ func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) b
 }
 
 // probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a probe would disturb it.
-func (f *Finder) probe(ctx context.Context, node string, seen Banned) error {
+func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banned) error {
 	if seen.Repairing == "" {
-		if versions, err := f.crm.PrivateOfAll(ctx, crm.VersionAttribute(f.req.Instance)); err != nil || versions[node] != f.version {
+		versions, err := f.crm.PrivateOfAll(ctx, crm.VersionAttribute(f.req.Instance))
+		if err != nil || versions[node] != f.version && !f.hasLostAttributes(cib, node, versions[node]) {
 			return err
 		}
 	}
@@ -86,6 +87,13 @@ func (f *Finder) probe(ctx context.Context, node string, seen Banned) error {
 		all[node], st.Probes = next, all
 	})
 	return errors.Join(f.crm.DeletePrivate(ctx, node, crm.RepairingAttribute(f.req.Instance)), f.crm.Probe(ctx, f.req.Instance, node))
+}
+
+// hasLostAttributes reports whether attrd was restarted on a node with a rejoin's constraint. No action follows there that would publish
+// the version again. An older agent may not have published one either, but its repair shows a status.
+func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
+	r, _ := cib.Resource(f.req.Instance)
+	return version == "" && cib.HasRejoin(r.Clone, node) && cib.Status(node, f.req.Instance) == ""
 }
 
 // bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin.
