@@ -23,6 +23,14 @@ func isolatePrimary(c *cluster) (mend func()) {
 	return mend
 }
 
+// voteAndWithdraw shows the checks a vote of n2's notification, and a monitor that deletes it.
+func voteAndWithdraw(c *cluster) {
+	for process, name := range [...]string{"SetPrivate", "DeletePrivate"} {
+		by := &machine.Process{Node: c.nodes[1].Node, Name: [...]string{metadata.Notify, metadata.Monitor}[process]}
+		c.checkCall(machine.Call{Process: by, Name: name, Detail: "n2 ballot-pgsqld"})
+	}
+}
+
 func TestProgressChecksFail(t *testing.T) {
 	for check, spoil := range map[Check]func(*cluster){
 		NeedlessWait: func(c *cluster) {
@@ -38,10 +46,7 @@ func TestProgressChecksFail(t *testing.T) {
 		},
 		VoteWithdrawn: func(c *cluster) {
 			c.nodes[0].PowerOff()
-			for process, name := range [...]string{"SetPrivate", "DeletePrivate"} {
-				by := &machine.Process{Node: c.nodes[1].Node, Name: [...]string{metadata.Notify, metadata.Monitor}[process]}
-				c.checkCall(machine.Call{Process: by, Name: name, Detail: "n2 ballot-pgsqld"})
-			}
+			voteAndWithdraw(c)
 		},
 		NeedlessHalt: func(c *cluster) {
 			c.world.Run(10 * time.Second)
@@ -74,6 +79,15 @@ func TestProgressChecksFail(t *testing.T) {
 		}
 		assert.Equal(t, check, sabotage(t, setup, spoil))
 	}
+}
+
+// No node takes writes, and no promotion is under way: Pacemaker has not noticed the crash yet.
+func TestAVoteMayBeWithdrawnWhilePacemakerIsIdle(t *testing.T) {
+	assert.Empty(t, sabotage(t, DefaultSetup(), func(c *cluster) {
+		c.postgres.KillPostmaster(c.nodes[0].Node, 0)
+		assert.False(t, c.anyWritable())
+		voteAndWithdraw(c)
+	}))
 }
 
 // One standby is off, so only the old primary's shutdown LSN proves that the candidate has every commit.

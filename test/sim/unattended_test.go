@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
@@ -91,4 +93,40 @@ func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
 		Fault{When: Trigger{Delay: 2 * time.Minute}, Kind: Reconfigure})
 	r := Play(t, plan, Brief)
 	require.Nil(t, r.Violation, r.Report(reportLines))
+}
+
+// Both nodes lose power while the only synchronous standby is cloned. It may have been promoted unnoticed, and gives no vote.
+func TestAPossiblePrimaryWithHalfReplacedDataIsAwaited(t *testing.T) {
+	setup := DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))
+	setup.Nodes = 2
+	assert.Empty(t, sabotage(t, setup, func(c *cluster) {
+		c.world.Run(15 * time.Second)
+		beginClone(t, c, c.nodes[1])
+		assert.False(t, c.awaitsReplacedData(), "beside a primary")
+		for _, n := range c.nodes {
+			n.PowerOff()
+			c.world.After(time.Second, n.boot)
+		}
+		c.expectPrimary()
+		c.expectRecovery()
+		assert.Nil(t, c.primary(), c.describe())
+	}))
+}
+
+// beginClone half replaces a standby's data in maintenance mode, so that it stays on the synchronous list.
+func beginClone(t *testing.T, c *cluster, n *node) {
+	c.pacemaker.SetMaintenance(c.console(), true)
+	c.world.Run(5 * time.Second)
+	c.postgres.KillPostmaster(n.Node, 0)
+	c.world.Run(time.Second)
+	n.Start("by hand", func(p *machine.Process) int {
+		source, err := c.postgres.Open(p)(pg.Config{}).ConfiguredConninfo(p.Context())
+		assert.NoError(t, err)
+		work := c.postgres.Rejoin(p)
+		work.BeforeChange = func(*machine.Node) {}
+		assert.NoError(t, work.Begin(p.Context(), rejoin.WALSelection{}, rejoin.Tablespaces{}))
+		assert.Error(t, work.Clone(p.Context(), source, rejoin.Tablespaces{}, false, 0, nil))
+		return 0
+	})
+	assert.True(t, c.runUntil(time.Second, func() bool { return c.postgres.IsHalfReplaced(n.Node) }))
 }
