@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/timing"
@@ -92,7 +93,15 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 	}
 	a.Status.ResetDegraded()
 	a.Status.SetWarning(cmp.Or(a.Records.VoteWarning(), standby.ClosedWarning(status)))
-	code, err := a.monitorRole(ctx, status)
+	var code ocf.ExitCode
+	var lost bool
+	err := parallel.Beside(func() { lost = a.Status.VersionLost(ctx) }, func() (err error) {
+		code, err = a.monitorRole(ctx, status)
+		return err
+	})
+	if lost || a.Records.AttributesLost() {
+		a.resetPublished()
+	}
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
 		a.takeUpLeftovers(ctx, status)
@@ -117,9 +126,6 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 	code, err := a.Standby.Monitor(ctx, status)
 	if err == nil && status.Closed == pg.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
-	}
-	if a.Records.AttributesLost() {
-		a.resetPublished()
 	}
 	return code, err
 }

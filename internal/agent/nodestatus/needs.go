@@ -7,6 +7,7 @@ import (
 
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
+	Private(ctx context.Context, node, name string) (value string, found bool, err error)
 	SetPrivate(ctx context.Context, node, name, value string) error
 	SetStatus(ctx context.Context, node, resource, text string) error
 }

@@ -38,8 +38,9 @@ type State struct {
 	// The name of the reason for which a monitor has last returned "degraded"; see Degrade.
 	DegradedReason string `json:"degraded,omitempty"`
 
-	// The version that PublishVersion has last written.
-	PublishedVersion string `json:"version,omitempty"`
+	// The version that PublishVersion has last written, and when it was last written or looked for.
+	PublishedVersion string    `json:"version,omitempty"`
+	VersionCheckedAt time.Time `json:"versionChecked,omitzero"`
 }
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.

@@ -3,6 +3,7 @@ package nodestatus
 import (
 	"context"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 )
@@ -34,7 +35,20 @@ func (r *Reporter) publishVersion(ctx context.Context) {
 		r.log.Debugf("the other nodes could not be told that this is version %s: %v", r.version, err)
 		return // the next monitor tries again
 	}
-	r.state.Update(func(m *State) { m.PublishedVersion = r.version })
+	r.state.Update(func(m *State) { m.PublishedVersion, m.VersionCheckedAt = r.version, r.host.Now() })
+}
+
+// VersionLost reads the published version back once in timing.VerifyInterval, and reports whether it is missing. attrd has then been
+// restarted, and has lost all attributes of this node.
+func (r *Reporter) VersionLost(ctx context.Context) bool {
+	if m := r.state.Get(); !r.req.Recurring() || m.PublishedVersion == "" || system.Within(r.host, m.VersionCheckedAt, timing.VerifyInterval) {
+		return false
+	}
+	r.state.Update(func(m *State) { m.VersionCheckedAt = r.host.Now() })
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	_, found, err := r.crm.Private(ctx, r.req.Node(), crm.VersionAttribute(r.req.Instance))
+	return err == nil && !found
 }
 
 // RepublishVersion makes the next monitor publish the version again.
