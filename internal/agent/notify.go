@@ -94,7 +94,10 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error
 	checkpoint := parallel.Beside(
-		func() { vote = errors.Join(a.Records.ConsentToMove(ctx), a.Ballots.VoteForPAF(ctx, a.Req.Node())) },
+		func() {
+			a.Records.BoundHeld(ctx) // no monitor may have done that, and afterwards no primary can be asked
+			vote = errors.Join(a.Records.ConsentToMove(ctx), a.Ballots.VoteForPAF(ctx, a.Req.Node()))
+		},
 		func() error { return a.checkpoint(ctx) })
 	return errors.Join(noted, role, vote, checkpoint)
 }

@@ -70,7 +70,7 @@ func (rk *Keeper) isReplaced(ctx context.Context, control pg.ControlData) bool {
 	return true
 }
 
-// BoundHeld replaces an unknown LSN before a start, if the primary answers. Without a record, no commit is known to be at stake.
+// BoundHeld replaces an unknown LSN before a start or a demotion, if the primary answers. Without a record, no commit is known to be at stake.
 func (rk *Keeper) BoundHeld(ctx context.Context) {
 	if rk.Held() != election.HeldUnknown {
 		return
@@ -86,7 +86,13 @@ func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 	defer cancel()
 	s, err := rk.db.FirstServer(wait)
 	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
-	if err == nil && s.Primary && ownSystem && record.IsServedBy(s.System, s.Timeline) && s.End < rk.Held() {
+	if err != nil || !s.Primary || !ownSystem || s.End >= rk.Held() {
+		return
+	}
+	if !record.IsServedBy(s.System, s.Timeline) { // it may be from before the end of that primary's promotion
+		record, _ = rk.ReadBriefly(ctx)
+	}
+	if record.IsServedBy(s.System, s.Timeline) {
 		rk.lowerHeld(ctx, s.End)
 	}
 }

@@ -126,6 +126,16 @@ func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
 	}
 }
 
+// Pacemaker may save the CIB late, and only that makes a monitor read the record.
+func TestAnOutdatedRecordIsReadAgainToBoundWhatWasAcknowledged(t *testing.T) {
+	a, c, d := standbyOfSystem7(t)
+	d.isBackup = true
+	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	d.upstream.Timeline, c.Record = 3, "serial=7 timeline=3 node=c from=2@0/200 revision=1 sync=c:1:a,b"
+	a.Records.NoteHeld(t.Context(), streaming(700))
+	assert.Equal(t, wal.LSN(900), a.Records.Held())
+}
+
 // That is how a cluster is restored.
 func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
 	a, c, d := standbyOfSystem7(t)
