@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -40,5 +41,25 @@ func TestAnOutsiderStandsIn(t *testing.T) {
 			require.Equal(t, 1, r.Failovers+r.Switchovers, r.Report(reportLines))
 			require.Less(t, r.LongestGap, 3*time.Minute)
 		})
+	}
+}
+
+// The archive is lost just after a trial. The node that has made it nominates another one, whose restart does not make it forget that.
+func TestOneTrialLeadsToOneRefusedPromotion(t *testing.T) {
+	for seed := range uint64(8) {
+		s := DefaultSetup()
+		s.Nodes, s.Outsider, s.List = 3, true, "FIRST 1 (n1, n2, n3, barman)"
+		s.Ranks.Priority = map[string]int{"n1": 3, "n3": 2}
+		r := Play(t, Plan{Seed: seed, Setup: s, Faults: []Fault{
+			{When: Trigger{Calm: true, Delay: 10 * time.Second}, Kind: ArchiveCut, Target: Primary, For: 40 * time.Second, Choice: seed},
+			{Kind: PowerLoss, Target: Primary, For: Forever},
+			{When: Trigger{Delay: 39 * time.Second}, Kind: AbortTransition, Target: Standby},
+			{When: Trigger{Process: "monitor", Call: "SetScore", Nth: 1}, Kind: ArchiveCut, Target: Primary, For: time.Minute, Choice: seed},
+			{When: Trigger{Delay: 80 * time.Second}, Kind: AbortTransition, Target: Standby},
+		}}, Brief)
+		report := r.Report(len(r.Timeline))
+		require.Nil(t, r.Violation, report)
+		require.Equal(t, 1, r.Failovers, report)
+		require.LessOrEqual(t, strings.Count(report, ": 1 not promoted"), s.Nodes, "the first, and one for each standby's trial: %s", report)
 	}
 }

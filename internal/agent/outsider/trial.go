@@ -52,6 +52,10 @@ func (f *Fetcher) Fetchable() bool {
 	return last.Failure == "" && system.Within(f.host, last.At, trialValidity)
 }
 
+// ForgetTrial is called after a nomination that has relied on a trial. If that promotion is refused, the next one needs a new trial.
+// Otherwise the refusals could add up to migration-threshold.
+func (f *Fetcher) ForgetTrial() { f.state.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
+
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
 // else the usual one.
 func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {

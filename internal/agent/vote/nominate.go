@@ -167,6 +167,9 @@ func (v *Voter) giveFirstScore(
 	v.journal.NoteNomination(n.Node)
 	failpoint.Hit("start-nominate")
 	result.Renewed, err = v.scores.Nominate(ctx, n.Node, vacancy.Votes[0].Node, scores)
+	if err == nil && n.Outcome.Fetch.Needed() {
+		v.outsiders.ForgetTrial()
+	}
 	return result, err
 }
 
