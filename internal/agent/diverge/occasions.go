@@ -57,9 +57,16 @@ func (j *Judge) RefuseNotStreaming(ctx context.Context, a Answer) error {
 }
 
 // RefuseStillNotStreaming returns an error if the primary's answer has no history, and the record shows that this standby
-// has diverged.
+// has diverged. If there is no primary, the standby keeps running: an election may need its vote, and Pacemaker would only start it again.
 func (j *Judge) RefuseStillNotStreaming(ctx context.Context, a Answer) error {
-	return j.refuse(ctx, j.decide(ctx, StillNotStreaming, &Facts{Answer: &a}))
+	v := j.decide(ctx, StillNotStreaming, &Facts{Answer: &a})
+	if v.Outcome != Diverged {
+		return nil
+	}
+	if promoted, answered := j.peers.Promoted(ctx, timing.StandbyQueryTimeout); answered && !j.hasPrimary(Facts{Promoted: promoted}) {
+		return nil
+	}
+	return j.Report(ctx, v.Divergence)
 }
 
 // OnNewPrimary returns the verdict for a WAL receiver that was halted for a vote, when the new primary has answered.

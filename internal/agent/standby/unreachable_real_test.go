@@ -68,5 +68,6 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	require.ErrorContains(t, a.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 1 at ")
 	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
 
+	cluster.PromotedNodes = []string{"c"}
 	require.ErrorContains(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")
 }
