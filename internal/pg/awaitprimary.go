@@ -40,8 +40,10 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	}
 	addresses := lookUp(ctx, configs)
 	self.hurried = true
+	timeout := PrimaryTimeout{Servers: len(addresses)}
 	for awaitListener(ctx, func(ctx context.Context) bool { return anyListens(ctx, addresses) }) {
-		if u, found = i.laterPrimary(ctx, self); found {
+		u, err = timeout.Ask(ctx, func(ctx context.Context) (Upstream, error) { return i.askAs(ctx, self) })
+		if err == nil && u.IsNewPrimaryFor(self.end.Timeline) {
 			return u, true, nil
 		}
 		if u.Cause.OfSlot() { // a monitor then clears primary_slot_name
@@ -54,11 +56,23 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	return Upstream{}, false, nil
 }
 
-func (i *Instance) laterPrimary(ctx context.Context, self standbyState) (Upstream, bool) {
-	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+// PrimaryTimeout limits the questions of AwaitPrimary. The time of a single server doubles whenever it runs out: that server listens, so it
+// is slow. In a list it may be a lost one that uses up the time, and more of it would delay the failover.
+type PrimaryTimeout struct {
+	Servers int
+	extra   time.Duration
+}
+
+// Ask puts one question.
+func (t *PrimaryTimeout) Ask(ctx context.Context, ask func(context.Context) (Upstream, error)) (Upstream, error) {
+	limit := queryTimeout + t.extra
+	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	u, err := i.askAs(ctx, self)
-	return u, err == nil && u.IsNewPrimaryFor(self.end.Timeline)
+	u, err := ask(ctx)
+	if ctx.Err() != nil && t.Servers == 1 {
+		t.extra += limit
+	}
+	return u, err
 }
 
 // address holds the arguments of net.Dial.

@@ -30,7 +30,7 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 			local := j.readLocal(ctx, o)
 			f.Local = &local
 		case NeedAnswer:
-			if o != BeforeStart {
+			if o != BeforeStart && o != Halted {
 				deadline = time.Now().Add(timing.StandbyQueryTimeout)
 			}
 			answer := j.askPrimary(ctx, o, f.Local)
@@ -47,17 +47,31 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 
 // askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
 func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Answer) {
+	if o == Halted {
+		return j.askWhileHalted(ctx)
+	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	switch o {
-	case BeforeStart:
+	if o == BeforeStart {
 		a.Upstream, a.Err = j.db.AskPrimaryOffline(ctx, local.Held)
-	case Halted:
-		a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(ctx)
-	default:
-		if a.Upstream, a.Err = j.server.AskPrimary(ctx); a.Err != nil {
-			j.log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
-		}
+	} else if a.Upstream, a.Err = j.server.AskPrimary(ctx); a.Err != nil {
+		j.log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
+	}
+	return a
+}
+
+// askWhileHalted asks for a WAL receiver that stays halted until there is an answer, so a slow primary is asked again with more time.
+// That is not done unless Pacemaker has a primary, because a failover waits for this monitor.
+func (j *Judge) askWhileHalted(ctx context.Context) (a Answer) {
+	short, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	if a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(short); a.Err == nil || short.Err() == nil && !pg.IsTimeout(a.Err) {
+		return a
+	}
+	long, cancel := timing.Part(ctx, timing.MonitorShare)
+	defer cancel()
+	if promoted, _ := j.peers.Promoted(long, timing.AttrdTimeout); len(promoted) > 0 {
+		a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(long)
 	}
 	return a
 }

@@ -199,12 +199,11 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 		return pg.Upstream{}, false, err
 	}
 	f.hurried = true
+	timeout := pg.PrimaryTimeout{Servers: len(i.node.primaryHosts())}
 	for {
 		pause := dialEvery
 		if i.anyListens() {
-			asking, cancel := context.WithTimeout(ctx, time.Second)
-			u, err := i.ask(asking, f)
-			cancel()
+			u, err := timeout.Ask(ctx, func(ctx context.Context) (pg.Upstream, error) { return i.ask(ctx, f) })
 			if err == nil && u.IsNewPrimaryFor(f.End.Timeline) {
 				return u, true, nil
 			}

@@ -1,0 +1,41 @@
+package sim
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/test/sim/machine"
+)
+
+// Commits wait until a voter has asked the new primary. An overloaded server, or its name service, may take seconds for each connection.
+func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
+	for name, want := range map[string]struct {
+		hostList       bool
+		answer, within time.Duration
+	}{
+		"the follower waits longer": {false, 2 * time.Second, 15 * time.Second},
+		"a monitor waits longer":    {true, 1200 * time.Millisecond, time.Minute},
+	} {
+		synctest.Test(t, func(*testing.T) {
+			plan := Plan{Seed: 1, Setup: DefaultSetup()}
+			plan.Setup.HostList = want.hostList
+			c := newCluster(plan, Brief)
+			defer c.world.Close()
+			c.start()
+			c.world.Run(15 * time.Second)
+			c.world.OnCall = func(call machine.Call) time.Duration {
+				if (call.Name == "AskPrimary" || call.Name == "FirstServer") && call.Detail != "" { // which is the other server's name
+					return want.answer
+				}
+				return 0
+			}
+			old := c.primary()
+			old.heldOff++
+			old.PowerOff()
+			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
+		})
+	}
+}
