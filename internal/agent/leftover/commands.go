@@ -21,7 +21,8 @@ const (
 	looksWithoutConstraint = 24
 )
 
-// endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is not watched.
+// endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is watched only
+// while the attribute is missing: a killed command leaves that behind.
 func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, notes []crm.CommandNote) (failed error) {
 	before, watched := f.state.Get().Commands, map[string]Command{}
 	for _, note := range notes {
@@ -35,7 +36,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 			err = f.end(ctx, note, present)
 		}
 		expired := present && !note.Until.IsZero() && f.host.Now().After(note.Until)
-		if failed = errors.Join(failed, err); err != nil || !ended && !expired {
+		if failed = errors.Join(failed, err); err != nil || !ended && (!expired || c.NoAttribute > 0) {
 			watched[note.Constraint] = c
 		}
 	}

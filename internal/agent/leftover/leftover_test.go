@@ -70,7 +70,13 @@ func TestACommandsConstraintEndsWithItsNode(t *testing.T) {
 		"it runs":     {func(*world, crm.CommandNote) {}, true, true},
 		"it is lost":  {func(w *world, _ crm.CommandNote) { lose(w) }, false, false},
 		"it rebooted": {func(w *world, n crm.CommandNote) { delete(w.cluster.Attributes, "a "+n.Name()) }, false, false},
-		"no quorum":   {func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Quorum = false }, true, true},
+		"it rebooted, and the constraint has expired": {
+			func(w *world, n crm.CommandNote) {
+				delete(w.cluster.Attributes, "a "+n.Name())
+				w.now = n.Until.Add(time.Minute)
+			}, false, false,
+		},
+		"no quorum": {func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Quorum = false }, true, true},
 		"a person's move to another node": {
 			func(w *world, _ crm.CommandNote) { lose(w); w.cluster.Configuration.Locations[0].Node = "b" }, true, false,
 		},
