@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
@@ -229,12 +230,34 @@ func (c *cluster) excusedByUnfencedStandby(d commit) bool {
 	})
 }
 
+// excusedByCorosyncQuorum reports whether a commit was lost to a node that was wrongly reported as fenced before it, and was promoted
+// with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had missed.
+func (c *cluster) excusedByCorosyncQuorum(d commit) bool {
+	return slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
+		return p.corosyncQuorum && p.liedAt < d.acknowledged && d.acknowledged < p.at
+	})
+}
+
+// hasCorosyncQuorum reports whether a partition has a quorum although Pacemaker has joined it on at most half of the nodes. One of two
+// nodes needs no other for that.
+func (c *cluster) hasCorosyncQuorum(state crm.State) bool {
+	joined := 0
+	for _, n := range c.nodes {
+		if shown, _ := state.Node(n.Name); shown.Online && !shown.Pending && !shown.Unclean {
+			joined++
+		}
+	}
+	return state.Quorum && len(c.nodes) > 2 && 2*joined <= len(c.nodes)
+}
+
 // fencedPromotion is the promotion of a node that was reported as fenced, and ran on.
 type fencedPromotion struct {
 	liedAt, at time.Duration
 	from       wal.LSN
 	replaced   string // the primary, by the promoted node's record
 	uninformed bool   // that primary had changed its list, and no member of the promoted node's partition knew
+
+	corosyncQuorum bool // see hasCorosyncQuorum; only for the record's primary, or with sync
 }
 
 // noteFencedPromotion is called when such a node is told to promote. r is its record.
@@ -250,6 +273,7 @@ func (c *cluster) noteFencedPromotion(n *node, r election.Record) {
 		changed, known = true, known || shown.Online
 	}
 	p.uninformed = changed && !known
+	p.corosyncQuorum = c.hasCorosyncQuorum(state) && (r.Node == n.Name || c.plan.Setup.Sync != "")
 	c.promotedWhileFenced = append(c.promotedWhileFenced, p)
 }
 

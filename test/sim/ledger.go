@@ -122,7 +122,7 @@ func (c *cluster) judgeLoss(n *node, before time.Duration) {
 		switch {
 		case d.acknowledged >= before || n.server.holds(d.Commit):
 			return false
-		case c.excusedByDamage(d, n), c.excusedByUnfencedStandby(d):
+		case c.excusedByDamage(d, n), c.excusedByUnfencedStandby(d), c.excusedByCorosyncQuorum(d):
 			c.result.Excused++
 		default:
 			lost = append(lost, d)
