@@ -53,6 +53,15 @@ func Classify(l Lists) Transition {
 	return t
 }
 
+// ByRecord corrects the recovery of a candidate that is still on another primary's timeline: that is a failover. Pacemaker can take a
+// standby that has failed for promoted, as after a refused promotion.
+func (t Transition) ByRecord(r *Record, candidate Vote) Transition {
+	if t.Kind == Recovery && r.HasHistory(candidate.History) && !sameName(r.Node, candidate.Node) {
+		t.Kind, t.OldPrimary = Failover, r.Node
+	}
+	return t
+}
+
 func kind(l Lists, t Transition) Kind {
 	switch {
 	case t.OldPrimary == "":

@@ -46,7 +46,7 @@ func (v *Voter) begin(
 	}
 	next, _ := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
-	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me.Node, record, a.lost))
+	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me, record, a.lost))
 	return v.announce(ctx, a, rule, record, next, known)
 }
 
@@ -121,9 +121,9 @@ func (v *Voter) checkConsent(
 }
 
 // promotionEntry returns the record's entry for the promotion that begins now.
-func (v *Voter) promotionEntry(to string, before *election.Record, lost election.Loss) election.Promotion {
-	t := v.req.Transition()
-	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: to, Lost: lost}
+func (v *Voter) promotionEntry(me election.Vote, before *election.Record, lost election.Loss) election.Promotion {
+	t := v.req.Transition().ByRecord(before, me)
+	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: me.Node, Lost: lost}
 	switch {
 	case t.Kind == election.Switchover: // the candidate is proved to have all WAL
 		p.Lost = election.Loss{Known: true, Settled: true}
