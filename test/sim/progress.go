@@ -196,11 +196,14 @@ func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
 }
 
 // votedForAbsent reports whether a node that is asked has stored a vote for one that cannot vote. That one may have been promoted.
+// A node that has just come back is not among the voters that a check relies on, but the election has its vote all the same.
 func (c *cluster) votedForAbsent(asked, voters []*node) bool {
-	return slices.ContainsFunc(asked, func(voter *node) bool {
+	isBack := func(n *node) bool { return !slices.Contains(voters, n) && n.server.answers() }
+	return slices.ContainsFunc(c.nodes, func(voter *node) bool {
 		k := c.knowledgeOf(voter)
 		return slices.ContainsFunc(c.nodes, func(n *node) bool {
-			return k.HasVotedFor(n.Name) && !slices.Contains(voters, n) && n != c.ledger.last.node
+			counts := slices.Contains(asked, voter) || isBack(voter) && !isBack(n)
+			return counts && k.HasVotedFor(n.Name) && !slices.Contains(voters, n) && n != c.ledger.last.node
 		})
 	})
 }
