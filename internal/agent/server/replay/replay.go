@@ -149,7 +149,7 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 	if !roughly {
 		wait, cancel := timing.Part(ctx, walEndShare)
 		defer cancel()
-		if end, known := r.exactEnd(wait, control); known {
+		if end, known := r.ExactEnd(wait, control); known {
 			return end, nil
 		}
 	}
@@ -157,9 +157,9 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 	return end, err
 }
 
-// exactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
+// ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
 // their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
-func (r *Tracker) exactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
+func (r *Tracker) ExactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
 	now, _ := r.db.Recovery()
 	end, err := r.replayable(ctx, control, now.Startup)
 	if err != nil || end.LSN >= control.Replayed().LSN {

@@ -209,12 +209,17 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than
 // the node has acknowledged.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
+	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare) // a delayed standby may have much WAL to read
+	defer cancel()
 	record, err := b.records.Read(ctx)
 	if err != nil {
 		return v, err
 	}
 	control, controlErr := b.db.Control(ctx)
 	held, diskErr := b.db.WALPositionOnDisk(ctx)
+	if !held.Read && control.BackupStart != 0 { // it is not consistent yet, and its WAL may end before the minimum recovery point
+		held.End, held.Read = b.server.Replay.ExactEnd(ctx, control)
+	}
 	rejoin, rejoinErr := b.db.UnfinishedRejoin()
 	restored, labelErr := b.db.BackupLabel()
 	switch err := errors.Join(controlErr, diskErr, rejoinErr, labelErr); {
