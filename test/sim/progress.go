@@ -169,8 +169,13 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
 func (c *cluster) canVote(dc *machine.Node, n *node) bool {
-	setAside := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node)
+	setAside := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && c.filesCanVote(dc, n)
 	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && (!c.postgres.Replays(n.Node) || c.isDelayed(n))
+}
+
+// filesCanVote reports whether a probe may read the end of the WAL on a node in standby mode.
+func (c *cluster) filesCanVote(dc *machine.Node, n *node) bool {
+	return !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node) && !c.postgres.HasNotRunSinceCopy(n.Node)
 }
 
 // hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the fail count.

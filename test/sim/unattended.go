@@ -150,7 +150,7 @@ func (c *cluster) mayMissPrimary(up []*node) bool {
 
 // hasSpareCopy reports whether the files of a node in standby mode can be read, and a node that may run has all of their WAL.
 func (c *cluster) hasSpareCopy(n *node, up []*node) bool {
-	return !c.hasFailed(c.pacemaker.DC(), n) && !c.postgres.CrashedAsPrimary(n.Node) && slices.ContainsFunc(up, func(other *node) bool {
+	return c.filesCanVote(c.pacemaker.DC(), n) && slices.ContainsFunc(up, func(other *node) bool {
 		return other.heldStandby == 0 && c.holdsAllOf(other, up)
 	})
 }

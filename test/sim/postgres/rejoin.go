@@ -49,6 +49,11 @@ func (c *Cluster) Rejoin(p *machine.Process) *Rejoin {
 // IsRejoining reports whether a node has the work directory of a rejoin.
 func (c *Cluster) IsRejoining(m *machine.Node) bool { return c.on(m).data.rejoining }
 
+// HasNotRunSinceCopy reports whether a node's data are being replaced, or have not been started since.
+func (c *Cluster) HasNotRunSinceCopy(m *machine.Node) bool {
+	return c.IsRejoining(m) || c.on(m).data.backupLabel
+}
+
 // IsHalfReplaced reports whether only a primary can make the node's data whole again.
 func (c *Cluster) IsHalfReplaced(m *machine.Node) bool {
 	d := c.on(m).data
