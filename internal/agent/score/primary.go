@@ -24,6 +24,7 @@ const connectGrace = 10 * time.Second
 // may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
+	newPrimary := m.Verified.Before(k.server.PromotedAt())
 	err = parallel.Beside(
 		func() { k.refreshNodes(ctx) },
 		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })
@@ -32,7 +33,7 @@ func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wa
 	}
 	failpoint.Hit("monitor-scores")
 	wanted := k.keepOrder(&m, election.Scores(k.input(self, status, m, h)))
-	k.unmarkReturning(ctx, self, m.Scores, wanted)
+	k.unmarkStandbys(ctx, self, newPrimary, m.Scores, wanted)
 	err = k.write(ctx, m.Scores, wanted)
 	m.Scores = wanted
 	if err != nil {

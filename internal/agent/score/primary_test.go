@@ -92,3 +92,16 @@ func TestASwitchoverEndsBeforeItsTargetIsPromotableAgain(t *testing.T) {
 		assert.Equal(t, stays, cluster.Attributes[mark] != "", before)
 	}
 }
+
+func TestAPromotionEndsASwitchoverToAnotherNode(t *testing.T) {
+	mark := "c " + crm.TargetAttribute("pgsqld")
+	a, cluster := agenttest.New(nil)
+	cluster.ScoreOf = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBanned}
+	a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-time.Second) })
+	for monitor, stays := range []bool{false, true} {
+		cluster.Attributes[mark] = "true"
+		_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 1})
+		assert.NoError(t, err)
+		assert.Equal(t, stays, cluster.Attributes[mark] != "", "monitor %d", monitor+1)
+	}
+}

@@ -23,12 +23,16 @@ func (k *Keeper) UnmarkSelf(ctx context.Context) {
 	k.unmark(ctx, k.req.Node())
 }
 
-// unmarkReturning ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the two changes.
-func (k *Keeper) unmarkReturning(ctx context.Context, self string, have, want map[string]int) {
+// unmarkStandbys ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the two changes.
+//
+// A new primary ends one to any standby, whatever its score: the constraint also places the instances, so Pacemaker may restart the
+// primary when that standby fails.
+func (k *Keeper) unmarkStandbys(ctx context.Context, self string, newPrimary bool, have, want map[string]int) {
 	ctx, cancel := timing.Part(ctx, 0.5) // a failover needs the scores in any case
 	defer cancel()
 	k.unmark(ctx, slices.DeleteFunc(slices.Sorted(maps.Keys(want)), func(node string) bool {
-		return node == self || want[node] < 0 || currentOf(have, node).atLeast(0)
+		returns := want[node] >= 0 && !currentOf(have, node).atLeast(0)
+		return node == self || !newPrimary && !returns
 	})...)
 }
 
