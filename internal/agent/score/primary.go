@@ -24,7 +24,7 @@ const connectGrace = 10 * time.Second
 // may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
-	newPrimary := m.Verified.Before(k.server.PromotedAt())
+	newPrimary := m.Verified.IsZero() && !k.server.PromotedAt().IsZero()
 	err = parallel.Beside(
 		func() { k.refreshNodes(ctx) },
 		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })

@@ -95,13 +95,15 @@ func TestASwitchoverEndsBeforeItsTargetIsPromotableAgain(t *testing.T) {
 
 func TestAPromotionEndsASwitchoverToAnotherNode(t *testing.T) {
 	mark := "c " + crm.TargetAttribute("pgsqld")
-	a, cluster := agenttest.New(nil)
-	cluster.ScoreOf = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBanned}
-	a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-time.Second) })
-	for monitor, stays := range []bool{false, true} {
-		cluster.Attributes[mark] = "true"
-		_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 1})
-		assert.NoError(t, err)
-		assert.Equal(t, stays, cluster.Attributes[mark] != "", "monitor %d", monitor+1)
+	for _, ago := range []time.Duration{time.Second, -time.Hour} { // the clock may have been set back
+		a, cluster := agenttest.New(nil)
+		cluster.ScoreOf = map[string]int{"b": election.ScorePrimary, "c": election.ScoreBanned}
+		a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-ago) })
+		for monitor, stays := range []bool{false, true} {
+			cluster.Attributes[mark] = "true"
+			_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 1})
+			assert.NoError(t, err)
+			assert.Equal(t, stays, cluster.Attributes[mark] != "", "monitor %d, promoted %s ago", monitor+1, ago)
+		}
 	}
 }
