@@ -52,7 +52,7 @@ func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Positi
 		return end, nil
 	case !end.IsZero():
 		return end, err
-	case ctx.Err() == nil && from.LSN < furthest.LSN: // not even its beginning is there
+	case errors.Is(err, walfile.ErrNoBeginning) && from.LSN < furthest.LSN:
 		return from, nil
 	}
 	return from, err

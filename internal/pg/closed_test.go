@@ -47,3 +47,26 @@ func TestReadingWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 		assert.NotContains(t, fmt.Sprint(err), context.DeadlineExceeded.Error())
 	})
 }
+
+func TestOnlyMissingWALEndsAReplayAtItsBeginning(t *testing.T) {
+	const segment = "pg_wal/000000010000000000000001"
+	from := wal.Position{Timeline: 1, LSN: 0x1000028}
+	control := ControlData{Timeline: 1, Segment: 16 << 20, MinRecovery: wal.Position{Timeline: 1, LSN: 0x1002000}}
+	for name, c := range map[string]struct {
+		major     int
+		directory string
+		known     bool
+	}{
+		"the file is missing":     {15, "pg_wal", true},
+		"the file cannot be read": {15, segment, false},
+		"its format is not known": {NewestMajor + 1, "pg_wal", false},
+	} {
+		dir := t.TempDir()
+		require.NoError(t, os.MkdirAll(filepath.Join(dir, c.directory), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), fmt.Appendln(nil, c.major), 0o600))
+		i := New(Config{PGData: dir, DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+		end, err := i.ReplayEnd(t.Context(), control, from)
+		assert.Equal(t, from, end, name)
+		assert.Equal(t, c.known, err == nil, "%s: %v", name, err)
+	}
+}

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -14,6 +13,9 @@ import (
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
+
+// ErrNoBeginning means that the files lack the WAL from which they were to be read.
+var ErrNoBeginning = errors.New("the WAL that was replayed is not there")
 
 // segmentFiles reads WAL pages from the files in pg_wal along one history. Like the server, it takes each segment from the
 // newest timeline that has it, and never returns to an older timeline while moving forward.
@@ -33,7 +35,7 @@ type segmentFiles struct {
 }
 
 // end returns the end of the last complete record after replayed, with its timeline. The error says why reading stopped, and is
-// ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is a different one.
+// ErrEnd at the end of the WAL. If replayed itself cannot be found, the error is ErrNoBeginning.
 func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
 	return f.endFrom((*recordReader).seek, replayed)
 }
@@ -42,8 +44,11 @@ func (f *segmentFiles) end(replayed wal.LSN) (wal.Position, error) {
 func (f *segmentFiles) endFrom(find func(*recordReader, wal.LSN) error, from wal.LSN) (wal.Position, error) {
 	r := &recordReader{page: f.page, segment: f.segment}
 	err := find(r, from)
+	if errors.Is(err, ErrEnd) {
+		err = ErrNoBeginning
+	}
 	if err != nil {
-		return wal.Position{}, fmt.Errorf("the log replayed is not there: %s", err) //nolint:errorlint // it is no end
+		return wal.Position{}, cmp.Or(CheckMajor(f.major), r.format.check(), err)
 	}
 	for err == nil {
 		err = r.next()
