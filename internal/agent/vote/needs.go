@@ -13,6 +13,7 @@ import (
 type Cluster interface {
 	CIB(ctx context.Context) (crm.CIB, error)
 	Members(ctx context.Context) ([]string, error)
+	Quorum(ctx context.Context) (crm.Quorum, error)
 	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
 	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
 	AllowPromotion(ctx context.Context, clone, node string) error

@@ -100,8 +100,8 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 // vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
 // If the record is left to the first monitor, the old primary is down and sends nothing.
 //
-// A node without its vote counts as absent, so the promotion goes on if the other votes are enough. Each node that is lost takes its vote
-// with it.
+// A node without its vote counts as absent, so the promotion may go on if the other votes are enough. Each node that is lost takes its
+// vote with it.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL.
 	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
@@ -120,8 +120,14 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 
 // winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
 // The term and the timeline stay: those nodes have told what they had stored, like any that is lost after this check.
+//
+// They may have been cut off before the record reached them. Without the guard they have stored no vote either, and would begin the same
+// timeline at the same place. So this node's partition must then be the majority.
 func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bool {
 	q := a.question
+	if guarded := q.Guard && q.Record.Synchronous(); !guarded && !v.isInMajority(ctx) {
+		return false
+	}
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(o election.Vote) bool { return slices.Contains(absent, o.Node) })
 	setup, err := v.Setup(ctx, q.Record, append([]election.Vote{q.Candidate}, q.Others...))
 	if err != nil {
@@ -132,6 +138,18 @@ func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bo
 	o := election.Confirm(q)
 	v.log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), o)
 	return o.Winner == a.me.Node && !o.Fetch.Needed() && (!a.lost.Settled || o.Settled && !o.Unproved)
+}
+
+// isInMajority reports whether this partition is known to have more than half of Corosync's votes. The CIB learns that too late, and one
+// of two nodes has a quorum without them.
+func (v *Voter) isInMajority(ctx context.Context) bool {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	q, err := v.crm.Quorum(ctx)
+	if err != nil {
+		v.log.Infof("Corosync's votes are not known: %v", err)
+	}
+	return err == nil && q.Expected > 0 && 2*q.Total > q.Expected
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.

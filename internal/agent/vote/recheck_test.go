@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
 
@@ -18,6 +19,11 @@ import (
 func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	const ballot = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
+	unguarded := func(present, expected int) func(*agenttest.Agent, *election.Question) {
+		return func(a *agenttest.Agent, q *election.Question) {
+			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: present, Expected: expected}}, false
+		}
+	}
 	for name, c := range map[string]struct {
 		changes   map[string]string // an empty value deletes the attribute
 		change    func(*agenttest.Agent, *election.Question)
@@ -42,6 +48,9 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 				q.Setup.SyncMode, q.Candidate.Knowledge, q.Others[0].Knowledge, q.Others[1].Knowledge = election.Prefer, stored, stored, stored
 			},
 		},
+		"no guard, in the majority": {changes: map[string]string{"c lsn_location": ""}, change: unguarded(2, 3)},
+		"no guard, in a minority":   {changes: map[string]string{"c lsn_location": ""}, change: unguarded(1, 3), refusedBy: vote.ErrVotesChanged},
+		"no guard, in one half":     {changes: map[string]string{"c lsn_location": ""}, change: unguarded(1, 2), refusedBy: vote.ErrVotesChanged},
 		"the ballots cannot be read": {
 			change: func(a *agenttest.Agent, _ *election.Question) { a.CRM = withoutBallots{a.CRM} }, refusedBy: errNoBallots,
 		},
@@ -68,6 +77,13 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 		})
 	}
 }
+
+type withQuorum struct {
+	system.Cluster
+	votes crm.Quorum
+}
+
+func (c withQuorum) Quorum(context.Context) (crm.Quorum, error) { return c.votes, nil }
 
 var errNoBallots = errors.New("no connection")
 
