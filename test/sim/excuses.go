@@ -231,23 +231,26 @@ func (c *cluster) excusedByUnfencedStandby(d commit) bool {
 }
 
 // excusedByCorosyncQuorum reports whether a commit was lost to a node that was wrongly reported as fenced before it, and was promoted
-// with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had missed.
+// with a quorum that it owed to nodes on which only Corosync ran. Those could not tell it what it had missed, but a member with the commit could.
 func (c *cluster) excusedByCorosyncQuorum(d commit) bool {
 	return slices.ContainsFunc(c.promotedWhileFenced, func(p fencedPromotion) bool {
-		return p.corosyncQuorum && p.liedAt < d.acknowledged && d.acknowledged < p.at
+		return p.corosyncQuorum && p.liedAt < d.acknowledged && d.acknowledged < p.at &&
+			!slices.ContainsFunc(p.joined, func(n *node) bool { return n.server.holds(d.Commit) })
+	})
+}
+
+// joinedNodes returns the nodes on which Pacemaker has joined a partition.
+func (c *cluster) joinedNodes(state crm.State) []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		shown, _ := state.Node(n.Name)
+		return !shown.Online || shown.Pending || shown.Unclean
 	})
 }
 
 // hasCorosyncQuorum reports whether a partition has a quorum although Pacemaker has joined it on at most half of the nodes. One of two
 // nodes needs no other for that.
 func (c *cluster) hasCorosyncQuorum(state crm.State) bool {
-	joined := 0
-	for _, n := range c.nodes {
-		if shown, _ := state.Node(n.Name); shown.Online && !shown.Pending && !shown.Unclean {
-			joined++
-		}
-	}
-	return state.Quorum && len(c.nodes) > 2 && 2*joined <= len(c.nodes)
+	return state.Quorum && len(c.nodes) > 2 && 2*len(c.joinedNodes(state)) <= len(c.nodes)
 }
 
 // fencedPromotion is the promotion of a node that was reported as fenced, and ran on.
@@ -258,6 +261,7 @@ type fencedPromotion struct {
 	uninformed bool   // that primary had changed its list, and no member of the promoted node's partition knew
 
 	corosyncQuorum bool // see hasCorosyncQuorum; only for the record's primary, or with sync
+	joined         []*node
 }
 
 // noteFencedPromotion is called when such a node is told to promote. r is its record.
@@ -272,7 +276,7 @@ func (c *cluster) noteFencedPromotion(n *node, r election.Record) {
 		shown, _ := state.Node(other.Name)
 		changed, known = true, known || shown.Online
 	}
-	p.uninformed = changed && !known
+	p.uninformed, p.joined = changed && !known, c.joinedNodes(state)
 	p.corosyncQuorum = c.hasCorosyncQuorum(state) && (r.Node == n.Name || c.plan.Setup.Sync != "")
 	c.promotedWhileFenced = append(c.promotedWhileFenced, p)
 }

@@ -41,3 +41,13 @@ func TestOnlyAQuorumWithoutPacemakerLosesASuccessorsCommits(t *testing.T) {
 		}))
 	}
 }
+
+func TestAQuorumWithoutPacemakerExcusesNoCommitThatAMemberHolds(t *testing.T) {
+	sabotage(t, DefaultSetup(), func(c *cluster) {
+		d := c.ledger.last
+		c.promotedWhileFenced = []fencedPromotion{{at: d.acknowledged + time.Second, corosyncQuorum: true}}
+		assert.True(t, c.excusedByCorosyncQuorum(d))
+		c.promotedWhileFenced[0].joined = []*node{d.node}
+		assert.False(t, c.excusedByCorosyncQuorum(d))
+	})
+}
