@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -14,6 +15,25 @@ import (
 // promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not wait for the
 // checkpoint that follows.
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
+	code, err := a.promoteStandby(ctx)
+	if err != nil && ctx.Err() == nil {
+		_ = a.refusalFile().Replace(true) // without it the promotion is only repeated sooner
+	}
+	return code, err
+}
+
+// refusalFile tells the next start that promote has refused, and has neither timed out nor been killed. It outlasts the stop.
+func (a *agent) refusalFile() state.File { return a.Dir.File(".refused") }
+
+// takeRefusal reports whether that file is there, and removes it.
+func (a *agent) takeRefusal() (refused bool) {
+	if a.refusalFile().Read(&refused) == nil {
+		a.refusalFile().Remove()
+	}
+	return refused
+}
+
+func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
 	stops.Complete(a.Req, a.Dir) // beside fencing, Pacemaker names only one of the nodes that it stops

@@ -86,7 +86,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.Scores.RetryPromotion(ctx, control.State == pg.StateArchiveRecovery)
+	a.Scores.RetryPromotion(ctx, a.takeRefusal() && control.State != pg.StateArchiveRecovery) // a crash is no lasting cause
 	a.Voter.NominateAfterStart(ctx, wasPrimary)
 	return ocf.Success, nil
 }

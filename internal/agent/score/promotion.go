@@ -70,12 +70,12 @@ func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
 }
 
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
-// after a failure. Pacemaker computes a new transition only when something changes. crashed says that the instance had crashed as a
-// standby, which is then why its promotion has failed.
-func (k *Keeper) RetryPromotion(ctx context.Context, crashed bool) {
+// after a failure. Pacemaker computes a new transition only when something changes. refused says that promote has refused, for a
+// cause that may last.
+func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	n, self := k.req.Notify, k.req.Node()
 	least, wasPromoted := 0, slices.Contains(n.Promoted, self)
-	if wasPromoted && !crashed { // a promotion that was refused before it began would be refused again, and use up migration-threshold
+	if wasPromoted && refused { // a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
 	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {

@@ -28,17 +28,17 @@ func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{})
 			agenttest.NextAction(a, "start", c.lists...)
 			cluster.ScoreOf = map[string]int{"b": c.own, "c": c.other}
-			a.Scores.RetryPromotion(t.Context(), false)
+			a.Scores.RetryPromotion(t.Context(), true)
 			assert.Equal(t, map[string]int{"b": c.want, "c": c.other}, cluster.ScoreOf)
 		})
 	}
 }
 
-// Its promotion has failed because it did not run, and would not be refused again.
+// Its promotion has failed because it did not run, was killed or has timed out, and would not be refused again.
 func TestAStartAfterACrashOfTheCandidateHasPacemakerLookAgain(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	agenttest.NextAction(a, "start", "promoted_uname=b")
 	cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreHeld}
-	a.Scores.RetryPromotion(t.Context(), true)
+	a.Scores.RetryPromotion(t.Context(), false)
 	assert.Equal(t, election.ScoreFirstStart, cluster.ScoreOf["b"])
 }
