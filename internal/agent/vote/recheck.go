@@ -121,11 +121,10 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 // winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
 // The term and the timeline stay: those nodes have told what they had stored, like any that is lost after this check.
 //
-// They may have been cut off before the record reached them. Without the guard they have stored no vote either, and would begin the same
-// timeline at the same place. So this node's partition must then be the majority.
+// They may have been cut off before the record reached them, and go on without it: see keepsQuorum.
 func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bool {
 	q := a.question
-	if guarded := q.Guard && q.Record.Synchronous(); !guarded && !v.isInMajority(ctx) {
+	if !v.keepsQuorum(ctx, q.Guard && q.Record.Synchronous()) {
 		return false
 	}
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(o election.Vote) bool { return slices.Contains(absent, o.Node) })
@@ -140,16 +139,17 @@ func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bo
 	return o.Winner == a.me.Node && !o.Fetch.Needed() && (!a.lost.Settled || o.Settled && !o.Unproved)
 }
 
-// isInMajority reports whether this partition is known to have more than half of Corosync's votes. The CIB learns that too late, and one
-// of two nodes has a quorum without them.
-func (v *Voter) isInMajority(ctx context.Context) bool {
+// keepsQuorum reports whether Corosync still gives this partition a quorum; the CIB learns of a loss too late. A minority's promotion is in
+// no later record, so no repair could explain its timeline. Without the guard it takes more than half of the votes: the other of two nodes
+// has a quorum, too, has stored no vote, and would begin the same timeline at the same place.
+func (v *Voter) keepsQuorum(ctx context.Context, guarded bool) bool {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	q, err := v.crm.Quorum(ctx)
 	if err != nil {
 		v.log.Infof("Corosync's votes are not known: %v", err)
 	}
-	return err == nil && q.Expected > 0 && 2*q.Total > q.Expected
+	return err == nil && q.Expected > 0 && q.Total >= q.Needed && (guarded || 2*q.Total > q.Expected)
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.

@@ -19,9 +19,9 @@ import (
 func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	const ballot = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
-	unguarded := func(present, expected int) func(*agenttest.Agent, *election.Question) {
+	alone := func(guard bool, nodes int) func(*agenttest.Agent, *election.Question) {
 		return func(a *agenttest.Agent, q *election.Question) {
-			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: present, Expected: expected}}, false
+			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: 1, Expected: nodes, Needed: nodes - 1}}, guard
 		}
 	}
 	for name, c := range map[string]struct {
@@ -48,15 +48,20 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 				q.Setup.SyncMode, q.Candidate.Knowledge, q.Others[0].Knowledge, q.Others[1].Knowledge = election.Prefer, stored, stored, stored
 			},
 		},
-		"no guard, in the majority": {changes: map[string]string{"c lsn_location": ""}, change: unguarded(2, 3)},
-		"no guard, in a minority":   {changes: map[string]string{"c lsn_location": ""}, change: unguarded(1, 3), refusedBy: vote.ErrVotesChanged},
-		"no guard, in one half":     {changes: map[string]string{"c lsn_location": ""}, change: unguarded(1, 2), refusedBy: vote.ErrVotesChanged},
+		"no guard": {
+			changes: map[string]string{"c lsn_location": ""},
+			change:  func(_ *agenttest.Agent, q *election.Question) { q.Guard = false },
+		},
+		"one of three":         {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 3), refusedBy: vote.ErrVotesChanged},
+		"one of two":           {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 2)},
+		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""}, change: alone(false, 2), refusedBy: vote.ErrVotesChanged},
 		"the ballots cannot be read": {
 			change: func(a *agenttest.Agent, _ *election.Question) { a.CRM = withoutBallots{a.CRM} }, refusedBy: errNoBallots,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster, _ := agenttest.BeforePromotion(t)
+			cluster.QuorumState = crm.Quorum{Total: 2, Expected: 3, Needed: 2}
 			for _, node := range []string{"a", "b", "c"} {
 				cluster.Attributes[node+" lsn_location-pgsqld"], cluster.Attributes[node+" ballot-pgsqld"] = "2#500", ballot
 			}
