@@ -142,8 +142,8 @@ func (c *cluster) askedNodes(dc *machine.Node, voters []*node, last *node) []*no
 	})
 }
 
-// lacksVoters reports whether more than one node cannot vote, and the last primary does not make up for them. It does not if it has
-// been stopped since, and they are enough for an election of their own, with the outsider's WAL.
+// lacksVoters reports whether another node beside the last primary cannot vote. If that primary can, it makes up for the others, unless it
+// has been stopped since, and they are enough for an election of their own, with the outsider's WAL. The only synchronous standby is.
 func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool {
 	var absent []string
 	for _, n := range c.nodes {
@@ -151,9 +151,12 @@ func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool
 			absent = append(absent, n.Name)
 		}
 	}
+	if !slices.Contains(voters, last) {
+		return len(absent) > 1
+	}
 	r, _ := c.recordOn(dc) // the callers have read it
 	stopped := !last.server.running() || last.startBegan > c.ledger.last.acknowledged
-	return len(absent) > 1 && (!slices.Contains(voters, last) || stopped && r.SettledBy(append(absent, c.plan.Setup.outsider())))
+	return len(absent) > 0 && stopped && r.SettledBy(append(absent, c.plan.Setup.outsider()))
 }
 
 // isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
