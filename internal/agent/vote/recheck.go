@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 )
@@ -105,8 +106,11 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL.
 	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
-	if v.req.Transition().Kind == election.Switchover || len(votes) == 0 {
+	switch {
+	case v.req.Transition().Kind == election.Switchover:
 		return nil
+	case len(votes) == 0:
+		return v.refuseMinority(ctx)
 	}
 	withdrawn, replaced, err := v.ballots.Changes(ctx, votes)
 	if err != nil {
@@ -118,10 +122,21 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	return nil
 }
 
+// refuseMinority refuses a candidate that has lost the quorum, where no vote can show that it is cut off: see keepsQuorum. No commit
+// depends on this, so the promotion goes on if Corosync or the CIB cannot be asked.
+func (v *Voter) refuseMinority(ctx context.Context) error {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if q, err := v.crm.Quorum(ctx); err == nil && q.Total < q.Needed {
+		if cib, err := v.crm.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
+			return reason.NoQuorum.With()
+		}
+	}
+	return nil
+}
+
 // winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
 // The term and the timeline stay: those nodes have told what they had stored, like any that is lost after this check.
-//
-// They may have been cut off before the record reached them, and go on without it: see keepsQuorum.
 func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bool {
 	q := a.question
 	if !v.keepsQuorum(ctx, q.Guard && q.Record.Synchronous()) {
@@ -146,9 +161,6 @@ func (v *Voter) keepsQuorum(ctx context.Context, guarded bool) bool {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	q, err := v.crm.Quorum(ctx)
-	if err != nil {
-		v.log.Infof("Corosync's votes are not known: %v", err)
-	}
 	return err == nil && q.Expected > 0 && q.Total >= q.Needed && (guarded || 2*q.Total > q.Expected)
 }
 

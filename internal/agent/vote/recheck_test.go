@@ -83,6 +83,24 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	}
 }
 
+func TestTheOnlyVoterIsNotPromotedWithoutAQuorum(t *testing.T) {
+	for name, c := range map[string]struct {
+		votes   int
+		policy  string
+		refused bool
+	}{
+		"quorum":     {2, crm.NoQuorumStop, false},
+		"none":       {1, crm.NoQuorumStop, true},
+		"not needed": {1, crm.NoQuorumIgnore, false},
+	} {
+		a, cluster, _ := agenttest.BeforePromotion(t)
+		cluster.QuorumState = crm.Quorum{Total: c.votes, Expected: 3, Needed: 2}
+		cluster.Configuration.Properties = map[string]string{crm.NoQuorumProperty: c.policy}
+		err := a.Voter.CheckVotesUnchanged(t.Context(), election.Question{Candidate: election.Vote{Node: "b"}})
+		require.Equal(t, c.refused, err != nil, "%s: %v", name, err)
+	}
+}
+
 type withQuorum struct {
 	system.Cluster
 	votes crm.Quorum
