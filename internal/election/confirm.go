@@ -71,7 +71,20 @@ func (r *Record) laterOn(known map[string]Knowledge) string {
 
 // Confirm is the stricter form of Decide for the promote action. The candidate wins only by votes that their nodes have
 // stored as given to it, and only in a later term than any absent candidate may have begun.
+//
+// A voter that WaitForNone leaves out may seem to be such an absent candidate. The election is then repeated with its vote.
 func Confirm(q Question) Outcome {
+	o := confirm(q)
+	if o.Winner == "" && o.guarded && q.Waiting == WaitForNone {
+		q.Waiting = WaitIfNeeded
+		if all := confirm(q); all.Winner == q.Candidate.Node {
+			return all
+		}
+	}
+	return o
+}
+
+func confirm(q Question) Outcome {
 	candidate := q.Candidate.Node
 	o := Decide(q)
 	if o.Winner != candidate || o.AlreadyPrimary || !o.guarded {

@@ -101,6 +101,24 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 	}
 }
 
+// A primary that hands over allows all standbys the same term. One that is left out for its replay must not pass for a silent candidate.
+func TestAReplayingVoterIsNoSilentCandidate(t *testing.T) {
+	vote := func(node, text string) Vote {
+		v, err := ParseBallot(node, "serial=5 timeline=1 stored=5.1 "+text)
+		require.NoError(t, err)
+		return v
+	}
+	for end, want := range map[string]string{"0/80": "n2", "0/200": ""} {
+		o := Confirm(Question{
+			Record: recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3"), Guard: true, Waiting: WaitForNone,
+			Setup:     Setup{SyncMode: Strict, Nodes: names("n1", "n2", "n3")},
+			Candidate: vote("n2", "lsn=0/100 for=n2:2 unbroken=yes"),
+			Others:    []Vote{vote("n1", "lsn=0/100 witness=yes for=n2:1,n3:1"), vote("n3", "lsn="+end+" witness=yes replays=yes for=n2:2")},
+		})
+		assert.Equal(t, want, o.Winner, o.String())
+	}
+}
+
 func TestWhoKeepsACandidateFromItsPromotion(t *testing.T) {
 	r := recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:2:n2,n3")
 	deaf := Knowledge{Version: r.Version(), Unbroken: true}
