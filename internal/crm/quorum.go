@@ -8,6 +8,7 @@ import (
 
 // Flags of Corosync's quorum, as corosync-quorumtool(8) shows them.
 const (
+	FlagQuorate    = "Quorate"        // this partition has a quorum; with a tie breaker, also by fewer votes than Needed
 	FlagTwoNode    = "2Node"          // either of two nodes has quorum without the other
 	FlagQdevice    = "Qdevice"        // a third vote decides between two halves
 	FlagTieBreaker = "AutoTieBreaker" // in an even split, the half with a chosen node has quorum

@@ -127,7 +127,7 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 func (v *Voter) refuseMinority(ctx context.Context) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if q, err := v.crm.Quorum(ctx); err == nil && q.Total < q.Needed {
+	if q, err := v.crm.Quorum(ctx); err == nil && q.Total < q.Needed && !q.Has(crm.FlagQuorate) {
 		if cib, err := v.crm.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
 			return reason.NoQuorum.With()
 		}
@@ -161,7 +161,7 @@ func (v *Voter) keepsQuorum(ctx context.Context, guarded bool) bool {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	q, err := v.crm.Quorum(ctx)
-	return err == nil && q.Expected > 0 && q.Total >= q.Needed && (guarded || 2*q.Total > q.Expected)
+	return err == nil && q.Has(crm.FlagQuorate) && (guarded || q.Expected > 0 && 2*q.Total > q.Expected)
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.

@@ -19,9 +19,9 @@ import (
 func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	const ballot = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
-	alone := func(guard bool, nodes int) func(*agenttest.Agent, *election.Question) {
+	alone := func(guard bool, nodes int, flags ...string) func(*agenttest.Agent, *election.Question) {
 		return func(a *agenttest.Agent, q *election.Question) {
-			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: 1, Expected: nodes, Needed: nodes - 1}}, guard
+			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: 1, Expected: nodes, Needed: 2, Flags: flags}}, guard
 		}
 	}
 	for name, c := range map[string]struct {
@@ -53,15 +53,15 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 			change:  func(_ *agenttest.Agent, q *election.Question) { q.Guard = false },
 		},
 		"one of three":         {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 3), refusedBy: vote.ErrVotesChanged},
-		"one of two":           {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 2)},
-		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""}, change: alone(false, 2), refusedBy: vote.ErrVotesChanged},
+		"one of two":           {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 2, crm.FlagQuorate)},
+		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""}, change: alone(false, 2, crm.FlagQuorate), refusedBy: vote.ErrVotesChanged},
 		"the ballots cannot be read": {
 			change: func(a *agenttest.Agent, _ *election.Question) { a.CRM = withoutBallots{a.CRM} }, refusedBy: errNoBallots,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster, _ := agenttest.BeforePromotion(t)
-			cluster.QuorumState = crm.Quorum{Total: 2, Expected: 3, Needed: 2}
+			cluster.QuorumState = crm.Quorum{Total: 2, Expected: 3, Needed: 2, Flags: []string{crm.FlagQuorate}}
 			for _, node := range []string{"a", "b", "c"} {
 				cluster.Attributes[node+" lsn_location-pgsqld"], cluster.Attributes[node+" ballot-pgsqld"] = "2#500", ballot
 			}
@@ -85,16 +85,16 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 
 func TestTheOnlyVoterIsNotPromotedWithoutAQuorum(t *testing.T) {
 	for name, c := range map[string]struct {
-		votes   int
+		flags   []string
 		policy  string
 		refused bool
 	}{
-		"quorum":     {2, crm.NoQuorumStop, false},
-		"none":       {1, crm.NoQuorumStop, true},
-		"not needed": {1, crm.NoQuorumIgnore, false},
+		"by a tie breaker": {[]string{crm.FlagQuorate, crm.FlagTieBreaker}, crm.NoQuorumStop, false},
+		"none":             {nil, crm.NoQuorumStop, true},
+		"not needed":       {nil, crm.NoQuorumIgnore, false},
 	} {
 		a, cluster, _ := agenttest.BeforePromotion(t)
-		cluster.QuorumState = crm.Quorum{Total: c.votes, Expected: 3, Needed: 2}
+		cluster.QuorumState = crm.Quorum{Total: 1, Expected: 2, Needed: 2, Flags: c.flags}
 		cluster.Configuration.Properties = map[string]string{crm.NoQuorumProperty: c.policy}
 		err := a.Voter.CheckVotesUnchanged(t.Context(), election.Question{Candidate: election.Vote{Node: "b"}})
 		require.Equal(t, c.refused, err != nil, "%s: %v", name, err)
