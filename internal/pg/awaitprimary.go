@@ -46,11 +46,6 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 		if err == nil && u.IsNewPrimaryFor(self.end.Timeline) {
 			return u, true, nil
 		}
-		if u.Cause.OfSlot() { // a monitor then clears primary_slot_name
-			if now, err := i.standbyStateOrOffline(ctx); err == nil {
-				self.slot = now.slot
-			}
-		}
 		_ = command.Pause(ctx, queryInterval)
 	}
 	return Upstream{}, false, nil

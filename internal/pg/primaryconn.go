@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -23,8 +25,10 @@ func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, 
 // connectFirst is connectPrimary for settings that are already parsed.
 func connectFirst(ctx context.Context, configs []*pgconn.Config) (*Conn, Upstream, error) {
 	var silent []error
+	absent := ctx.Err() == nil
 	for n, config := range configs {
 		address := addressOf(config.Host, int(config.Port))
+		config, unreachable := watchDial(config)
 		conn, err := connectOneOf(ctx, config, len(configs)-n)
 		if err == nil {
 			return &Conn{conn: conn}, Upstream{Address: address}, nil
@@ -34,8 +38,25 @@ func connectFirst(ctx context.Context, configs []*pgconn.Config) (*Conn, Upstrea
 			return nil, Upstream{Address: address, Refusal: serverMessage(said) + afterCertificate(err)}, nil
 		}
 		silent = append(silent, &connectError{address: address, err: err})
+		absent = absent && (unreachable() || !IsTimeout(err))
 	}
-	return nil, Upstream{}, joined(silent)
+	return nil, Upstream{Absent: absent}, joined(silent)
+}
+
+// watchDial returns a copy of config, and a function that reports whether the server was dialed and has accepted no connection. After a
+// timeout, pgconn's error does not tell that from a slow server or name service.
+func watchDial(config *pgconn.Config) (watched *pgconn.Config, unreachable func() bool) {
+	var dialed, accepted atomic.Bool
+	watched = config.Copy()
+	watched.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+		dialed.Store(true)
+		conn, err := config.DialFunc(ctx, network, address)
+		if err == nil {
+			accepted.Store(true)
+		}
+		return conn, err
+	}
+	return watched, func() bool { return dialed.Load() && !accepted.Load() }
 }
 
 // connectOneOf connects to one of many remaining servers, within its share of the remaining time: after a failover the first

@@ -87,13 +87,11 @@ func TestRealAwaitPrimary(t *testing.T) {
 }
 
 // The standby's WAL receiver stays halted as long as this waits, and commits wait for it.
-func TestRealAwaitPrimaryNoticesThatAMissingSlotWasGivenUp(t *testing.T) {
+func TestRealAwaitPrimaryFindsOneThatLacksTheSlot(t *testing.T) {
 	since(t, 13, reloadRedirects)
 	primary := newPrimary(t).start()
 	standby := newStandby(t, primary, "b").start()
-	other := newStandby(t, primary, "c")
-	other.configure("log_line_prefix = '%a '") // to tell the questions from the WAL receiver
-	other.start()
+	other := newStandby(t, primary, "c").start()
 	primary.waitStreaming("b")
 	primary.waitStreaming("c")
 	primary.stop(Fast)
@@ -106,15 +104,10 @@ func TestRealAwaitPrimaryNoticesThatAMissingSlotWasGivenUp(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	found := make(chan bool, 1)
-	go func() {
-		_, there, _ := standby.AwaitPrimary(ctx)
-		found <- there
-	}()
-	other.waitLogged(`pgsqlms ERROR:  replication slot "missing" does not exist`)
-	standby.configure("primary_slot_name = ''")
-	require.NoError(t, standby.Reload(t.Context()))
-	require.True(t, <-found)
+	up, found, err := standby.AwaitPrimary(ctx)
+	require.NoError(t, err)
+	require.True(t, found)
+	require.True(t, up.LacksSlot(), up.Refusal)
 }
 
 func TestRealIsPrimaryAtAnswersWhileAStandbyStreams(t *testing.T) {

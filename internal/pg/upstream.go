@@ -19,6 +19,9 @@ import (
 type Upstream struct {
 	Address string // where it was reached: host and port, or the path of a socket
 
+	// Absent is set with an error if each server was out of reach, was starting up or had the wrong role, and none was merely slow.
+	Absent bool
+
 	// Its timeline and write position, or receive position if it is a standby; zero if not queried.
 	Timeline wal.Timeline
 	End      wal.LSN
@@ -77,10 +80,16 @@ type Divergence struct {
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 
-// IsNewPrimaryFor reports whether the server is on a later timeline than a standby on timeline t, and would let that stream or has
-// diverged from it. A slot that is in use is no obstacle: the standby's own WAL receiver may be connected already.
+// IsNewPrimaryFor reports whether the server is on a later timeline than a standby on timeline t, and has diverged from that standby,
+// or would let it stream but for its slot.
 func (u Upstream) IsNewPrimaryFor(t wal.Timeline) bool {
-	return u.Timeline > t && (u.Refusal == "" || u.Cause == CauseSlotInUse || u.Divergence != nil)
+	return u.Timeline > t && (u.Refusal == "" || u.Cause.OfSlot() || u.Divergence != nil)
+}
+
+// LacksSlot reports whether the standby could follow the server, which has no usable slot for it. A slot that is in use does not count:
+// the standby's own WAL receiver may be connected already.
+func (u Upstream) LacksSlot() bool {
+	return u.Cause.OfSlot() && u.Cause != CauseSlotInUse && u.Divergence == nil
 }
 
 // AskPrimary does what this running standby's WAL receiver does: it connects by primary_conninfo as the system user, runs

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/background"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -36,6 +37,44 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 			old.heldOff++
 			old.PowerOff()
 			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
+		})
+	}
+}
+
+// A standby creates the other standby's slot up to a minute after the primary has, and may be promoted before.
+func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
+	for name, want := range map[string]struct {
+		killsFollower  bool
+		answer, within time.Duration
+	}{
+		"at once":              {false, 0, 9 * time.Second},
+		"on slow machines":     {false, 1600 * time.Millisecond, 40 * time.Second},
+		"without the follower": {true, 1600 * time.Millisecond, time.Minute},
+	} {
+		synctest.Test(t, func(*testing.T) {
+			plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))}
+			plan.Setup.Nodes = 3
+			c := newCluster(plan, Brief)
+			defer c.world.Close()
+			c.start()
+			c.world.Run(30 * time.Second)
+			old := c.primary()
+			for _, n := range c.others(old) {
+				c.postgres.DropSlots(n.Node)
+			}
+			c.world.OnCall = func(call machine.Call) time.Duration {
+				if want.killsFollower && call.Process.Name == string(background.FollowNewPrimary) {
+					c.world.After(0, call.Process.Kill)
+				}
+				if call.Name == "AskPrimary" && call.Detail != "" || call.Name == "MemberSlots" {
+					return want.answer
+				}
+				return 0
+			}
+			old.heldOff++
+			old.PowerOff()
+			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
+			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return c.postgres.SlotCount(c.primary().Node) > 0 }), name)
 		})
 	}
 }

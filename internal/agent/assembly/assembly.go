@@ -169,7 +169,7 @@ func (a *Parts) wireProtocols(all state.Section[ActionState]) {
 		a.Archive,
 	)
 	a.Receiver = hold.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots, a.Upstream,
+		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots, a.Upstream, a.Slots,
 	)
 	a.CatchUp = catchup.New(a.Req, a.Log, a.DB, a.Host, state.Field(all, catchupPart), a.Server, a.Ballots, a.Receiver)
 	a.Voter = vote.New(

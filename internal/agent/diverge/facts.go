@@ -48,7 +48,7 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 // askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
 func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Answer) {
 	if o == Halted {
-		return j.askWhileHalted(ctx)
+		return AskPatiently(ctx, timing.StandbyQueryTimeout, j.db.AskPrimaryOrUseFiles)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -60,19 +60,17 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 	return a
 }
 
-// askWhileHalted asks for a WAL receiver that stays halted until there is an answer, so a slow primary is asked again with more time.
-// That is not done unless Pacemaker has a primary, because a failover waits for this monitor.
-func (j *Judge) askWhileHalted(ctx context.Context) (a Answer) {
-	short, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+// AskPatiently asks the primary for a standby that may not stream until there is an answer. If either server is too slow for the timeout,
+// it asks again with a share of the monitor's time. An absent primary gets no more time, because a failover waits for this monitor.
+func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.Context) (pg.Upstream, error)) (a Answer) {
+	short, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(short); a.Err == nil || short.Err() == nil && !pg.IsTimeout(a.Err) {
+	if a.Upstream, a.Err = ask(short); a.Err == nil || a.Upstream.Absent || short.Err() == nil && !pg.IsTimeout(a.Err) {
 		return a
 	}
-	long, cancel := timing.Part(ctx, timing.MonitorShare)
+	long, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
-	if promoted, _ := j.peers.Promoted(long, timing.AttrdTimeout); len(promoted) > 0 {
-		a.Upstream, a.Err = j.db.AskPrimaryOrUseFiles(long)
-	}
+	a.Upstream, a.Err = ask(long)
 	return a
 }
 

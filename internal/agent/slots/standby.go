@@ -71,7 +71,7 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 	if !sl.conf.Slots || !why.OfSlot() {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
 	defer cancel()
 	err := sl.withSlots(ctx, func(ctx context.Context, ss *session) error {
 		left = pg.IsMemberSlot(ss.slots.Used)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
@@ -87,7 +88,7 @@ func (sb *Monitor) run(ctx context.Context, o Observation) error {
 		case Elect:
 			o = sb.elect(ctx, d, o.AgentRefused, o.Replay)
 		case AskPrimary:
-			o = sb.askPrimary(ctx, d.Timeout)
+			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.server.AskPrimary)}
 		case ShowAwaited:
 			sb.status.Show(ctx, o.Awaited)
 			return nil
@@ -143,13 +144,4 @@ func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int,
 	defer cancel()
 	promoted, stopped, known := sb.peers.Roles(ctx)
 	return known && len(promoted) == 0 && (doubtAll || !score.AnyPromotableBut(scores, stopped...))
-}
-
-// askPrimary asks the primary what PostgreSQL's WAL receiver would ask.
-func (sb *Monitor) askPrimary(ctx context.Context, timeout time.Duration) Observation {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	o := Observation{Event: PrimaryAsked}
-	o.Answer.Upstream, o.Answer.Err = sb.server.AskPrimary(ctx)
-	return o
 }

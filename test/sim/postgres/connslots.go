@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/machine"
 )
 
 func slotError(code, name, what string) error {
@@ -86,3 +87,9 @@ func (i *instance) ReleaseXmin(ctx context.Context, _ string, _ uint64) error {
 	_, err := i.connect(ctx, "ReleaseRows")
 	return err
 }
+
+// DropSlots removes all physical slots of a node.
+func (c *Cluster) DropSlots(m *machine.Node) { clear(c.on(m).data.slots) }
+
+// SlotCount returns how many it has.
+func (c *Cluster) SlotCount(m *machine.Node) int { return len(c.on(m).data.slots) }

@@ -18,9 +18,13 @@ import (
 // arpWait is when the kernel gives up on an address that nobody has.
 const arpWait = 3 * time.Second
 
+// errSlow is the timeout of a server that has accepted the connection.
+var errSlow = fmt.Errorf("no answer: %w", context.DeadlineExceeded)
+
 // dial connects to the server at a host. The question that follows is answered in the same moment.
 func (i *instance) dial(ctx context.Context, name, host string) (*server, error) {
 	err := i.caller.Call(ctx, machine.Query, name, host)
+	reached := i.node.reach(host) != nil
 	for waited := time.Duration(0); err == nil && i.node.reach(host) == nil; waited += waited + time.Second {
 		if waited >= arpWait {
 			err = syscall.EHOSTUNREACH
@@ -32,6 +36,9 @@ func (i *instance) dial(ctx context.Context, name, host string) (*server, error)
 	if err == nil {
 		other := i.node.reach(host)
 		s, err = i.enter(ctx, other, func() bool { return other.postmaster != nil && other.postmaster.stopped })
+	}
+	if reached && pg.IsTimeout(err) {
+		err = errSlow
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", addressOf(host), err)
@@ -207,11 +214,6 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 			if err == nil && u.IsNewPrimaryFor(f.End.Timeline) {
 				return u, true, nil
 			}
-			if u.Cause.OfSlot() {
-				if now, err := i.followerAnyway(ctx); err == nil {
-					f.slot = now.slot
-				}
-			}
 			pause = askEvery
 		}
 		if i.caller.Sleep(ctx, pause) != nil {
@@ -236,7 +238,7 @@ func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
 		return pg.Upstream{Address: address, Refusal: err.Error()}, nil
 	}
 	if err != nil {
-		return pg.Upstream{}, err
+		return pg.Upstream{Absent: !errors.Is(err, errSlow)}, err
 	}
 	if s.data.system != i.data.system {
 		return pg.Upstream{Address: address, Foreign: true, Refusal: "database system identifier differs between the primary and standby"}, nil

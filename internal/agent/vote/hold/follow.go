@@ -78,6 +78,7 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 
 // awaitPrimary returns a channel that delivers the new primary as soon as it answers. A timeline later than this standby's is not
 // enough: a standby that lags by a promotion would take the primary that is being replaced for the new one.
+// If the new primary lacks this standby's slot, the standby gives that up first: the primary creates slots only for those that stream.
 //
 // The questions end with the hold, but do not see its deadline. The hosts of a list share the time that is left, so the last question
 // would skip an old primary that the WAL receiver then reaches.
@@ -87,7 +88,10 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
 	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
 	go func() {
 		up, found, err := h.db.AwaitPrimary(ctx)
-		for found && up.Timeline <= replaced {
+		for found && (up.Timeline <= replaced || up.LacksSlot()) {
+			if up.Timeline > replaced {
+				h.slots.LeaveSlot(hold, up.Cause)
+			}
 			if command.Pause(ctx, followDelay) != nil {
 				return
 			}

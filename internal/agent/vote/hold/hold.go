@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
@@ -31,17 +32,18 @@ type Holder struct {
 	divergence *diverge.Judge
 	ballots    *ballot.Box
 	upstream   *upstream.Router
+	slots      *slots.Manager
 }
 
 // New returns the Holder of one action.
 func New(
 	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
 	dir *state.Dir, replay *replay.Tracker, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
-	upstream *upstream.Router,
+	upstream *upstream.Router, slots *slots.Manager,
 ) *Holder {
 	return &Holder{
 		req: req, log: log, crm: crm, db: db, host: host, launcher: launcher, dir: dir, replay: replay, records: records,
-		divergence: divergence, ballots: ballots, upstream: upstream,
+		divergence: divergence, ballots: ballots, upstream: upstream, slots: slots,
 	}
 }
 
