@@ -29,7 +29,7 @@ func (a *agent) recallConstraints(ctx context.Context) {
 	for _, l := range cib.Locations {
 		switch l.ID {
 		case crm.PromotionBanID(resource.Clone, a.Req.Node()):
-			a.Voter.NoteBan(resource.Clone)
+			a.Ballots.NoteBan(resource.Clone)
 		case crm.CrashedID(resource.Clone, a.Req.Node()):
 			a.Crashes.RecallKeptDown(resource.Clone)
 		}
@@ -80,7 +80,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 		for _, l := range cib.Locations {
 			switch l.ID {
 			case crm.PromotionBanID(resource.Clone, a.Req.Node()):
-				a.Voter.NoteBan(resource.Clone) // the next monitor removes it if attrd answers
+				a.Ballots.NoteBan(resource.Clone) // the next monitor removes it if attrd answers
 			case crm.CrashedID(resource.Clone, l.Node):
 				err = errors.Join(err, a.Crashes.RemoveLeftoverConstraint(ctx, resource.Clone, l.Node))
 			}

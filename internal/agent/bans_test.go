@@ -39,7 +39,7 @@ func TestAMonitorRemovesStaleBans(t *testing.T) {
 		host.saved, cluster.Configuration.Quorum = saved, quorum
 		cluster.KeptDown, cluster.PromotionBan = "pgsqld-clone c", "pgsqld-clone b"
 		actionsOn(a.Parts).removeStaleBans(t.Context())
-		a.Voter.AllowPromotion(t.Context())
+		a.Ballots.AllowPromotion(t.Context())
 		return []string{cluster.KeptDown, cluster.PromotionBan}
 	}
 	both, old := []string{"pgsqld-clone c", "pgsqld-clone b"}, time.Now().Add(-time.Hour)
@@ -59,12 +59,12 @@ func TestABanIsRecalledAfterABoot(t *testing.T) {
 	a.UseRunDir(t.TempDir())
 	a.RememberNow(func(m *assembly.ActionState) { m.StatusText = "something" })
 	actionsOn(a.Parts).recallConstraints(t.Context())
-	a.Voter.AllowPromotion(t.Context())
+	a.Ballots.AllowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.PromotionBan, "there was no boot")
 	cluster.PromotionBan = "pgsqld-clone b"
 	a.StateFile().Remove()
 	actionsOn(a.Parts).recallConstraints(t.Context())
-	a.Voter.AllowPromotion(t.Context())
+	a.Ballots.AllowPromotion(t.Context())
 	assert.Empty(t, cluster.PromotionBan)
 }
 

@@ -123,6 +123,7 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 	if promoting, err := a.Promoter.StillPromoting(ctx); promoting || err != nil {
 		return a.Promoter.MonitorResult(err)
 	}
+	a.Ballots.AllowPromotion(ctx)
 	code, err := a.Standby.Monitor(ctx, status)
 	if err == nil && status.Closed == pg.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)

@@ -127,7 +127,7 @@ func (m ActionState) keptByStart() ActionState {
 		NodestatusState: m.NodestatusState.KeptByStart(),
 		RecordState:     m.RecordState.KeptByStart(),
 		StandbyState:    m.StandbyState.KeptByStart(),
-		VoteState:       m.VoteState.KeptByStart(),
+		BallotState:     m.BallotState.KeptByStart(),
 		RestartState:    m.RestartState.KeptByStart(),
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),

@@ -62,7 +62,6 @@ func New(
 
 // Monitor returns a monitor's result for an instance in recovery.
 func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	sb.voter.AllowPromotion(ctx)
 	deadline := time.Now().Add(sb.state.Get().askTimeout(sb.req.Interval))
 	if err := sb.check(ctx, status); err != nil {
 		return reason.Refuse(err)

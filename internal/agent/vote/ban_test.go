@@ -39,12 +39,12 @@ func bansAndAllows(t *testing.T, transition election.Transition) {
 
 	monitor, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	a.Voter.AllowPromotion(monitor)
+	a.Ballots.AllowPromotion(monitor)
 	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan, "it still hangs")
 	cluster.Hanging = false
-	a.Voter.AllowPromotion(t.Context())
+	a.Ballots.AllowPromotion(t.Context())
 	assert.Empty(t, cluster.PromotionBan)
 	cluster.PromotionBan = "somebody else's"
-	a.Voter.AllowPromotion(t.Context())
+	a.Ballots.AllowPromotion(t.Context())
 	assert.Equal(t, "somebody else's", cluster.PromotionBan, "it is taken away once")
 }

@@ -15,8 +15,6 @@ type Cluster interface {
 	Members(ctx context.Context) ([]string, error)
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
-	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
-	AllowPromotion(ctx context.Context, clone, node string) error
 }
 
 // Postgres is what this package needs of PostgreSQL, out of system.Postgres.
@@ -24,7 +22,6 @@ type Postgres interface {
 	switchover.Postgres
 	SenderIsStandby(ctx context.Context, address string) (bool, error)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
-	StandbySignal() (bool, error)
 	UnreadSender() (from string, err error)
 }
 

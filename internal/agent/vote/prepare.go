@@ -142,7 +142,7 @@ func (v *Voter) decide(
 	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
 	v.journal.NoteCandidate(t, me.Position, e.votes)
 	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover reads only once
-		v.banPromotion(ctx)
+		v.ballots.BanPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
 		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.req.StopsInDoubt}

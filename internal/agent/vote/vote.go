@@ -70,10 +70,4 @@ func New(
 type State struct {
 	WasPrimary bool      `json:"wasPrimary,omitempty"` // the instance was a primary before its start
 	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave up its role after a crash
-
-	// The clone whose promoted role banPromotion keeps from this node.
-	BannedClone string `json:"steppedBack,omitempty"`
 }
-
-// KeptByStart returns what still holds after the instance was stopped, started or promoted.
-func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }

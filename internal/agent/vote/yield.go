@@ -38,7 +38,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
 	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
 	if e.attrdHangs() && ctx.Err() == nil { // otherwise the vote's time is over
-		v.banPromotion(ctx)
+		v.ballots.BanPromotion(ctx)
 	}
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {
 		return err

@@ -55,7 +55,13 @@ type State struct {
 	// The votes of the last promotion are still to be deleted.
 	CleanupDue        bool      `json:"published,omitempty"`
 	CleanupTimedOutAt time.Time `json:"cutShort,omitzero"` // when a monitor ran out of time for that
+
+	// The clone whose promoted role BanPromotion keeps from this node.
+	BannedClone string `json:"steppedBack,omitempty"`
 }
+
+// KeptByStart returns what still holds after the instance was stopped, started or promoted.
+func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }
 
 // The private node attributes of an election. PAF's keeps its name and format, since both agents run in one cluster during a
 // migration.

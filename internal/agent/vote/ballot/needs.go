@@ -10,6 +10,9 @@ import (
 
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
 type Cluster interface {
+	AllowPromotion(ctx context.Context, clone, node string) error
+	BanPromotion(ctx context.Context, clone, node string, until time.Time) error
+	CIB(ctx context.Context) (crm.CIB, error)
 	DeletePrivate(ctx context.Context, node, name string) error
 	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
 	PrivateOfAll(ctx context.Context, name string) (values map[string]string, err error)

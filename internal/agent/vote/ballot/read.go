@@ -119,8 +119,8 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 	return votes, err
 }
 
-// AttrdAnswers reports whether this node's vote can be read.
-func (b *Box) AttrdAnswers(ctx context.Context) bool {
+// attrdAnswers reports whether this node's vote can be read.
+func (b *Box) attrdAnswers(ctx context.Context) bool {
 	_, _, err := b.crm.Private(ctx, b.req.Node(), b.req.Attribute(attrVote))
 	return err == nil
 }
