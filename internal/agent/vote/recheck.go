@@ -125,14 +125,26 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 // refuseMinority refuses a candidate that has lost the quorum, where no vote can show that it is cut off: see keepsQuorum. No commit
 // depends on this, so the promotion goes on if Corosync or the CIB cannot be asked.
 func (v *Voter) refuseMinority(ctx context.Context) error {
+	if q, known := v.quorum(ctx); !known || q.Total >= q.Needed || q.Has(crm.FlagQuorate) {
+		return nil
+	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if q, err := v.crm.Quorum(ctx); err == nil && q.Total < q.Needed && !q.Has(crm.FlagQuorate) {
-		if cib, err := v.crm.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
-			return reason.NoQuorum.With()
-		}
+	if cib, err := v.crm.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
+		return reason.NoQuorum.With()
 	}
 	return nil
+}
+
+// quorum asks Corosync for its votes, and logs a failure.
+func (v *Voter) quorum(ctx context.Context) (q crm.Quorum, known bool) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	q, err := v.crm.Quorum(ctx)
+	if err != nil {
+		v.log.Infof("Corosync's votes are not known: %v", err)
+	}
+	return q, err == nil
 }
 
 // winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
@@ -158,10 +170,8 @@ func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bo
 // no later record, so no repair could explain its timeline. Without the guard it takes more than half of the votes: the other of two nodes
 // has a quorum, too, has stored no vote, and would begin the same timeline at the same place.
 func (v *Voter) keepsQuorum(ctx context.Context, guarded bool) bool {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	q, err := v.crm.Quorum(ctx)
-	return err == nil && q.Has(crm.FlagQuorate) && (guarded || q.Expected > 0 && 2*q.Total > q.Expected)
+	q, known := v.quorum(ctx)
+	return known && q.Has(crm.FlagQuorate) && (guarded || q.Expected > 0 && 2*q.Total > q.Expected)
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.
