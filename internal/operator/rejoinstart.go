@@ -86,7 +86,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		if r.c.now().Sub(compared) > settleWait { // it reads the WAL
 			fatal, compared = r.refuseRemovedWAL(ctx), r.c.now()
 		}
-		if fatal = cmp.Or(fatal, r.startFailure(ctx)); fatal != nil {
+		if fatal = cmp.Or(fatal, r.checkStart(ctx)); fatal != nil {
 			return nil, fatal
 		}
 		return missing, nil
@@ -97,12 +97,18 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	return err
 }
 
-// startFailure returns the action that has failed here, if Pacemaker shows one.
-func (r *rejoiner) startFailure(ctx context.Context) error {
-	if state, err := r.state(ctx); err == nil {
-		if f, failed := newFailure(crm.State{}, state, r.found.Resource.Name, r.v.Node); failed {
-			return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
-		}
+// checkStart returns the action that has failed here, if Pacemaker shows one. It removes the constraint again if that has come back with
+// the CIB of a returning node, but not in a minority, whose CIB could then replace the majority's.
+func (r *rejoiner) checkStart(ctx context.Context) error {
+	state, err := r.state(ctx)
+	if err != nil {
+		return nil //nolint:nilerr // the next check asks again
+	}
+	if state.Quorum && slices.ContainsFunc(state.Bans, func(b crm.Ban) bool { return b.ID == r.v.constraint() }) && r.unbanOnce(ctx) == nil {
+		r.say("the constraint has come back with another node's CIB, and is removed again")
+	}
+	if f, failed := newFailure(crm.State{}, state, r.found.Resource.Name, r.v.Node); failed {
+		return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 	}
 	return nil
 }

@@ -228,21 +228,35 @@ func TestWithoutAPrimaryWholeDataAreMadeReadyToStart(t *testing.T) {
 	}
 }
 
-// promotedHere is a cluster that has promoted n1.
-type promotedHere struct{ RejoinCluster }
-
-func (promotedHere) State(context.Context) (crm.State, error) {
-	return crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted}}}, nil
-}
-
 func TestARejoinIsDoneWhenItsNodeIsPromoted(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.r.askSelf = func(context.Context) (pg.Report, error) { return primaryAt(at(4, 0x1742340)).Report, nil }
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
 	require.ErrorContains(t, w.r.awaitStreaming(ctx), "runs as a primary", "by hand")
-	w.r.crm = promotedHere{}
+	w.r.crm = showing{state: crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted}}}}
 	require.NoError(t, w.r.awaitStreaming(t.Context()))
+}
+
+// showing is a cluster that shows one state.
+type showing struct {
+	RejoinCluster
+	state crm.State
+}
+
+func (s showing) State(context.Context) (crm.State, error) { return s.state, nil }
+
+func TestARejoinRemovesItsConstraintAgainIfThatComesBack(t *testing.T) {
+	w := newRejoinFixture(t)
+	w.write("constraint", "")
+	back := showing{w.r.crm, crm.State{Bans: []crm.Ban{{ID: w.r.v.constraint()}}}}
+	w.r.crm = back
+	require.NoError(t, w.r.checkStart(t.Context()))
+	require.FileExists(t, filepath.Join(w.dir, "constraint"), "in a minority")
+	back.state.Quorum = true
+	w.r.crm = back
+	require.NoError(t, w.r.checkStart(t.Context()))
+	require.NoFileExists(t, filepath.Join(w.dir, "constraint"))
 }
 
 func TestACommandNotesItsConstraint(t *testing.T) {
@@ -315,7 +329,7 @@ func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
 	control := pg.RejoinControl{ControlData: pg.ControlData{BackupStart: 0x28}, Minimum: at(3, 0x2000)}
 	for cause, want := range map[pg.Cause]string{pg.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
 		r, now := newRejoinFixture(t).r, time.Now()
-		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, promotedHere{}
+		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, showing{}
 		r.c.now = func() time.Time { now = now.Add(time.Minute); return now }
 		r.askSelf = func(context.Context) (pg.Report, error) { return pg.Report{}, &pgconn.PgError{Code: "57P03"} }
 		r.askPrimary = func(context.Context, survey.RejoinFacts) survey.Answer { return primaryAt(at(3, 0x3000)) }
