@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/stops"
+	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -39,7 +40,7 @@ func idle(r ocf.Request) bool {
 			election.Classify(action.Lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == action.PostPromote {
-		return !standby.MayCascade(r)
+		return !standby.MayCascade(r) && !syncrep.PromotesWithoutStandby(r)
 	}
 	if syncMode, _ := r.Param(metadata.Sync); phase == action.PostStop {
 		return !standby.LeavesNoPrimary(r) && (syncMode == "" || !slices.Contains(r.Notify.Promoted, r.Node()))
@@ -77,8 +78,11 @@ func (a *agent) beforePromote(ctx context.Context) error {
 	return a.Voter.BeforePromote(ctx)
 }
 
-// afterPromote handles the end of a switchover on the nodes that are standbys now.
+// afterPromote handles the end of a promotion: on a new primary without a standby, and on the standbys of a switchover.
 func (a *agent) afterPromote(ctx context.Context) error {
+	if syncrep.PromotesWithoutStandby(a.Req.Request) {
+		return a.List.AfterPromote(ctx)
+	}
 	if a.Demoted.Deferral() == demoted.UntilPromotion {
 		a.Demoted.StartIfDeferred(ctx)
 	}

@@ -9,8 +9,10 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes the setting.
@@ -59,6 +61,31 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
+	return sy.shortenList(ctx, self, stopped)
+}
+
+// PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other one runs an instance.
+func PromotesWithoutStandby(r ocf.Request) bool {
+	mode, _ := r.Param(metadata.Sync)
+	t := election.Classify(action.Lists(r.Notify))
+	return mode != "" && t.Candidate != "" && t.Candidate == r.Node() && len(action.Without(t.Voters, t.Candidate)) == 0
+}
+
+// AfterPromote empties the list of such a primary, if sync=prefer allows that. Its monitors would, too, but on a slow machine they have
+// too little time for all steps. The virtual IP waits for this notification, and is of no use to a commit before.
+func (sy *Keeper) AfterPromote(ctx context.Context) error {
+	begun := sy.records.Stored().Record
+	failed := sy.server.PromotedAt().IsZero() // Pacemaker notifies all the same
+	if failed || !sy.records.KeepsList() || !sy.conf.MayPrefer() || !begun.Synchronous() || begun.Alone() {
+		return nil
+	}
+	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
+	defer cancel()
+	return sy.shortenList(ctx, sy.req.Node(), nil)
+}
+
+// shortenList is keepList for a notification.
+func (sy *Keeper) shortenList(ctx context.Context, self string, stopped []string) error {
 	status, err := sy.server.Status(ctx)
 	if err != nil || status.InRecovery {
 		return err
