@@ -15,6 +15,7 @@ import (
 // promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not wait for the
 // checkpoint that follows.
 func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
+	a.refusalFile().Remove() // a start that ends early leaves it
 	code, err := a.promoteStandby(ctx)
 	if err != nil && ctx.Err() == nil {
 		_ = a.refusalFile().Replace(true) // without it the promotion is only repeated sooner
@@ -22,7 +23,7 @@ func (a *agent) promote(ctx context.Context) (ocf.ExitCode, error) {
 	return code, err
 }
 
-// refusalFile tells the next start that promote has refused, and has neither timed out nor been killed. It outlasts the stop.
+// refusalFile tells the next start that promote has refused, and has neither used up its whole timeout nor been killed. It outlasts the stop.
 func (a *agent) refusalFile() state.File { return a.Dir.File(".refused") }
 
 // takeRefusal reports whether that file is there, and removes it.
