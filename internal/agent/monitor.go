@@ -150,7 +150,8 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 	}
 	a.List.NoteContact()
 	a.Crashes.NoteParameters()
-	if time.Since(began) < timing.MonitorQueryTimeout && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
+	inTime := !a.Scores.Last().UpkeepLate && time.Since(began) < max(timing.MonitorQueryTimeout, a.Req.Timeout/3)
+	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)

@@ -40,7 +40,7 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	}
 	addresses := lookUp(ctx, configs)
 	self.hurried = true
-	timeout := PrimaryTimeout{Servers: len(addresses)}
+	var timeout PrimaryTimeout
 	for awaitListener(ctx, func(ctx context.Context) bool { return anyListens(ctx, addresses) }) {
 		u, err = timeout.Ask(ctx, func(ctx context.Context) (Upstream, error) { return i.askAs(ctx, self) })
 		if err == nil && u.IsNewPrimaryFor(self.end.Timeline) {
@@ -51,12 +51,9 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	return Upstream{}, false, nil
 }
 
-// PrimaryTimeout limits the questions of AwaitPrimary. The time of a single server doubles whenever it runs out: that server listens, so it
-// is slow. In a list it may be a lost one that uses up the time, and more of it would delay the failover.
-type PrimaryTimeout struct {
-	Servers int
-	extra   time.Duration
-}
+// PrimaryTimeout limits the questions of AwaitPrimary. It doubles whenever a server was too slow. A lost server in a list uses up its
+// share, too, but more time for that one would only delay the failover.
+type PrimaryTimeout struct{ extra time.Duration }
 
 // Ask puts one question.
 func (t *PrimaryTimeout) Ask(ctx context.Context, ask func(context.Context) (Upstream, error)) (Upstream, error) {
@@ -64,7 +61,7 @@ func (t *PrimaryTimeout) Ask(ctx context.Context, ask func(context.Context) (Ups
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	u, err := ask(ctx)
-	if ctx.Err() != nil && t.Servers == 1 {
+	if WasTooSlow(ctx, u, err) {
 		t.extra += limit
 	}
 	return u, err

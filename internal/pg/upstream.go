@@ -77,6 +77,11 @@ type Divergence struct {
 	Unread bool
 }
 
+// WasTooSlow reports whether a question to the primary, which ctx has bounded, could have been answered with more time.
+func WasTooSlow(ctx context.Context, u Upstream, err error) bool {
+	return err != nil && !u.Absent && (ctx.Err() != nil || IsTimeout(err))
+}
+
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/background"
+	"pgsqlms/internal/crm"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -18,7 +19,7 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 		answer, within time.Duration
 	}{
 		"the follower waits longer": {false, 2 * time.Second, 15 * time.Second},
-		"a monitor waits longer":    {true, 1200 * time.Millisecond, time.Minute},
+		"also with a host list":     {true, 1200 * time.Millisecond, 20 * time.Second},
 	} {
 		synctest.Test(t, func(*testing.T) {
 			plan := Plan{Seed: 1, Setup: DefaultSetup()}
@@ -52,12 +53,8 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 		"without the follower": {true, 1600 * time.Millisecond, time.Minute},
 	} {
 		synctest.Test(t, func(*testing.T) {
-			plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))}
-			plan.Setup.Nodes = 3
-			c := newCluster(plan, Brief)
+			c := startByInit(3)
 			defer c.world.Close()
-			c.start()
-			c.world.Run(30 * time.Second)
 			old := c.primary()
 			for _, n := range c.others(old) {
 				c.postgres.DropSlots(n.Node)
@@ -77,4 +74,51 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return c.postgres.SlotCount(c.primary().Node) > 0 }), name)
 		})
 	}
+}
+
+// startByInit returns a cluster as init makes it, whose standbys stream by their slots.
+func startByInit(nodes int) *cluster {
+	plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))}
+	plan.Setup.Nodes = nodes
+	c := newCluster(plan, Brief)
+	c.start()
+	c.world.Run(30 * time.Second)
+	return c
+}
+
+// Each program takes about a second, so a monitor has too little time to empty the list.
+func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startByInit(2)
+		defer c.world.Close()
+		old := c.primary()
+		c.others(old)[0].Slowdown = 70
+		old.heldOff++
+		old.PowerOff()
+		assert.True(t, c.world.RunUntil(2*time.Minute, func() bool { return c.ledger.last.node != old }), c.describe())
+	})
+}
+
+func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startByInit(3)
+		defer c.world.Close()
+		requested := false
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			requested = requested || call.Name == "RequestCheckpoint"
+			if call.Name == "PrivateOfAll" && call.Detail == crm.CheckpointAttribute(c.resource) {
+				return 2 * time.Second
+			}
+			return 0
+		}
+		old := c.primary()
+		mend := c.cut(&split{side: []*node{old}, other: c.others(old), data: true})
+		c.postgres.Load(old.Node, 1<<20)
+		c.world.Run(time.Second)
+		old.PowerOff()
+		mend()
+		c.world.RunUntil(time.Minute, func() bool { return c.ledger.last.node != old })
+		old.boot()
+		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return requested }), c.describe())
+	})
 }

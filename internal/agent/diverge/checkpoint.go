@@ -27,7 +27,7 @@ func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 		system.Within(j.host, j.server.PromotedAt(), checkpointInterval) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
 	done, err := j.checkpointIfAsked(ctx, t)
 	if err != nil {

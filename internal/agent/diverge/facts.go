@@ -65,7 +65,7 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.Context) (pg.Upstream, error)) (a Answer) {
 	short, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if a.Upstream, a.Err = ask(short); a.Err == nil || a.Upstream.Absent || short.Err() == nil && !pg.IsTimeout(a.Err) {
+	if a.Upstream, a.Err = ask(short); !pg.WasTooSlow(short, a.Upstream, a.Err) {
 		return a
 	}
 	long, cancel := timing.Patiently(ctx, timing.MonitorShare)

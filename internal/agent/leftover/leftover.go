@@ -51,9 +51,6 @@ const (
 	// The time between two looks: while a command runs, and while a node does not stream.
 	commandInterval = 5 * time.Second
 	bannedInterval  = 2 * crm.RepairingInterval
-
-	// lookTimeout bounds a look, unless the action has less time.
-	lookTimeout = 5 * time.Second
 )
 
 // Finder looks for leftovers.
@@ -115,7 +112,7 @@ func (f *Finder) lookIfDue(ctx context.Context, incomplete bool) {
 
 // look reports whether it was complete. incomplete says that some node may lack a standby.
 func (f *Finder) look(ctx context.Context, incomplete bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, min(lookTimeout, time.Until(f.req.Deadline)/2))
+	ctx, cancel := context.WithTimeout(ctx, time.Until(f.req.Deadline)/2)
 	defer cancel()
 	f.state.Update(func(st *State) { st.LeftoversLookedAt = f.host.Now() })
 	err := f.takeUp(ctx, incomplete && f.repairs())

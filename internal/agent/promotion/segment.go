@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 )
 
@@ -55,7 +56,7 @@ func (p *Promoter) SwitchSegmentLate(ctx context.Context) {
 	if !p.state.Get().AtFork {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, switchTimeout)
+	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
 	conn, err := p.db.Connect(ctx)
 	if err != nil {

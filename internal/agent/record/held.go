@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/recordfile"
@@ -82,7 +83,7 @@ func (rk *Keeper) BoundHeld(ctx context.Context) {
 
 // boundByPrimary lowers the LSN to the end of the primary's WAL, which has every commit that this node has acknowledged.
 func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
-	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	wait, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	s, err := rk.db.FirstServer(wait)
 	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
@@ -109,7 +110,9 @@ func (rk *Keeper) NoteHeld(ctx context.Context, status pg.Status) {
 	case !status.InRecovery && rk.req.RolePromoted():
 		rk.lowerHeld(ctx, 0)
 	case status.Streams():
-		rk.boundByPrimary(ctx, rk.Stored().Record)
+		asking, cancel := timing.Patiently(ctx, timing.MonitorShare)
+		defer cancel()
+		rk.boundByPrimary(asking, rk.Stored().Record)
 	}
 	held := election.HeldAfterFlushing(rk.Held(), status.Flushed())
 	rk.state.Update(func(st *State) { st.Held = held })

@@ -206,7 +206,7 @@ func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) 
 		return pg.Upstream{}, false, err
 	}
 	f.hurried = true
-	timeout := pg.PrimaryTimeout{Servers: len(i.node.primaryHosts())}
+	var timeout pg.PrimaryTimeout
 	for {
 		pause := dialEvery
 		if i.anyListens() {
