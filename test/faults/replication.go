@@ -18,7 +18,7 @@ func cutReplication() Fault {
 		ID: "F7", Title: "only the replication between the primary and its synchronous standby cut", Must: "no failover",
 		Variants: []string{"one standby", "every standby"},
 		Play: func(ctx context.Context, p *Play) error {
-			// After a minute and five monitors without an answer, a standby doubts the promotion scores (unreachable, in
+			// Within a minute and five monitors without an answer, a standby doubts the promotion scores and shows that (see
 			// internal/agent/standby/health.go).
 			length := max(9*(p.monitor()+time.Second), 75*time.Second)
 			p.Allow = Allowance{Serve: promoteTime, Whole: streamTime}

@@ -18,7 +18,7 @@ const (
 	lastFaultsWait = 20 * time.Second
 
 	// primaryWait bounds the wait for a primary after the faults. An action that was begun before may take its timeout, two minutes
-	// for a demotion, and standbys take their primary for lost after five monitors and a minute.
+	// for a demotion, and standbys take their primary for lost after five monitors and 30 s.
 	primaryWait = 5 * time.Minute
 
 	// recoveryWait bounds the wait for all standbys. An automatic repair may wait five minutes for other nodes, and

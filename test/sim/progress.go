@@ -188,7 +188,7 @@ func (c *cluster) hasFailed(dc *machine.Node, n *node) bool {
 }
 
 // seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node, or of a
-// primary that was demoted without a successor, for a sign of it, for five monitors and a minute. One that seems to stream looks for
+// primary that was demoted without a successor, for a sign of it, for up to five monitors and a minute. One that seems to stream looks for
 // a primary only after wal_receiver_timeout.
 func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
 	lastChange := c.ledger.last.acknowledged

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -120,5 +121,51 @@ func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
 		c.world.RunUntil(time.Minute, func() bool { return c.ledger.last.node != old })
 		old.boot()
 		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return requested }), c.describe())
+	})
+}
+
+// A nomination would abort the transition, and could make Pacemaker start the resource anew on another node.
+func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startByInit(3)
+		defer c.world.Close()
+		c.pacemaker.DelayPromotion(3 * time.Minute)
+		for _, n := range c.nodes {
+			n.PowerOff()
+			c.world.After(time.Second, n.boot)
+		}
+		assert.True(t, c.world.RunUntil(time.Minute, c.pacemaker.StartsSlowResource))
+		c.world.Run(10 * time.Second)
+		changes := 0
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if call.Name == "SetScore" {
+				changes++
+			}
+			return 0
+		}
+		c.world.Run(2 * time.Minute)
+		assert.Zero(t, changes)
+		assert.True(t, c.world.RunUntil(time.Minute, c.anyWritable), c.describe())
+	})
+}
+
+// Pacemaker restarts the only candidate, and then waits for a change.
+func TestARefusedPromotionIsRepeatedWithinTheMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startByInit(2)
+		defer c.world.Close()
+		restarted := false
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			restarted = restarted || call.Process.Name == metadata.Stop
+			if call.Process.Name == metadata.Promote && call.Name == "Connect" && !restarted {
+				return time.Minute
+			}
+			return 0
+		}
+		old := c.primary()
+		old.heldOff++
+		old.PowerOff()
+		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return restarted }))
+		assert.True(t, c.world.RunUntil(writesWithin, func() bool { return c.ledger.last.node != old }), c.describe())
 	})
 }

@@ -35,18 +35,25 @@ func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string
 	return nodes, err == nil
 }
 
-// Roles returns the promoted nodes, and those on which the instance is stopped. answered is false after an error.
-func (v *View) Roles(ctx context.Context) (promoted, stopped []string, answered bool) {
+// Vacancy is what Pacemaker shows while it has promoted no node.
+type Vacancy struct {
+	Stopped []string // the nodes on which the instance is stopped
+	Busy    bool     // an action of any resource is pending, and a promotion may follow it
+}
+
+// Vacancy reports whether Pacemaker answers, and has promoted no node.
+func (v *View) Vacancy(ctx context.Context) (found Vacancy, vacant bool) {
 	s, err := v.crm.State(ctx)
 	if err != nil {
 		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
 	for _, n := range s.Nodes {
 		if n.IsKnown() && s.IsStopped(v.req.Instance, n.Name) {
-			stopped = append(stopped, n.Name)
+			found.Stopped = append(found.Stopped, n.Name)
 		}
 	}
-	return s.Promoted(v.req.Instance), stopped, err == nil
+	found.Busy = len(s.UnderWay("")) > 0
+	return found, err == nil && len(s.Promoted(v.req.Instance)) == 0
 }
 
 // CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all

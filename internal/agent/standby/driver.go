@@ -133,15 +133,15 @@ func electionContext(ctx context.Context, timeout time.Duration) (context.Contex
 	return ctx, func() { cancel(); cancelShare() }
 }
 
-// scoresAreLeftOver reports whether Pacemaker says that no node is promoted, and, unless all scores are doubted, that only stopped
-// instances have one. Without an answer, a primary is assumed: one that only this node cannot reach keeps acknowledging commits, and a
-// vote given meanwhile would say less and less about what this node holds.
+// scoresAreLeftOver reports whether Pacemaker says that no node is promoted, and that only stopped instances have a score or, if all scores
+// are doubted, that no action is pending. Without an answer, a primary is assumed: one that only this node cannot reach keeps acknowledging
+// commits, and a vote given meanwhile would say less and less about what this node holds.
 func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int, doubtAll bool) bool {
 	if own, has := scores[sb.req.Node()]; has && own >= 0 && !doubtAll {
 		return false
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	promoted, stopped, known := sb.peers.Roles(ctx)
-	return known && len(promoted) == 0 && (doubtAll || !score.AnyPromotableBut(scores, stopped...))
+	v, vacant := sb.peers.Vacancy(ctx)
+	return vacant && (doubtAll && !v.Busy || !score.AnyPromotableBut(scores, v.Stopped...))
 }

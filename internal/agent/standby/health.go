@@ -15,9 +15,13 @@ var (
 	// After that, the election is among the nodes that have voted.
 	patience = timing.Debounce{Monitors: 3, Span: 30 * time.Second}
 
-	// unreachable is how long a primary must be unreachable before that is shown, and before its score is doubted. It is longer
-	// than timing.Settled, because there is no primary during a failover.
+	// unreachable is how long a primary must be unreachable before that is shown. It is longer than timing.Settled, because there is no
+	// primary during a failover.
 	unreachable = timing.Debounce{Monitors: 5, Span: time.Minute}
+
+	// doubted is how long it must be unreachable before all scores are doubted. The promotion that follows has to fit into the minute
+	// of the second guarantee.
+	doubted = timing.Debounce{Monitors: 5, Span: 30 * time.Second}
 )
 
 // Health is the state of a standby, as the last monitors have found it.
@@ -164,7 +168,7 @@ func stepDoesNotStream(s State, o Observation) (State, Decision) {
 	}
 	election := s.election(o)
 	election.DoubtStopped = s.PrimaryUnreachableCount >= timing.Settled.MonitorsAt(o.Interval)
-	election.DoubtScores = s.PrimaryUnreachableCount >= unreachable.MonitorsAt(o.Interval)
+	election.DoubtScores = s.PrimaryUnreachableCount >= doubted.MonitorsAt(o.Interval)
 
 	// The timeout doubles after each failure, or no node would be promoted for as long as the machine is overloaded.
 	return s, Decision{Action: Elect, Election: election, Timeout: timing.StandbyQueryTimeout << min(s.Undecided, 4)}

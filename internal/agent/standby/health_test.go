@@ -131,14 +131,14 @@ func TestAnElectionLosesPatience(t *testing.T) {
 
 func TestScoresAreDoubtedOnceThePrimaryHasLongBeenUnreachable(t *testing.T) {
 	s := State{NotStreaming: true}
-	doubted := func() bool { return play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.DoubtScores }
-	for range unreachable.Monitors {
-		assert.False(t, doubted())
+	doubts := func() bool { return play(&s, time.Minute, Observation{Event: DoesNotStream}).Election.DoubtScores }
+	for range doubted.Monitors {
+		assert.False(t, doubts())
 		asked(&s, time.Minute, noAnswer, 0)
 	}
-	assert.True(t, doubted())
+	assert.True(t, doubts())
 	play(&s, time.Minute, Observation{Event: JustVoted, ScoreRenewed: true})
-	assert.False(t, doubted())
+	assert.False(t, doubts())
 }
 
 // If the cluster's tools are slow, each monitor allows more time, up to a share of its own.

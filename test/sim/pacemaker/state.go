@@ -16,6 +16,9 @@ import (
 // state returns what crm_mon shows on this node.
 func (d *daemons) state() crm.State {
 	s := d.cluster.config.StateOf(d.input())
+	if d.cluster.StartsSlowResource() && s.DC == d.cluster.DC().Name {
+		s.Instances = append(s.Instances, crm.Instance{Resource: "slow", Role: crm.RoleStopped, Pending: crm.Starting})
+	}
 	s.Fencings = slices.Clone(d.fencings)
 	slices.Reverse(s.Fencings)
 	return s
