@@ -167,7 +167,9 @@ func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
 		return false
 	}
 	r, err := c.recordOn(dc)
-	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !r.Alone()
+	// The outsider may be the only one to have commits of a promotion that the record lacks.
+	unrecorded := c.plan.Setup.Outsider && r.History.Timeline < c.ledger.last.Position.Timeline
+	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !r.Alone() && !unrecorded
 }
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
