@@ -71,7 +71,7 @@ func (l agentLog) Write(line []byte) (int, error) {
 	return l.next.Write(line)
 }
 
-// checkAction reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
+// checkAction sees the result of each action. It reports a recurring monitor that fails, and so has PostgreSQL stopped, although that was healthy all along.
 func (c *cluster) checkAction(r pacemaker.Result) {
 	if r.Task == scheduler.Stop && r.Code == ocf.Success && !r.Killed {
 		c.of(r.Node).saidStopped = true
