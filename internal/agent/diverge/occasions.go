@@ -60,13 +60,16 @@ func (j *Judge) RefuseNotStreaming(ctx context.Context, a Answer) error {
 // has diverged. If there is no primary, the standby keeps running: an election may need its vote, and Pacemaker would only start it again.
 func (j *Judge) RefuseStillNotStreaming(ctx context.Context, a Answer) error {
 	v := j.decide(ctx, StillNotStreaming, &Facts{Answer: &a})
-	if v.Outcome != Diverged {
+	if v.Outcome == Diverged && j.lacksPrimary(ctx) {
 		return nil
 	}
-	if promoted, answered := j.peers.Promoted(ctx, timing.StandbyQueryTimeout); answered && !j.hasPrimary(Facts{Promoted: promoted}) {
-		return nil
-	}
-	return j.Report(ctx, v.Divergence)
+	return j.refuse(ctx, v)
+}
+
+// lacksPrimary reports whether Pacemaker says that there is no primary to compare with.
+func (j *Judge) lacksPrimary(ctx context.Context) bool {
+	promoted, answered := j.peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	return answered && !j.hasPrimary(Facts{Promoted: promoted})
 }
 
 // OnNewPrimary returns the verdict for a WAL receiver that was halted for a vote, when the new primary has answered.

@@ -94,7 +94,7 @@ func (rk *Keeper) PublishStored(ctx context.Context) (election.Knowledge, error)
 }
 
 // AttributesLost reports whether this action has missed the attribute that an earlier one had published. A restart of attrd loses all
-// attributes of its node.
+// attributes of its node. This costs no query, and can tell up to a minute before the version is read back.
 func (rk *Keeper) AttributesLost() bool { return rk.attributesLost }
 
 // PublishAsPrimary publishes the version of the primary's record. The caller has brought the record up to date.
