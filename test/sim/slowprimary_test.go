@@ -124,21 +124,20 @@ func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
 	})
 }
 
-// A nomination would abort the transition, and could make Pacemaker start the resource anew on another node.
+// An election in a monitor would abort the transition, and could make Pacemaker start the resource anew on another node.
 func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()
 		c.pacemaker.DelayPromotion(3 * time.Minute)
-		for _, n := range c.nodes {
-			n.PowerOff()
-			c.world.After(time.Second, n.boot)
-		}
+		c.comeback.lastSlow = time.Hour
+		c.primary().heldStandby++
+		c.pacemaker.SetStandby(c.console(), c.primary().Node, true)
 		assert.True(t, c.world.RunUntil(time.Minute, c.pacemaker.StartsSlowResource))
 		c.world.Run(10 * time.Second)
 		changes := 0
 		c.world.OnCall = func(call machine.Call) time.Duration {
-			if call.Name == "SetScore" {
+			if call.Name == "SetScore" || call.Name == "Probe" {
 				changes++
 			}
 			return 0
