@@ -81,7 +81,7 @@ func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return
 	}
-	ctx, cancel := timing.ForQuery(ctx)
+	ctx, cancel := timing.Part(ctx, timing.NotificationShare)
 	defer cancel()
 	scores, err := k.Read(ctx, n.Active)
 	if err == nil && currentOf(scores, self).atLeast(least) && !AnyPromotableBut(scores, self) {

@@ -91,7 +91,7 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
 		return // there is a primary
 	}
-	ctx, cancel := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
+	ctx, cancel := timing.Part(ctx, timing.NotificationShare)
 	defer cancel()
 	if wasPrimary { // the monitors try again if this fails
 		v.state.Update(func(m *State) { m.WasPrimary = true })
