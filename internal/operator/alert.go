@@ -42,7 +42,7 @@ func IsAlert(args, env []string) bool {
 func AlertArguments() []string { return []string{"alert"} }
 
 const (
-	// recordWait bounds the wait for a promotion to appear in the cluster's record. The new primary's first monitor writes
+	// recordWait bounds the wait for a promotion to appear in the cluster's record. The new primary writes
 	// it, about a second after the promotion.
 	recordWait  = 8 * time.Second
 	recordEvery = 200 * time.Millisecond

@@ -89,15 +89,34 @@ func startByInit(nodes int) *cluster {
 
 // Each program takes about a second, so a monitor has too little time to empty the list.
 func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := startByInit(2)
-		defer c.world.Close()
-		old := c.primary()
-		c.others(old)[0].Slowdown = 70
-		old.heldOff++
-		old.PowerOff()
-		assert.True(t, c.world.RunUntil(2*time.Minute, func() bool { return c.ledger.last.node != old }), c.describe())
-	})
+	for name, fault := range map[string]func(c *cluster, primary, standby *node){
+		"a failover": func(_ *cluster, primary, _ *node) {
+			primary.heldOff++
+			primary.PowerOff()
+		},
+		"a handover": func(c *cluster, primary, _ *node) {
+			primary.heldStandby++
+			c.pacemaker.SetStandby(c.console(), primary.Node, true)
+		},
+		"a restart of a primary that was alone": func(c *cluster, primary, standby *node) {
+			standby.heldOff++
+			standby.PowerOff()
+			for range 2 { // the first crash ends in a restart in place
+				c.world.Run(time.Minute)
+				c.postgres.KillPostmaster(primary.Node, 0)
+			}
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			c := startByInit(2)
+			defer c.world.Close()
+			primary, before := c.primary(), c.ledger.last.Position.Timeline
+			standby := c.others(primary)[0]
+			primary.Slowdown, standby.Slowdown, c.comeback.lastSlow = 70, 70, time.Hour
+			fault(c, primary, standby)
+			assert.True(t, c.world.RunUntil(3*time.Minute, func() bool { return c.ledger.last.Position.Timeline > before }), name)
+		})
+	}
 }
 
 func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {

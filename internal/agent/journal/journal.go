@@ -42,7 +42,7 @@ func New(req ocf.Request, write func(past.Entry)) *Journal {
 }
 
 // isAlwaysRecorded reports whether an action is recorded whatever its result. The pre-start and post-promote notifications reach
-// every node, and are not worth an entry.
+// every node, and get an entry only if they have something to report.
 func isAlwaysRecorded(req ocf.Request) bool {
 	switch req.Action {
 	case metadata.Start, metadata.Stop, metadata.Promote, metadata.Demote:

@@ -89,7 +89,7 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []
 	return sy.crm.SetPrivate(ctx, self, sy.req.Attribute(attrKeepsList), "yes")
 }
 
-// PrepareForPromotion makes sure that a new primary does not begin alone; its first monitor decides whether it may be. If the setting
+// PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be is decided afterwards. If the setting
 // cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
 	others := sy.withOutsiders(rule.Primary, slices.DeleteFunc(action.Without(sy.req.Notify.Available, rule.Primary), sy.onlyVotes))

@@ -20,12 +20,9 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	if !sy.req.RolePromoted() {
 		return nil
 	}
-	present, err := sy.records.ReadIfChanged(ctx)
+	present, err := sy.ownRecord(ctx, self, h)
 	if err != nil {
 		return err
-	}
-	if present.Replaces(self, h) {
-		return record.ErrSuperseded
 	}
 	if sy.records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
 		return sy.keepList(ctx, self, status, h, present, nil)
@@ -49,13 +46,22 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 	return sy.records.PublishAsPrimary(ctx, wanted)
 }
 
+// ownRecord reads the record, and returns an error if that shows a successor of this primary.
+func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
+	present, err := sy.records.ReadIfChanged(ctx)
+	if err == nil && present.Replaces(self, h) {
+		err = record.ErrSuperseded
+	}
+	return present, err
+}
+
 // AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was stopped or lost.
 func (sy *Keeper) AfterStop(ctx context.Context) error {
 	n, self := sy.req.Notify, sy.req.Node()
 	if !sy.records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
-	stopped := slices.DeleteFunc(slices.Clone(n.Stop), func(node string) bool { return slices.Contains(n.Start, node) })
+	stopped := action.Without(n.Stop, n.Start...)
 	if len(stopped) == 0 {
 		return nil
 	}
@@ -74,14 +80,13 @@ func PromotesWithoutStandby(r ocf.Request) bool {
 // AfterPromote empties the list of such a primary, if sync=prefer allows that. Its monitors would, too, but on a slow machine they have
 // too little time for all steps. The virtual IP waits for this notification, and is of no use to a commit before.
 func (sy *Keeper) AfterPromote(ctx context.Context) error {
-	begun := sy.records.Stored().Record
 	failed := sy.server.PromotedAt().IsZero() // Pacemaker notifies all the same
-	if failed || !sy.records.KeepsList() || !sy.conf.MayPrefer() || !begun.Synchronous() || begun.Alone() {
+	if failed || !sy.records.KeepsList() || !sy.conf.MayPrefer() || !sy.records.Stored().Record.Synchronous() {
 		return nil
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
 	defer cancel()
-	return sy.shortenList(ctx, sy.req.Node(), nil)
+	return sy.shortenList(ctx, sy.req.Node(), action.Without(sy.req.Notify.Stop, sy.req.Notify.Start...))
 }
 
 // shortenList is keepList for a notification.
@@ -94,12 +99,9 @@ func (sy *Keeper) shortenList(ctx context.Context, self string, stopped []string
 	if err != nil {
 		return err
 	}
-	present, err := sy.records.ReadIfChanged(ctx)
+	present, err := sy.ownRecord(ctx, self, history)
 	if err != nil {
 		return err
-	}
-	if present.Replaces(self, history) {
-		return record.ErrSuperseded
 	}
 	return sy.keepList(ctx, self, status, history, present, stopped)
 }
