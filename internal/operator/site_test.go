@@ -256,3 +256,13 @@ func TestSitePromoteKeepsTheConstraintUntilTheTakeoverIsAnnounced(t *testing.T) 
 		assert.NotContains(t, string(calls), "rsc_location")
 	})
 }
+
+func TestSitePromoteRaisesAdminEpochBeforeItLeavesTheSite(t *testing.T) {
+	w := fakeTools{t: t, dir: t.TempDir()}
+	w.tool("cibadmin", "true")
+	w.tool("crm_resource", "false")
+	r := siteChanger{runner: newRunner(&call{now: time.Now}), found: situation(t, "healthy")}
+	r.s.Cluster = crm.New(w.dir, nil)
+	require.Error(t, r.leaveSite(t.Context()))
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*remote_primary`, w.calls())
+}

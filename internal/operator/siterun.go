@@ -228,7 +228,11 @@ func (r *siteChanger) leadToSite(ctx context.Context) error {
 	})
 }
 
+// leaveSite removes the parameter. It raises admin_epoch first, or a node that joins before the promotion could bring it back.
 func (r *siteChanger) leaveSite(ctx context.Context) error {
+	if err := r.change(ctx, r.s.Cluster.RaiseAdminEpoch); err != nil {
+		return err
+	}
 	if err := r.setParameter(ctx, ""); err != nil {
 		return err
 	}

@@ -144,6 +144,7 @@ func (c *cluster) takeOver() bool {
 	target := c.siteTarget()
 	c.giveUpAbsentWAL()
 	c.site = changingSite
+	c.pacemaker.RaiseAdminEpoch(c.console())
 	c.pacemaker.SetRemotePrimary(c.console(), "")
 	if !c.awaitSiteStep(func() bool { return c.allLedTo("") }) {
 		return false
