@@ -120,7 +120,7 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 		require.NotErrorIs(t, err, ErrConninfo)
 		require.NotContains(t, err.Error(), "\n")
 		require.NotContains(t, err.Error(), "sesame")
-		require.Equal(t, Upstream{}, u)
+		require.Equal(t, Upstream{Absent: !IsTimeout(err)}, u, conninfo)
 	}
 	for conninfo, want := range map[string]string{
 		"host=" + socket + " user=stranger":                    `Peer authentication failed for user "stranger"`,
