@@ -87,10 +87,12 @@ func termFor(candidate string, votes []Vote) (t Term) {
 	return t
 }
 
-// Prefers reports whether the node's stored votes allow candidate a later term than any absent candidate may have begun, by what this
-// node or any of the voters has stored. A primary that hands over allows all candidates the same term.
-func (k Knowledge) Prefers(candidate string, voters []Vote) bool {
-	return k.VotedFor[candidate] > k.VotedFor.with(candidates(voters)).without(append(NodesOf(voters), candidate)...).highest(0)
+// Prefers reports whether the stored votes of node, which are k, allow candidate a later term than any absent candidate may have begun,
+// by what that node or any of the voters has stored. A primary that hands over allows all candidates the same term. The voters' votes for
+// the node itself do not count, because k would show its promotion.
+func (k Knowledge) Prefers(node, candidate string, voters []Vote) bool {
+	absent := k.VotedFor.with(candidates(voters).without(node)).without(append(NodesOf(voters), candidate)...)
+	return k.VotedFor[candidate] > absent.highest(0)
 }
 
 // needsTerm reports whether an absent node may have written records that the voters have not seen.

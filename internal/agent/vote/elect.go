@@ -70,7 +70,7 @@ func (v *Voter) question(
 		Begun: v.req.Action == metadata.Promote,
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(me.Node, e.votesWith(me)) {
+		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(t.OldPrimary, me.Node, e.votesWith(me)) {
 			q.Others = append(q.Others, e.voteAtShutdown(t.OldPrimary, me))
 		}
 	} else if old, found := e.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {

@@ -80,7 +80,7 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 		return election.Vote{}, false
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
-	valid := k.Prefers(me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
+	valid := k.Prefers(record.Node, me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
 		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline &&
 		me.Position.LSN < end.LSN+maxShutdownRecordSize
 	return e.voteAtShutdown(record.Node, me), valid
