@@ -38,10 +38,7 @@ func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Positi
 	}
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
-	furthest := c.Replayed()
-	if from.LSN > furthest.LSN {
-		furthest = from
-	}
+	furthest := c.ReplayedOr(from)
 	var end wal.Position
 	err := i.asUser(func() (err error) {
 		end, err = i.walDir(i.newestFrom(furthest), c.Segment).End(ctx, from.LSN)

@@ -81,6 +81,14 @@ func (c ControlData) Replayed() wal.Position {
 	return wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
 }
 
+// ReplayedOr returns Replayed, or p if that is later.
+func (c ControlData) ReplayedOr(p wal.Position) wal.Position {
+	if p.LSN > c.Replayed().LSN {
+		return p
+	}
+	return c.Replayed()
+}
+
 // The labels pg_controldata prints under LC_ALL=C, the same from 10 to 19.
 const (
 	labelState       = "Database cluster state"

@@ -29,7 +29,7 @@ func (i *instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Pos
 	if err := i.caller.Call(ctx, machine.DataIO, "ReplayEnd", ""); err != nil {
 		return from, err
 	}
-	end, read := i.data.readFrom(from)
+	end, read := i.data.readAlong(i.data.newestFrom(c.ReplayedOr(from)), from)
 	if !read && from.LSN >= c.Replayed().LSN {
 		return from, errors.New("the log replayed is not there")
 	}

@@ -127,12 +127,17 @@ func (d *dataDir) newestFrom(p wal.Position) wal.History {
 // readFrom returns the end of the WAL as package pg reads it, and whether it could. It gets to the position, where a record must
 // begin or end, from the beginning of the segment.
 func (d *dataDir) readFrom(from wal.Position) (wal.Position, bool) {
+	return d.readAlong(d.newestFrom(from), from)
+}
+
+// readAlong is readFrom for a given history.
+func (d *dataDir) readAlong(h wal.History, from wal.Position) (wal.Position, bool) {
 	at := d.wal.records[min(d.wal.after(from.LSN-1), len(d.wal.records)-1)]
 	bad := d.wal.damaged
 	if at.begin != from.LSN && at.end != from.LSN || bad != nil && bad.index <= at.index && bad.end > segmentStart(from.LSN-1) {
 		return from, false
 	}
-	if end := d.wal.readable(at, d.newestFrom(from)); end.end > from.LSN {
+	if end := d.wal.readable(at, h); end.end > from.LSN {
 		return end.position(), true
 	}
 	return from, true
