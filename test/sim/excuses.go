@@ -57,6 +57,7 @@ func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
 		n := c.of(change.Node)
 		n.liedAt, n.abandoned = never, false
+		n.setAside = n.setAside || len(c.nodes) == 2 // see noteConfirmed, which can miss a short absence
 	}
 	c.observeAll()
 }
