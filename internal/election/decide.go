@@ -143,6 +143,7 @@ func decide(q Question) Outcome {
 	}
 	o.Leader, o.Position, o.MayBeLost = leader.Node, leader.Position, c.lostBytes(leader)
 	o.EndUnknownOf = c.primaryWithUnknownEnd(leader)
+	c.awaitUncountedWAL(&o, leader)
 	if len(o.Awaits) == 0 && (!c.guarded || len(o.Ahead) == 0) {
 		o.Winner, o.Settled = leader.Node, c.guarded && len(o.WithoutHistory) == 0
 	}

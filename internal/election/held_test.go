@@ -100,3 +100,26 @@ func TestAnElectionWaitsForTheClustersData(t *testing.T) {
 	v.Votes = append(v.Votes, voteOnTimeline("n3", "7", 1, 0x2000010))
 	assert.Equal(t, "n3", Nominate(v).Node)
 }
+
+// n2 was re-cloned, and has confirmed commits before its first monitor. Then n1 has crashed, perhaps with damaged WAL.
+func TestAVoteThatDoesNotCountStillShowsThatThePrimaryLacksWAL(t *testing.T) {
+	record, err := ParseRecord("serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:1:n2 system=7")
+	require.NoError(t, err)
+	for name, c := range map[string]struct {
+		vote   Vote
+		guard  bool
+		winner string
+	}{
+		"as much":                   {voteOnTimeline("n2", "7", 2, 0x4000010), true, "n1"},
+		"the beginning of a record": {voteOnTimeline("n2", "7", 2, 0x4002000), true, "n1"},
+		"diverged":                  {voteOnTimeline("n2", "7", 1, 0x5000010), true, "n1"},
+		"more":                      {voteOnTimeline("n2", "7", 2, 0x4000110), true, ""},
+		"more, and forced":          {voteOnTimeline("n2", "7", 2, 0x4000110), false, "n2"},
+	} {
+		o := Decide(Question{
+			Candidate: voteOnTimeline("n1", "7", 2, 0x4000010), Others: []Vote{c.vote.Under(&record, HeldUnknown, c.guard)},
+			Record: &record, Guard: c.guard,
+		})
+		assert.Equal(t, c.winner, o.Winner, "%s: %s", name, o)
+	}
+}
