@@ -36,14 +36,18 @@ func (v Vote) Under(r *Record, held wal.LSN, guard bool) Vote {
 	return v
 }
 
-// awaitUncountedWAL makes the election wait for a node whose vote does not count, but shows complete records beyond the leader's WAL
-// although the last primary has voted. That primary's WAL is damaged, so its vote is no proof either.
+// awaitUncountedWAL makes the election wait for a node whose vote does not count, but shows complete records that both the leader and the
+// primary which wrote them lack. That primary's WAL is damaged, so its vote is no proof either.
 func (c *tally) awaitUncountedWAL(o *Outcome, leader *voter) {
-	if !c.guarded || c.absent(c.q.Record.Node) != "" {
+	if !c.guarded {
+		return
+	}
+	primary, voted := c.voter(c.q.Record.LastToldToPromote())
+	if !voted || !primary.history.Same(c.line.History) {
 		return
 	}
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
-		hasMore := v.History.Same(c.line.History) && HeldAfterFlushing(0, v.Position.LSN) > leader.Position.LSN
+		hasMore := v.History.Same(c.line.History) && HeldAfterFlushing(0, v.Position.LSN) > max(leader.Position.LSN, primary.Position.LSN)
 		if hasMore && containsName(c.leftOut.LackWAL, v.Node) {
 			o.Awaits = append(o.Awaits, Wait{Of: []string{v.Node}, Short: 1})
 		}

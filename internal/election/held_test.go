@@ -123,3 +123,11 @@ func TestAVoteThatDoesNotCountStillShowsThatThePrimaryLacksWAL(t *testing.T) {
 		assert.Equal(t, c.winner, o.Winner, "%s: %s", name, o)
 	}
 }
+
+func TestAVoteThatDoesNotCountIsNotAwaitedIfThePrimaryIsAbsent(t *testing.T) {
+	record, err := ParseRecord("serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 system=7")
+	require.NoError(t, err)
+	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(&record, HeldUnknown, true)
+	q := Question{Candidate: voteOnTimeline("n3", "7", 2, 0x4000010), Others: []Vote{ahead}, Record: &record, Guard: true}
+	assert.Equal(t, "n3", Decide(q).Winner)
+}
