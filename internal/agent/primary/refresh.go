@@ -40,16 +40,13 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Stat
 	}
 }
 
-// upkeepContext gives three cases more than the usual time. A change of the list runs seven programs in sequence, and commits wait for
-// it. After a probe, no monitor follows as long as maintenance mode lasts. And on a slow machine the usual time is never enough.
+// upkeepContext gives two cases more than the usual time. A change of the list runs seven programs in sequence, and commits wait for
+// it. After a probe, no monitor follows as long as maintenance mode lasts.
 func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	switch {
-	case pm.records.KeepsList(), pm.req.Probe():
+	if pm.records.KeepsList() || pm.req.Probe() {
 		return timing.Patiently(ctx, timing.AnswerShare)
-	case pm.scores.Last().UpkeepLate:
-		return timing.Patiently(ctx, timing.MonitorShare)
 	}
-	return context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	return timing.ForUpkeep(ctx, pm.scores.Last().UpkeepLate)
 }
 
 // update writes the scores and the record concurrently, if this is the cluster's primary.

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -44,7 +45,7 @@ func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
 		return
 	}
 	sl.state.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.host.Now(), Names: names} })
-	ctx, cancel := checkContext(ctx, last.CheckSoon)
+	ctx, cancel := timing.ForUpkeep(ctx, last.CheckSoon)
 	defer cancel()
 	if err := sl.withPermanentSlots(ctx, run); err != nil {
 		sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })

@@ -82,20 +82,12 @@ func (sl *Manager) monitor(ctx context.Context, run task) {
 	}
 	ready := sl.scores.Last().Ready
 	sl.state.Update(func(st *State) { st.SlotsCheckedAt, st.SlotsStandbys = sl.host.Now(), ready })
-	ctx, cancel := checkContext(ctx, sl.state.Get().SlotsCheckSoon)
+	ctx, cancel := timing.ForUpkeep(ctx, sl.state.Get().SlotsCheckSoon)
 	defer cancel()
 	if err := sl.withSlots(ctx, run); err != nil {
 		sl.state.Update(func(st *State) { st.SlotsCheckSoon = true })
 		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
-}
-
-// checkContext bounds a check. One that is repeated gets more time, or a slow machine would never create or advance its slots.
-func checkContext(ctx context.Context, repeated bool) (context.Context, context.CancelFunc) {
-	if repeated {
-		return timing.Patiently(ctx, timing.MonitorShare)
-	}
-	return context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 }
 
 // isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have changed.

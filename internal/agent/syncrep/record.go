@@ -61,13 +61,15 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 	if !sy.records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
-	stopped := action.Without(n.Stop, n.Start...)
-	if len(stopped) == 0 {
+	if len(sy.stoppedNodes()) == 0 {
 		return nil
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
-	defer cancel()
-	return sy.shortenList(ctx, self, stopped)
+	return sy.shortenList(ctx, timing.NotificationShare)
+}
+
+// stoppedNodes returns the nodes whose instances this transition stops and does not start again.
+func (sy *Keeper) stoppedNodes() []string {
+	return action.Without(sy.req.Notify.Stop, sy.req.Notify.Start...)
 }
 
 // PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other one runs an instance.
@@ -84,13 +86,14 @@ func (sy *Keeper) AfterPromote(ctx context.Context) error {
 	if failed || !sy.records.KeepsList() || !sy.conf.MayPrefer() || !sy.records.Stored().Record.Synchronous() {
 		return nil
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
-	defer cancel()
-	return sy.shortenList(ctx, sy.req.Node(), action.Without(sy.req.Notify.Stop, sy.req.Notify.Start...))
+	return sy.shortenList(ctx, timing.AnswerShare)
 }
 
-// shortenList is keepList for a notification.
-func (sy *Keeper) shortenList(ctx context.Context, self string, stopped []string) error {
+// shortenList is keepList for a notification, within the given share of its time.
+func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
+	ctx, cancel := timing.Patiently(ctx, share)
+	defer cancel()
+	self := sy.req.Node()
 	status, err := sy.server.Status(ctx)
 	if err != nil || status.InRecovery {
 		return err
@@ -103,7 +106,7 @@ func (sy *Keeper) shortenList(ctx context.Context, self string, stopped []string
 	if err != nil {
 		return err
 	}
-	return sy.keepList(ctx, self, status, history, present, stopped)
+	return sy.keepList(ctx, self, status, history, present, sy.stoppedNodes())
 }
 
 // staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does not support

@@ -44,6 +44,14 @@ func Patiently(ctx context.Context, fraction float64) (context.Context, context.
 	return Part(ctx, fraction)
 }
 
+// ForUpkeep returns the context for a monitor's upkeep. Upkeep that is repeated gets more time, or a slow machine would never finish it.
+func ForUpkeep(ctx context.Context, repeated bool) (context.Context, context.CancelFunc) {
+	if repeated {
+		return Patiently(ctx, MonitorShare)
+	}
+	return context.WithTimeout(ctx, MonitorQueryTimeout)
+}
+
 // AwaitAttributes repeats a query to attrd until it is complete, or for AttrdTimeout. The last query begins after that time, so on a
 // slow machine, too, it sees what was set before. It returns that query's error, or that of an earlier one which has timed out.
 func AwaitAttributes(ctx context.Context, query func(ctx context.Context, last bool) (complete bool, err error)) error {
