@@ -16,11 +16,12 @@ import (
 // Commits wait until a voter has asked the new primary. An overloaded server, or its name service, may take seconds for each connection.
 func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 	for name, want := range map[string]struct {
-		hostList       bool
-		answer, within time.Duration
+		hostList, killsFollower bool
+		answer, within          time.Duration
 	}{
-		"the follower waits longer": {false, 2 * time.Second, 15 * time.Second},
-		"also with a host list":     {true, 1200 * time.Millisecond, 20 * time.Second},
+		"the follower waits longer": {false, false, 2 * time.Second, 15 * time.Second},
+		"also with a host list":     {true, false, 1200 * time.Millisecond, 20 * time.Second},
+		"a monitor waits longer":    {false, true, 2 * time.Second, 40 * time.Second},
 	} {
 		synctest.Test(t, func(*testing.T) {
 			plan := Plan{Seed: 1, Setup: DefaultSetup()}
@@ -30,6 +31,9 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 			c.start()
 			c.world.Run(15 * time.Second)
 			c.world.OnCall = func(call machine.Call) time.Duration {
+				if want.killsFollower {
+					c.killFollower(call)
+				}
 				if (call.Name == "AskPrimary" || call.Name == "FirstServer") && call.Detail != "" { // which is the other server's name
 					return want.answer
 				}
@@ -61,8 +65,8 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 				c.postgres.DropSlots(n.Node)
 			}
 			c.world.OnCall = func(call machine.Call) time.Duration {
-				if want.killsFollower && call.Process.Name == string(background.FollowNewPrimary) {
-					c.world.After(0, call.Process.Kill)
+				if want.killsFollower {
+					c.killFollower(call)
 				}
 				if call.Name == "AskPrimary" && call.Detail != "" || call.Name == "MemberSlots" {
 					return want.answer
@@ -74,6 +78,13 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
 			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return c.postgres.SlotCount(c.primary().Node) > 0 }), name)
 		})
+	}
+}
+
+// killFollower kills the calling process if it is a voter's follower, so that the monitors have to do its work.
+func (c *cluster) killFollower(call machine.Call) {
+	if call.Process.Name == string(background.FollowNewPrimary) {
+		c.world.After(0, call.Process.Kill)
 	}
 }
 
