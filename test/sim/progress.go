@@ -190,14 +190,14 @@ func (c *cluster) hasFailed(dc *machine.Node, n *node) bool {
 }
 
 // seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node, or of a
-// primary that was demoted without a successor, for a sign of it, for up to five monitors and a minute. One that seems to stream looks for
+// primary that was demoted without a successor, for a sign of it, for up to five monitors and 30 s. One that seems to stream looks for
 // a primary only after wal_receiver_timeout.
 func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
 	lastChange := c.ledger.last.acknowledged
 	for _, n := range voters {
 		lastChange = max(lastChange, n.startBegan, n.lastAway)
 	}
-	trusted := c.world.Elapsed() < lastChange+time.Minute+5*c.plan.Setup.StandbyMonitor
+	trusted := c.world.Elapsed() < lastChange+30*time.Second+5*c.plan.Setup.StandbyMonitor
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
 		score := c.score(dc, n)
 		return n.heldAway() && score > 0 || trusted && score == election.ScorePrimary ||
