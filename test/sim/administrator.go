@@ -116,7 +116,7 @@ func (n *node) rejoins() bool {
 // needsRejoin reports whether pgsqlms status would advise that command.
 func (c *cluster) needsRejoin(n, primary *node) bool {
 	lost := c.postgres.IsOtherSystem(n.Node) || c.postgres.Diverged(n.Node, primary.Node) || c.postgres.LacksWAL(n.Node, primary.Node)
-	return lost || c.failsForDamage(n) || c.rejoinUnfinished(n)
+	return lost || c.postgres.NeedsLostWAL(n.Node, primary.Node) || c.failsForDamage(n) || c.rejoinUnfinished(n)
 }
 
 // needsPerson reports whether an automatic repair may leave a node alone: a rejoin is unfinished, no history shows its divergence,

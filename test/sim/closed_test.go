@@ -4,9 +4,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/sim/machine"
 )
 
 // The primary crashes with damaged WAL, and only n3 has the last commits. It is closed, and may not be the primary. The election
@@ -32,5 +35,34 @@ func TestACalmWaitForAClosedStandby(t *testing.T) {
 			}
 			t.Error("no timing has led to that wait")
 		})
+	}
+}
+
+// pg_rewind takes the source's insert LSN for the minimum recovery point. If the source never flushes that WAL, the rewound data cannot
+// become consistent on any later timeline.
+func TestANodeComesBackWhoseRewindNeedsLostWAL(t *testing.T) {
+	for name, setup := range map[string]Setup{
+		"by an automatic repair": DefaultSetup().asInitMakesIt(machine.NewRand(1, "init")),
+		"by the administrator":   DefaultSetup(),
+	} {
+		setup.Nodes, setup.BusyRewinds = 3, true
+		assert.Empty(t, sabotage(t, setup, func(c *cluster) {
+			c.world.Run(30 * time.Second)
+			old := c.divergePrimary()
+			source := c.primary()
+			isReplaced := func() bool {
+				return c.postgres.IsHalfReplaced(old.Node) || setup.Repair == "" && c.postgres.IsRejoining(old.Node)
+			}
+			assert.True(t, c.attendUntil(3*time.Minute, isReplaced), name)
+			source.DataDisk.SetHung(true)
+			c.postgres.Load(source.Node, 1<<10)
+			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return !isReplaced() }), name)
+			source.PowerOff()
+			source.DataDisk.SetHung(false)
+			c.world.After(time.Second, source.boot)
+			assert.True(t, c.world.RunUntil(3*time.Minute, func() bool { return c.primary() != nil }), name)
+			assert.True(t, c.postgres.NeedsLostWAL(old.Node, c.primary().Node), name)
+			c.expectRecovery()
+		}), name)
 	}
 }

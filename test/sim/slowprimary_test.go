@@ -142,16 +142,22 @@ func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
 			}
 			return 0
 		}
-		old := c.primary()
-		mend := c.cut(&split{side: []*node{old}, other: c.others(old), data: true})
-		c.postgres.Load(old.Node, 1<<20)
-		c.world.Run(time.Second)
-		old.PowerOff()
-		mend()
-		c.world.RunUntil(time.Minute, func() bool { return c.ledger.last.node != old })
-		old.boot()
+		c.divergePrimary()
 		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return requested }), c.describe())
 	})
+}
+
+// divergePrimary makes the primary lose its power with WAL that it has not sent. It boots that node after the failover, and returns it.
+func (c *cluster) divergePrimary() *node {
+	old := c.primary()
+	mend := c.cut(&split{side: []*node{old}, other: c.others(old), data: true})
+	c.postgres.Load(old.Node, 1<<20)
+	c.world.Run(time.Second)
+	old.PowerOff()
+	mend()
+	c.world.RunUntil(time.Minute, func() bool { return c.ledger.last.node != old })
+	old.boot()
+	return old
 }
 
 // An election in a monitor would abort the transition, and could make Pacemaker start the resource anew on another node.

@@ -133,6 +133,13 @@ func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 	return d.wal.readable(d.checkpoint, d.history(d.minRecovery.Timeline)).end < d.minRecovery.LSN
 }
 
+// NeedsLostWAL reports whether another node has left the timeline of this one's minimum recovery point before that point. This happens
+// to rewound data whose source is lost with its latest WAL. PostgreSQL does not start on them, although their WAL has not diverged.
+func (c *Cluster) NeedsLostWAL(m, from *machine.Node) bool {
+	least, other := c.on(m).data.minRecovery, c.on(from).data
+	return !least.IsZero() && other.history(other.wal.last().timeline).At(least.LSN) != least.Timeline
+}
+
 // CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
 func (c *Cluster) CrashedAsPrimary(m *machine.Node) bool {
 	n := c.on(m)
