@@ -42,7 +42,11 @@ func (c *tally) awaitUncountedWAL(o *Outcome, leader *voter) {
 	if !c.guarded {
 		return
 	}
-	primary, voted := c.voter(c.q.Record.LastToldToPromote())
+	writer := c.q.Record.Node
+	if !c.line.History.Same(c.q.Record.History) {
+		writer = c.q.Record.LastToldToPromote()
+	}
+	primary, voted := c.voter(writer)
 	if !voted || !primary.history.Same(c.line.History) {
 		return
 	}
