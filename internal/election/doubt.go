@@ -81,9 +81,12 @@ type doubt struct {
 	outsiders []string // among nodes, and never absent
 }
 
-func (c *tally) doubt(trusting bool) doubt {
+func (c *tally) doubt(trusting bool) doubt { return c.doubtAmong(c.voters, trusting) }
+
+// doubtAmong is the doubt of an election in which only these nodes vote.
+func (c *tally) doubtAmong(voters []voter, trusting bool) doubt {
 	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode, outsiders: c.q.Setup.Outsiders}
-	for _, v := range c.voters {
+	for _, v := range voters {
 		d.votes = append(d.votes, v.Vote)
 	}
 	if d.syncMode != Fixed {
@@ -168,14 +171,14 @@ func (c *tally) awaitUnrecorded(o *Outcome, counted []string) {
 // belong to an absent node whose promotion the CIB has lost. The record's own primary is not awaited: it would have
 // continued along the lineage. The outsiders are, because they may have confirmed commits on that timeline.
 func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt, counted []string) {
-	foreign := slices.ContainsFunc(c.voters, func(v voter) bool {
-		own, found := c.line.Until(v.Position.Timeline)
-		return v.Knowledge != nil && v.forked && (!found || !own.Same(v.history))
-	})
-	if !foreign {
+	if !slices.ContainsFunc(c.voters, c.isOutsideLineage) {
 		return
 	}
-	for _, node := range union(except(d.absent, d.record.Node), absentCandidates(d.votes).Nodes()) {
+	awaited := absentCandidates(d.votes).Nodes()
+	if !c.otherTimelinesAreOlder() {
+		awaited = union(except(d.absent, d.record.Node), awaited)
+	}
+	for _, node := range awaited {
 		o.Awaits = append(o.Awaits, Wait{Primary: node, Doubt: LaterTimeline})
 	}
 	for _, name := range except(d.outsiders, counted...) {
@@ -183,6 +186,28 @@ func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt, counted []string) {
 			o.Awaits = append(o.Awaits, Wait{Of: []string{name}, Short: 1, Doubt: LaterTimeline})
 		}
 	}
+}
+
+// isOutsideLineage reports whether a voter is on a timeline that the record lacks.
+func (c *tally) isOutsideLineage(v voter) bool {
+	own, found := c.line.Until(v.Position.Timeline)
+	return v.Knowledge != nil && v.forked && (!found || !own.Same(v.history))
+}
+
+// otherTimelinesAreOlder reports whether the timelines outside the lineage were abandoned before the record. Their numbers are
+// lower, and the other voters alone rule out a later promotion. The return of a node with such a timeline must not hold up an election
+// that would succeed without it: the absent node may be one whose repair needs a primary.
+func (c *tally) otherTimelinesAreOlder() bool {
+	var others []voter
+	for _, v := range c.voters {
+		switch outside := c.isOutsideLineage(v); {
+		case outside && v.Position.Timeline >= c.q.Record.History.Timeline:
+			return false
+		case !outside && v.Knowledge != nil:
+			others = append(others, v)
+		}
+	}
+	return len(c.doubtAmong(others, false).suspects()) == 0
 }
 
 // Doubt is the reason for awaiting a vote that the record does not require.

@@ -153,3 +153,63 @@ func TestATimelineThatTheClusterHasLeft(t *testing.T) {
 	assert.True(t, r.HasLeft(2, "n2"))
 	assert.False(t, r.HasLeft(wal.Timeline(3), "n2"))
 }
+
+// n4 has returned on a timeline of its own, and n5 is absent. The candidate is n2.
+func TestAnAbandonedTimelineHoldsUpNoElection(t *testing.T) {
+	const (
+		olderAgent = "timeline=5 lsn=0/300 from=1@0/100"
+		broken     = olderAgent + " stored=5.1 for=n2:1"
+		unbroken   = broken + " unbroken=yes"
+		abandoned  = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		later      = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+	)
+	for name, c := range map[string]struct {
+		rule           string
+		n1, n2, n3, n4 string
+		waits          bool
+	}{
+		"the standbys have run all along":        {"1:n2,n3", "", unbroken, unbroken, abandoned, false},
+		"the primary votes":                      {"1:n2,n3", broken, broken, broken, abandoned, false},
+		"the timeline has a higher number":       {"1:n2,n3", broken, broken, broken, later, true},
+		"the absent nodes were enough to elect":  {"1:n2,n3", "", broken, broken, abandoned, true},
+		"n4 and n5 were enough to elect":         {"1:n4,n5", broken, broken, broken, abandoned, true},
+		"the others do not settle the record":    {"1:n2,n3,n4", "", unbroken, unbroken, abandoned, true},
+		"n4 has voted for n5":                    {"1:n2,n3", broken, broken, broken, abandoned + ",n5:1", true},
+		"an older agent may have voted for them": {"1:n3", broken, broken, olderAgent, abandoned, true},
+	} {
+		q := Question{
+			Record: recordOf(t, "serial=5 timeline=5 node=n1 from=1@0/100 revision=1 sync=n1:"+c.rule), Guard: true,
+			Setup: Setup{SyncMode: Strict, Nodes: names("n1", "n2", "n3", "n4", "n5")},
+		}
+		for node, ballot := range map[string]string{"n1": c.n1, "n2": c.n2, "n3": c.n3, "n4": c.n4} {
+			if ballot == "" {
+				continue
+			}
+			v, err := ParseBallot(node, "serial=5 "+ballot)
+			require.NoError(t, err, name)
+			if node == "n2" {
+				q.Candidate = v
+			} else {
+				q.Others = append(q.Others, v)
+			}
+		}
+		if o := Decide(q); c.waits {
+			assert.Contains(t, o.Awaits, Wait{Primary: "n5", Doubt: LaterTimeline}, name)
+		} else {
+			assert.NotEmpty(t, o.Winner, "%s: %s", name, o)
+		}
+	}
+}
+
+// With an outsider, two nodes can each be promoted without the other's vote, and the later one may have the lower number.
+func TestAnOutsiderIsAskedAboutATimelineWithALowerNumber(t *testing.T) {
+	candidate, err := ParseBallot("n1", "serial=5 timeline=5 lsn=0/300 from=1@0/100 stored=5.1")
+	require.NoError(t, err)
+	other, err := ParseBallot("n2", "serial=5 timeline=3 lsn=0/300 from=1@0/100 stored=5.1 for=n1:1")
+	require.NoError(t, err)
+	o := Decide(Question{
+		Record: recordOf(t, "serial=5 timeline=5 node=n1 from=1@0/100 revision=1 sync=n1:1:barman"), Guard: true,
+		Setup: Setup{Nodes: names("n1", "n2"), Outsiders: names("barman")}, Candidate: candidate, Others: []Vote{other},
+	})
+	assert.True(t, o.Fetch.Needed(), o.String())
+}
