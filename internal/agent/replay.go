@@ -42,7 +42,7 @@ func (a *agent) awaitReplay(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Server.AwaitEndOfStartup(ctx); err != nil {
 		return ocf.Success, nil //nolint:nilerr // the monitors report the problem
 	}
-	// Actions run beside this process, and could outdate a late vote. On a slower machine, a monitor holds the election.
+	// Actions run beside this process, so a vote that takes long may be out of date. On a slower machine, a monitor holds the election.
 	ctx, cancelLast := context.WithTimeout(ctx, 3*timing.AttrdTimeout)
 	defer cancelLast()
 	result, err := a.Voter.Nominate(ctx, vote.NominateOptions{Patient: true})

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/background"
 	"pgsqlms/metadata"
 )
@@ -16,8 +17,8 @@ import (
 // repairInterval is the time between two repairs of a standby that lacks WAL. The previous process may have given up.
 const repairInterval = time.Hour
 
-// cibTimeout bounds reading the CIB on a node that has just booted, and leaves a probe most of its timeout.
-const cibTimeout = 3 * time.Second
+// cibShare is the share of a probe's time for reading the CIB on a node that has just booted.
+const cibShare = 1.0 / 3
 
 // startRepair starts the repair process, unless it is running.
 func (j *Judge) startRepair(ctx context.Context) {
@@ -57,7 +58,7 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 		j.startRepair(ctx)
 		return
 	}
-	bounded, cancel := context.WithTimeout(ctx, cibTimeout)
+	bounded, cancel := timing.Part(ctx, cibShare)
 	defer cancel()
 	cib, err := j.crm.CIB(bounded)
 	if err != nil {

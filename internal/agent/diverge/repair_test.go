@@ -2,14 +2,18 @@ package diverge_test
 
 import (
 	"bytes"
+	"context"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/metadata"
 )
@@ -22,14 +26,38 @@ type repairedData struct {
 func (repairedData) UnfinishedRejoin() (string, error) { return "", nil }
 func (d repairedData) HasWayBack() bool                { return d.wayBack }
 
-func TestAProbeResumesTheRepairThatHasLeftAWayBack(t *testing.T) {
-	for _, wayBack := range []bool{false, true} {
-		var log bytes.Buffer
+// slowCIB is a cluster that takes five seconds to read its CIB.
+type slowCIB struct{ system.Cluster }
+
+func (slowCIB) CIB(ctx context.Context) (crm.CIB, error) {
+	return crm.CIB{}, command.Pause(ctx, 5*time.Second)
+}
+
+// resumeRepair returns what a probe with this timeout logs while it looks for an interrupted repair.
+func resumeRepair(t *testing.T, wayBack bool, timeout time.Duration) string {
+	t.Helper()
+	var log bytes.Buffer
+	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.WithoutServer(t)
 		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, wayBack}, metadata.RepairRewind, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+		a.CRM = slowCIB{a.CRM}
 		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
-		a.Divergence.ResumeRepair(t.Context())
-		require.Equal(t, wayBack, strings.Contains(log.String(), "are not repaired"), "this host can start no process: %s", &log)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
+		defer cancel()
+		a.Divergence.ResumeRepair(ctx)
+	})
+	return log.String()
+}
+
+func TestAProbeResumesTheRepairThatHasLeftAWayBack(t *testing.T) {
+	for _, wayBack := range []bool{false, true} {
+		log := resumeRepair(t, wayBack, time.Minute)
+		require.Equal(t, wayBack, strings.Contains(log, "are not repaired"), "this host can start no process: %s", log)
 	}
+}
+
+func TestALongerTimeoutLetsAProbeReadASlowCIB(t *testing.T) {
+	require.Contains(t, resumeRepair(t, false, 10*time.Second), "it is not known")
+	require.NotContains(t, resumeRepair(t, false, time.Minute), "it is not known")
 }

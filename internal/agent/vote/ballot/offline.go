@@ -26,7 +26,7 @@ import (
 // that still waits then asks again.
 const lsnRequestValidity = time.Minute
 
-// probeRequestTimeout bounds the request for a probe. It exceeds the time of a nomination, because after a cancelled request
+// probeRequestTimeout is the time for the request for a probe if the nomination has less left. After a cancelled request,
 // the election waits until the LSN request has expired.
 const probeRequestTimeout = 4 * time.Second
 
@@ -115,7 +115,11 @@ func (b *Box) stoppedOnPurpose(ctx context.Context, nodes []string) (stopped []s
 // sendRequest sets the current request on a node, and asks for a probe there.
 func (b *Box) sendRequest(ctx context.Context, self, node string) error {
 	b.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", node)
-	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), min(probeRequestTimeout, time.Until(b.req.Deadline)/2))
+	timeout := min(probeRequestTimeout, time.Until(b.req.Deadline)/2)
+	if deadline, ok := ctx.Deadline(); ok {
+		timeout = max(timeout, time.Until(deadline))
+	}
+	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
 	if err := b.crm.SetPrivate(wait, node, b.req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
 		return err

@@ -1,8 +1,10 @@
 package ballot_test
 
 import (
+	"context"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -10,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -146,4 +149,25 @@ func TestARequestThatAnotherNodeHasDisplacedIsRepeated(t *testing.T) {
 		}
 		require.Equal(t, request, cluster.Attributes["c summons-pgsqld"], "other nodes' answers to it still count")
 	}
+}
+
+// slowProbes is a cluster that takes ten seconds to accept the request for a probe.
+type slowProbes struct{ *agenttest.FakeCluster }
+
+func (slowProbes) Probe(ctx context.Context, _, _ string) error {
+	return command.Pause(ctx, 10*time.Second)
+}
+
+func TestTheRequestForAProbeMayTakeAsLongAsTheElection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, a, _ := waitsForC(t)
+		a.CRM = slowProbes{cluster}
+		a.Wire()
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		v := election.Vacancy{Members: []string{"b", "c"}, Votes: []election.Vote{{Node: "b"}}}
+		waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Of: []string{"c"}, Short: 1}}}
+		_, err := a.Ballots.NominateWithOfflineVotes(ctx, v, election.Nomination{Outcome: waits})
+		require.NoError(t, err)
+	})
 }
