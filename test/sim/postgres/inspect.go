@@ -136,8 +136,8 @@ func (c *Cluster) EndsBeforeConsistency(m *machine.Node) bool {
 // NeedsLostWAL reports whether another node has left the timeline of this one's minimum recovery point before that point. This happens
 // to rewound data whose source is lost with its latest WAL. PostgreSQL does not start on them, although their WAL has not diverged.
 func (c *Cluster) NeedsLostWAL(m, from *machine.Node) bool {
-	least, other := c.on(m).data.minRecovery, c.on(from).data
-	return !least.IsZero() && other.history(other.wal.last().timeline).At(least.LSN) != least.Timeline
+	other := c.on(from).data
+	return c.on(m).data.missesRecoveryPoint(other.history(other.wal.last().timeline))
 }
 
 // CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.

@@ -94,13 +94,18 @@ func (r *recovery) begin() {
 	r.proceed()
 }
 
+// missesRecoveryPoint reports whether a replay along a history would not pass the minimum recovery point.
+func (d *dataDir) missesRecoveryPoint(h wal.History) bool {
+	return !d.minRecovery.IsZero() && h.At(d.minRecovery.LSN) != d.minRecovery.Timeline
+}
+
 // checkTarget returns why the data cannot be recovered to the target timeline, if so.
 func (r *recovery) checkTarget() string {
 	checkpoint, least := r.data.checkpoint, r.data.minRecovery
 	switch {
 	case r.target.At(checkpoint.begin+1) != checkpoint.timeline:
 		return fmt.Sprintf("requested timeline %d is not a child of this server's history", r.target.Timeline)
-	case !least.IsZero() && r.target.At(least.LSN) != least.Timeline:
+	case r.data.missesRecoveryPoint(r.target):
 		return fmt.Sprintf("requested timeline %d does not contain minimum recovery point %s on timeline %d",
 			r.target.Timeline, least.LSN, least.Timeline)
 	}
