@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"pgsqlms/internal/wal"
 )
 
 // A node that is to be promoted may lack WAL that another running node has. It can fetch that, and vote again. This is only a step
@@ -81,6 +83,14 @@ func (c *tally) furthest(leader *voter) Vote {
 		return Vote{}
 	}
 	return best.Vote
+}
+
+// PositionAfterCatchUp returns where the leader's WAL will end when it has fetched what a running node has beyond it.
+func (o Outcome) PositionAfterCatchUp() wal.Position {
+	if o.furthest.Node == "" || o.furthest.Closed {
+		return o.Position
+	}
+	return o.furthest.Position
 }
 
 // serves reports whether the voter runs, and has only WAL of the lineage.

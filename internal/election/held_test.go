@@ -136,5 +136,5 @@ func TestAVoteThatDoesNotCountIsAwaitedBesideAnUnfinishedPromotion(t *testing.T)
 	record := recordOf(t, "serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 next=n3:2:n1,n2:2@0/4000110,1@0/3000000 system=7")
 	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(record, HeldUnknown, true)
 	o := Decide(Question{Record: record, Guard: true, Candidate: voteOnTimeline("n1", "7", 2, 0x4000100), Others: []Vote{ahead}})
-	assert.Empty(t, o.Winner, o.String())
+	assert.Equal(t, []Wait{{Of: names("n2"), Short: 1}}, o.Awaits, o.String())
 }

@@ -42,7 +42,7 @@ type Trial struct {
 // TrialResult is what the last trial has found.
 type TrialResult struct {
 	At      time.Time `json:"at"`
-	From    wal.LSN   `json:"from"` // the end of this node's WAL then
+	From    wal.LSN   `json:"from"` // where it began
 	Failure string    `json:"failure,omitempty"`
 }
 
@@ -57,14 +57,14 @@ func (f *Fetcher) Fetchable() bool {
 func (f *Fetcher) ForgetTrial() { f.state.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
 
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
-// else the usual one.
+// else the usual one. The trial leaves out the WAL that the leader will fetch from another node, because the outsiders may lack it.
 func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
 	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
 		return usual, nil
 	}
 	last := f.state.Get().TrialResult
 	if !system.Within(f.host, last.At, trialPause) {
-		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position} })
+		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, o.PositionAfterCatchUp()} })
 		err = f.launcher.Start(ctx, background.TryOutsiders)
 	}
 	if last.Failure == "" {
