@@ -1,6 +1,7 @@
 package outsider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -35,14 +36,15 @@ type State struct {
 
 // Trial is what the next trial is to try.
 type Trial struct {
-	Job election.Fetch `json:"job"`
-	Own wal.Position   `json:"own"`
+	Job      election.Fetch `json:"job"`
+	Own      wal.Position   `json:"own"`
+	CaughtUp wal.Position   `json:"caughtUp,omitzero"` // where its WAL would end after a catch-up from another node
 }
 
 // TrialResult is what the last trial has found.
 type TrialResult struct {
 	At      time.Time `json:"at"`
-	From    wal.LSN   `json:"from"` // where it began
+	From    wal.LSN   `json:"from"` // the end of this node's WAL then
 	Failure string    `json:"failure,omitempty"`
 }
 
@@ -57,14 +59,14 @@ func (f *Fetcher) Fetchable() bool {
 func (f *Fetcher) ForgetTrial() { f.state.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
 
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
-// else the usual one. The trial leaves out the WAL that the leader will fetch from another node, because the outsiders may lack it.
+// else the usual one.
 func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
 	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
 		return usual, nil
 	}
 	last := f.state.Get().TrialResult
 	if !system.Within(f.host, last.At, trialPause) {
-		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, o.PositionAfterCatchUp()} })
+		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, o.PositionAfterCatchUp()} })
 		err = f.launcher.Start(ctx, background.TryOutsiders)
 	}
 	if last.Failure == "" {
@@ -74,7 +76,7 @@ func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome,
 }
 
 // RunTrial is the body of the background process. A long backlog is left to PostgreSQL's own restore_command as long as that makes
-// progress, because a promotion has little time.
+// progress, because a promotion has little time. After that, the trial leaves out what another node will send: the outsiders may lack it.
 func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 	lock, err := f.host.TryLock(f.dir.Path(LockSuffix))
 	if err != nil {
@@ -86,8 +88,11 @@ func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.Success, nil
 	}
 	result := TrialResult{From: before.Trial.Own.LSN}
-	_, err = f.scan(ctx, &scan{job: before.Trial.Job, own: before.Trial.Own})
-	if stalled := errors.Is(err, errFarAhead) && before.TrialResult.From == result.From; err != nil && !stalled {
+	from, stalled := before.Trial.Own, before.TrialResult.From == result.From
+	if stalled {
+		from = cmp.Or(before.Trial.CaughtUp, from)
+	}
+	if _, err = f.scan(ctx, &scan{job: before.Trial.Job, own: from}); err != nil && (!stalled || !errors.Is(err, errFarAhead)) {
 		result.Failure = err.Error()
 	}
 	result.At = f.host.Now()
