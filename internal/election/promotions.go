@@ -28,12 +28,38 @@ type Promotion struct {
 // GivenUp is a promotion that was begun, and whose node was lost before the record named its timeline.
 type GivenUp struct {
 	Node string
-	At   wal.Position // see Attempt.At
+	At   wal.Position // see Attempt.At; without an LSN if only a stored vote has shown the promotion
 }
 
 // Explains reports whether a node whose WAL has left the lineage at this place is on that promotion's timeline.
 func (g GivenUp) Explains(node string, left wal.Position) bool {
 	return left == g.At || node == g.Node && left.Timeline == g.At.Timeline && left.LSN < g.At.LSN
+}
+
+// UnrecordedPromotions returns those that the election of me gives up although the record may lack them, as after a power loss before
+// the CIB was saved. They are those of absent nodes for which a standby has stored a vote. A primary that hands over votes for every node.
+func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]Knowledge) (all []GivenUp) {
+	if r == nil {
+		return nil
+	}
+	voters := append(NodesOf(votes), me.Node)
+	var votedFor CandidateTerms
+	for _, node := range except(voters, r.Node) {
+		votedFor = votedFor.with(known[node].VotedFor)
+	}
+	for _, node := range votedFor.without(voters...).Nodes() {
+		all = append(all, unrecordedPromotion(node, me.Position.Timeline))
+	}
+	return all
+}
+
+func unrecordedPromotion(node string, from wal.Timeline) GivenUp {
+	return GivenUp{Node: node, At: wal.Position{Timeline: from}}
+}
+
+// GaveUpUnrecorded reports whether p has given up such a promotion of a node from a timeline.
+func (p Promotion) GaveUpUnrecorded(node string, from wal.Timeline) bool {
+	return slices.Contains(p.GivenUp, unrecordedPromotion(node, from))
 }
 
 // Cause is why a node was promoted: what happened to the previous primary, or what an administrator asked for.
@@ -180,7 +206,7 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 			switch {
 			case p.Timeline != 0:
 			case p.To == node && !containsTimeline(past, h.Timeline):
-				p.Timeline, p.GivenUp = h.Timeline, r.givenUpBy(node, h)
+				p.Timeline, p.GivenUp = h.Timeline, slices.Concat(p.GivenUp, r.givenUpBy(node, h))
 			default:
 				p.Timeline = r.timelineOfPromoted(p.To, h)
 			}

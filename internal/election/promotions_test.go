@@ -127,3 +127,16 @@ func TestANodeKeepsFailingBack(t *testing.T) {
 		require.Equal(t, want, Record{Past: readPast(past)}.KeepsFailingBack("a"), past)
 	}
 }
+
+func TestAPromotionNamesAbsentNodesThatAStandbyHasVotedFor(t *testing.T) {
+	r := recordOf(t, "serial=5 timeline=1 node=n1 sync=n1:1:n2,n3,n4")
+	me := Vote{Node: "n2", Position: wal.Position{Timeline: 1, LSN: 0x2000000}}
+	givenUp := r.UnrecordedPromotions(me, []Vote{{Node: "n1"}}, map[string]Knowledge{
+		"n1": {VotedFor: CandidateTerms{"n2": 1, "n3": 1, "n4": 1}}, // the primary, at its shutdown
+		"n2": {VotedFor: CandidateTerms{"n1": 1, "n2": 2, "n3": 1}},
+	})
+	begun := r.WithPromotion(Promotion{To: "n2", GivenUp: givenUp})
+	p := recordOf(t, begun.Promoted("n2", r.History.After(4, 0x2000000), Rule{Primary: "n2"}).String()).Past[0]
+	assert.Len(t, p.GivenUp, 1)
+	assert.True(t, p.GaveUpUnrecorded("n3", 1))
+}

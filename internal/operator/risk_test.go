@@ -88,6 +88,9 @@ func TestCommitsAtRisk(t *testing.T) {
 		"before the fork":            {fork{record: settledRecord, n1: beforeFork}, "the primary has lost WAL"},
 		"its promotion was given up": {fork{record: settledRecord + ":n1@2#24388096", n1: beforeFork}, ""},
 		"given up without a proof":   {fork{record: forcedRecord + ":n1@2#24388096", n1: beforeFork}, "no votes proved"},
+		"only a vote has shown it":   {fork{record: settledRecord + ":n1@2#0", n1: beforeFork}, ""},
+		"a vote for another node":    {fork{record: settledRecord + ":n3@2#0", n1: beforeFork}, "the primary has lost WAL"},
+		"a vote, and no proof":       {fork{record: forcedRecord + ":n1@2#0", n1: beforeFork}, "no votes proved"},
 		"another's was given up":     {fork{record: settledRecord + ":n2@2#24388104", n1: beforeFork}, "the primary has lost WAL"},
 		"recovered with less":        {fork{record: " sync=n3:1:n1,n2 past=3:1795271000:n3:n3:recovered:%:0+", n1: unacknowledged}, "promoted again without that WAL"},
 	} {

@@ -111,6 +111,7 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 		return "", false
 	case p.Timeline != 0 && !p.Lost.Settled && r.Synchronous():
 		return unprovedRisk(p), false
+	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline): // that promotion explains the divergence
 	case fork != d.Left.LSN:
 		return unexplained, false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed

@@ -46,7 +46,9 @@ func (v *Voter) begin(
 	}
 	next, _ := record.Promoting(me, rule)
 	next = next.Skipping(me.Position.Timeline, last)
-	next = next.InTerm(max(a.term, term)).WithPromotion(v.promotionEntry(me, record, a.lost))
+	entry := v.promotionEntry(me, record, a.lost)
+	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
+	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
 	return v.announce(ctx, a, rule, record, next, known)
 }
 
