@@ -43,7 +43,7 @@ func (c *tally) awaitUncountedWAL(o *Outcome, leader *voter) {
 		return
 	}
 	writer := c.q.Record.Node
-	if !c.line.History.Same(c.q.Record.History) {
+	if !c.line.Same(c.q.Record.History) {
 		writer = c.q.Record.LastToldToPromote()
 	}
 	primary, voted := c.voter(writer)

@@ -101,10 +101,14 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 	if gaveUpWithProof(unbroken, node, d) {
 		return "", true
 	}
-	unexplained := Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 	if d.Left.Timeline == r.History.Timeline && len(r.Next) == 0 { // a promotion that is under way may still explain it
-		return unexplained, false
+		return unexplainedRisk(d), false
 	}
+	return riskByPromotion(r, node, d, unbroken)
+}
+
+// riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of unbroken can give a proof.
+func riskByPromotion(r election.Record, node string, d Divergence, unbroken []election.Promotion) (risk Risk, proved bool) {
 	p, fork, found := promotionFrom(r, d.Left.Timeline)
 	switch {
 	case !found:
@@ -113,11 +117,15 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 		return unprovedRisk(p), false
 	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline): // that promotion explains the divergence
 	case fork != d.Left.LSN:
-		return unexplained, false
+		return unexplainedRisk(d), false
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
 		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
 	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+}
+
+func unexplainedRisk(d Divergence) Risk {
+	return Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 }
 
 func unprovedRisk(p election.Promotion) Risk {
