@@ -38,6 +38,7 @@ func (c *cluster) startCascades() {
 }
 
 // upstreamOf returns the node that the administrator wants a standby to stream from; nil without one, and in a cycle.
+// A node that only votes streams from none, so no cycle passes through it.
 func (c *cluster) upstreamOf(n *node) *machine.Node {
 	upstreams := c.plan.Setup.Upstreams
 	if len(upstreams) == 0 {
@@ -45,7 +46,7 @@ func (c *cluster) upstreamOf(n *node) *machine.Node {
 	}
 	next := n.Node
 	for range upstreams {
-		if next = c.world.Node(upstreams[next.Index]); next == nil {
+		if next = c.world.Node(upstreams[next.Index]); next == nil || c.onlyVotes(c.of(next)) {
 			break
 		} else if next == n.Node {
 			return nil
