@@ -56,6 +56,18 @@ func TestKnowledgeIsReadAsItWasWritten(t *testing.T) {
 	}
 }
 
+// addBallot adds a node's vote to an election whose candidate is n2.
+func addBallot(t *testing.T, q *Question, node, ballot string) {
+	t.Helper()
+	v, err := ParseBallot(node, ballot)
+	require.NoError(t, err, ballot)
+	if node == "n2" {
+		q.Candidate = v
+	} else {
+		q.Others = append(q.Others, v)
+	}
+}
+
 // An election among n1, n2 and n3, which all hold the same WAL. The first voter is the candidate.
 func TestAnElectionDoubtsItsRecord(t *testing.T) {
 	const unbroken, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
@@ -83,13 +95,7 @@ func TestAnElectionDoubtsItsRecord(t *testing.T) {
 			Setup: Setup{SyncMode: c.keeping, Nodes: names("n1", "n2", "n3")},
 		}
 		for node, knowledge := range c.votes {
-			v, err := ParseBallot(node, "serial=5 timeline=1 lsn=0/100"+knowledge)
-			require.NoError(t, err, name)
-			if node == "n2" {
-				q.Candidate = v
-			} else {
-				q.Others = append(q.Others, v)
-			}
+			addBallot(t, &q, node, "serial=5 timeline=1 lsn=0/100"+knowledge)
 		}
 		o := Confirm(q)
 		assert.Contains(t, o.String()+".", c.want, name)
@@ -182,15 +188,8 @@ func TestAnAbandonedTimelineHoldsUpNoElection(t *testing.T) {
 			Setup: Setup{SyncMode: Strict, Nodes: names("n1", "n2", "n3", "n4", "n5")},
 		}
 		for node, ballot := range map[string]string{"n1": c.n1, "n2": c.n2, "n3": c.n3, "n4": c.n4} {
-			if ballot == "" {
-				continue
-			}
-			v, err := ParseBallot(node, "serial=5 "+ballot)
-			require.NoError(t, err, name)
-			if node == "n2" {
-				q.Candidate = v
-			} else {
-				q.Others = append(q.Others, v)
+			if ballot != "" {
+				addBallot(t, &q, node, "serial=5 "+ballot)
 			}
 		}
 		if o := Decide(q); c.waits {
