@@ -184,27 +184,32 @@ func regroupAttrds(group []*daemons) {
 	}
 	for _, a := range all {
 		elected := set(&a.writer, a == writers[0]) && a.writer
-		a.handle(func() { a.updatePeers(all, elected) })
+		a.updatePeers(all, elected)
 	}
 }
 
 // updatePeers forgets the values of a node whose attrd has left, and sends its own to one that has come (attrd_peer_change_cb,
-// attrd_peer_sync_response).
+// attrd_peer_sync_response). Corosync delivers in order, so one that has hung sends them before it applies a later update.
 func (a *attrd) updatePeers(peers []*attrd, elected bool) {
 	before := a.peers
 	a.peers = peers
 	for _, gone := range before {
 		if !slices.Contains(peers, gone) {
-			for _, attr := range a.attributes {
-				attr.values[gone.host.Index] = value{}
-			}
+			a.handle(func() { a.forget(gone.host.node) })
 		}
 	}
 	if slices.ContainsFunc(peers, func(p *attrd) bool { return !slices.Contains(before, p) }) {
 		a.host.after(a.host.latency(1, 30), func() { a.handle(a.sync) })
 	}
 	if elected {
-		a.writeAll()
+		a.handle(a.writeAll)
+	}
+}
+
+// forget removes a node's values (attrd_peer_remove).
+func (a *attrd) forget(of *node) {
+	for _, attr := range a.attributes {
+		attr.values[of.Index] = value{}
 	}
 }
 

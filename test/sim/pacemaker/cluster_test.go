@@ -263,6 +263,27 @@ func TestAttributesArriveLateAndAreLostWithAttrd(t *testing.T) {
 	})
 }
 
+// The writer deletes only what it knows, so it must learn of the fail count before it learns of the cleanup.
+func TestACleanupBesideAHungAttrdReachesAWriterThatHasJoinedMeanwhile(t *testing.T) {
+	inCluster(t, 3, func(f *fixture) {
+		for range 10 { // each time another writer may be drawn
+			f.KillAttrd(f.n2)
+			f.World.Run(10 * time.Second)
+			f.tool(f.n2, func(ctx context.Context, c system.Cluster) { assert.NoError(t, c.ReportFailure(ctx, "n2", resource)) })
+			f.await("the failure counts", func() bool { return f.Idle() && f.FailCount(f.n2, f.n2) > 0 })
+			f.HangAttrd(f.n2, true)
+			for _, other := range []*machine.Node{f.n1, f.n3} {
+				f.KillAttrd(other)
+				f.World.Run(5 * time.Second)
+			}
+			f.Cleanup(f.n2, f.n2)
+			f.World.Run(time.Second)
+			f.HangAttrd(f.n2, false)
+			f.await("the fail count is deleted", func() bool { return f.FailCount(f.n2, f.n2) == 0 })
+		}
+	})
+}
+
 func TestAScoreThatIsLostInTheCIBIsWrittenOnRequest(t *testing.T) {
 	inCluster(t, 3, func(f *fixture) {
 		f.LoseWrittenAttributes(f.n3)
