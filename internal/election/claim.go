@@ -55,6 +55,17 @@ func (r *Record) Replaces(node string, h wal.History) bool {
 	return !sameName(r.Node, node) && r.History.Timeline >= h.Timeline && !r.History.Same(h)
 }
 
+// Overtakes reports whether another node was elected after the promotion of node had begun with that serial, and node has followed it
+// before its own promotion took effect. That takes a wrong report of fencing. The timeline of h is then the higher one, although no
+// election has allowed it. The serial is zero for a promotion by hand.
+func (r *Record) Overtakes(node string, begun uint64, h wal.History) bool {
+	if r == nil || begun == 0 || r.Serial <= begun || sameName(r.LastToldToPromote(), node) {
+		return false
+	}
+	before, found := h.Until(r.History.Timeline)
+	return found && before.Same(r.History)
+}
+
 // LastToldToPromote returns the node that was last told to promote.
 func (r *Record) LastToldToPromote() string {
 	if len(r.Next) > 0 {

@@ -32,7 +32,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	if err != nil {
 		h = wal.History{Timeline: status.Current.Timeline}
 	}
-	if !record.Replaces(self, h) {
+	if !record.Replaces(self, h) && !record.Overtakes(self, pm.records.LastSeen().BegunSerial, h) {
 		return nil
 	}
 	err = parallel.Beside(func() { pm.scores.WithdrawOwn(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })

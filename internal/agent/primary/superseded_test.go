@@ -1,24 +1,54 @@
 package primary_test
 
 import (
+	"context"
 	"testing"
-	"time"
 
-	"github.com/stretchr/testify/require"
+	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
-// Two partitions have merged, each with a primary and a record of its own.
-func TestThePrimaryThatStaysLooksAtTheRecord(t *testing.T) {
-	a, cluster := agenttest.WithoutServer(t)
-	a.Remember(func(m *assembly.ActionState) { m.Record, m.Recorded = "serial=7 timeline=1 node=b", time.Now() })
-	cluster.Record = "serial=7 timeline=1 node=c"
-	a.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Promoted: []string{"b", "c"}, Demote: []string{"c"}}
-	require.NoError(t, a.Primary.SettleTwoPrimaries(t.Context()))
-	record, err := a.Records.ReadIfChanged(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, "c", record.Node)
+type promotedInstance struct {
+	agenttest.FakeInstance
+	history  wal.History
+	shutDown bool
+}
+
+func (p *promotedInstance) History(wal.Timeline) (wal.History, error) { return p.history, nil }
+
+func (p *promotedInstance) Shutdown(context.Context, pg.ShutdownMode) error {
+	p.shutDown = true
+	return nil
+}
+
+// b was frozen during its promotion and reported as fenced. It has followed a before its own promotion took effect.
+func TestACandidateThatWasOvertakenIsShutDown(t *testing.T) {
+	const ofA = "serial=7 timeline=3 node=a from=1@0/10 sync=a:1:b,c"
+	first := wal.History{Timeline: 1}
+	afterA := first.After(3, 0x10).After(4, 0x20)
+	for name, c := range map[string]struct {
+		begun    uint64
+		history  wal.History
+		shutDown bool
+	}{
+		"overtaken":                {6, afterA, true},
+		"elected after a":          {8, afterA, false},
+		"promoted by hand":         {0, afterA, false},
+		"a's timeline is given up": {6, first.After(4, 0x10), false},
+	} {
+		a, _, _ := agenttest.MonitoredWith(t, "b", ofA, nil)
+		db := &promotedInstance{history: c.history}
+		a.DB = db
+		a.UseRequest(agenttest.PromotedMonitor())
+		a.Wire()
+		a.Records.NoteBegun(election.Record{Serial: c.begun})
+		a.RememberPromotion()
+		err := a.Primary.RefuseSuperseded(t.Context(), pg.Status{Current: wal.Position{Timeline: 4}})
+		assert.Equal(t, c.shutDown, err != nil, name)
+		assert.Equal(t, c.shutDown, db.shutDown, name)
+	}
 }

@@ -24,6 +24,9 @@ type State struct {
 	StoredPublishedAt time.Time    `json:"toldAt,omitzero"`
 	ConfirmedTimeline wal.Timeline `json:"toldOn,omitempty"`
 
+	// The serial of the record with which this node's promotion began, until the primary has written the next one.
+	BegunSerial uint64 `json:"begunSerial,omitempty"`
+
 	Unstored string `json:"unstored,omitempty"` // why the last write of the record file failed
 
 	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a primary outside the cluster
@@ -41,7 +44,7 @@ func (s State) KeptByStart() State { return State{Held: s.Held, HeldStoredAt: s.
 // KeptByPromotion returns the part of the state that is still valid after a promotion.
 func (s State) KeptByPromotion() State {
 	kept := s.KeptByStart()
-	kept.Record, kept.Recorded = s.Record, s.Recorded
+	kept.Record, kept.Recorded, kept.BegunSerial = s.Record, s.Recorded, s.BegunSerial
 	return kept
 }
 

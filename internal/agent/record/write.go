@@ -37,7 +37,7 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 	if err := rk.crm.SetProperty(ctx, rk.req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	rk.state.Update(func(st *State) { st.Recorded = rk.host.Now() })
+	rk.state.Update(func(st *State) { st.Recorded, st.BegunSerial = rk.host.Now(), 0 })
 	return nil
 }
 
@@ -53,6 +53,11 @@ func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 
 // RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
 func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.crm.RaiseAdminEpoch(ctx) }
+
+// NoteBegun remembers the record with which this node's promotion begins; see election.Record.Overtakes.
+func (rk *Keeper) NoteBegun(next election.Record) {
+	rk.state.Update(func(st *State) { st.BegunSerial = next.Serial })
+}
 
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
 func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {

@@ -49,6 +49,7 @@ func (v *Voter) begin(
 	entry := v.promotionEntry(me, record, a.lost)
 	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
 	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
+	v.records.NoteBegun(next)
 	return v.announce(ctx, a, rule, record, next, known)
 }
 
