@@ -31,6 +31,8 @@ var attributes = []Attribute{
 	{"pgsqlms.command-CONSTRAINT", "cluster property, and private node attribute", "names the node of the command that has created that constraint; the agents remove both when that node is lost"},
 	{"switchover-target-RESOURCE", "node attribute, until the node's reboot", "the node is the target of `pgsqlms switchover`, whose constraint applies only while this is set"},
 	{"restart-RESOURCE", "private node attribute", "`pgsqlms restart` asks the agent there to restart the primary in place; gone within seconds"},
+	{"status-RESOURCE", "private node attribute", "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
+	{"self-test-RESOURCE", "private node attribute", "the node's low volumes, its libraries, the nodes that refuse its login, and why its standby has failed"},
 	{"next-start-RESOURCE", "private node attribute", "what a restart of PostgreSQL there brings, and SQL does not tell: the version of newer binaries, new values of settings such as `max_connections`"},
 	{"misses-RESOURCE", "private node attribute", "monitors in a row without an answer, where `/run` cannot be written to"},
 }

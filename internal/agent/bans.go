@@ -41,6 +41,7 @@ func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.start(ctx)
 	if code != ocf.Success {
 		a.Divergence.AfterFailedStart(ctx)
+		a.SelfTest.AfterFailure(ctx, err)
 	}
 	return code, err
 }

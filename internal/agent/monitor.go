@@ -20,6 +20,14 @@ import (
 // promotion score or the CIB has changed, or periodic upkeep is due. After a switchover, the first one on the
 // old primary starts it as a standby.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
+	code, err := a.monitorInstance(ctx)
+	if code == ocf.ErrGeneric && a.Req.Recurring() && !a.Req.RolePromoted() { // a failover would wait for the primary's
+		a.SelfTest.AfterFailure(ctx, err)
+	}
+	return code, err
+}
+
+func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
 		a.resetPublished()
 		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
@@ -128,6 +136,9 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 	if err == nil && status.Closed == pg.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
 	}
+	if err == nil {
+		a.SelfTest.Monitor(ctx, a.loginsToTest(status))
+	}
 	return code, err
 }
 
@@ -159,8 +170,18 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 		a.Archive.Monitor(ctx, status.Current.Timeline)
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
+		a.SelfTest.Monitor(ctx, a.loginsToTest(status))
 	}
 	return ocf.RunningPromoted, nil
+}
+
+// loginsToTest returns the other nodes that may be the primary. There are none for a standby that does not stream: a lost node would
+// hold up its monitor during a failover.
+func (a *agent) loginsToTest(status pg.Status) []string {
+	if status.InRecovery && !status.Streams() || a.Conf.RemotePrimary != "" {
+		return nil
+	}
+	return a.Nodes.Last().Successors(a.Req.Node())
 }
 
 // resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a
@@ -170,4 +191,5 @@ func (a *agent) resetPublished() {
 	a.Restarts.Republish()
 	a.Records.RepublishStored()
 	a.List.Republish()
+	a.SelfTest.Republish()
 }

@@ -316,13 +316,21 @@ func (c CIB) FencingProperty() string {
 // WatchdogFencing reports whether nodes fence themselves by their watchdogs, without a fence resource, as with diskless
 // SBD. A negative timeout counts too: it lets Pacemaker choose how long the other nodes wait.
 func (c CIB) WatchdogFencing() bool {
-	wait, newer := c.Properties["fencing-watchdog-timeout"]
-	if !newer {
-		wait = c.Properties["stonith-watchdog-timeout"]
+	_, wait := c.WatchdogWait()
+	return wait != 0 && c.HasWatchdog()
+}
+
+// WatchdogWait returns that timeout, or 0, and the name of its property.
+func (c CIB) WatchdogWait() (property string, wait time.Duration) {
+	property = "fencing-watchdog-timeout"
+	if _, set := c.Properties[property]; !set {
+		property = "stonith-watchdog-timeout"
 	}
-	wait = strings.TrimSpace(wait)
-	d, ok := Duration(strings.TrimPrefix(wait, "-"))
-	return ok && d > 0 && c.HasWatchdog()
+	text, negative := strings.CutPrefix(strings.TrimSpace(c.Properties[property]), "-")
+	if wait, _ = Duration(text); negative {
+		wait = -wait
+	}
+	return property, wait
 }
 
 // HasWatchdog reports whether sbd runs on the DC, which sets this property.

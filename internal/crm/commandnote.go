@@ -19,6 +19,7 @@ type CommandNote struct {
 	Constraint string    // the id
 	Node       string    // where the command runs
 	On         string    // the node that the constraint names
+	Command    string    // which has asked for a switchover, as in restart; empty for other constraints
 	Until      time.Time // by when the constraint expires; zero if it does not
 }
 
@@ -33,6 +34,9 @@ func (n CommandNote) String() string {
 	text := "node=" + url.QueryEscape(n.Node) + " on=" + url.QueryEscape(n.On)
 	if !n.Until.IsZero() {
 		text += fmt.Sprintf(" until=%d", n.Until.Unix())
+	}
+	if n.Command != "" {
+		text += " command=" + url.QueryEscape(n.Command)
 	}
 	return text
 }
@@ -50,13 +54,23 @@ func (c CIB) CommandNotes() (notes []CommandNote) {
 		if !isNote || err != nil || fields.Get("node") == "" {
 			continue
 		}
-		note := CommandNote{Constraint: id, Node: fields.Get("node"), On: fields.Get("on")}
+		note := CommandNote{Constraint: id, Node: fields.Get("node"), On: fields.Get("on"), Command: fields.Get("command")}
 		if seconds, err := strconv.ParseInt(fields.Get("until"), 10, 64); err == nil {
 			note.Until = time.Unix(seconds, 0)
 		}
 		notes = append(notes, note)
 	}
 	return notes
+}
+
+// CommandOf returns the command that a note names for the constraint with this id, or "".
+func (c CIB) CommandOf(id string) string {
+	for _, n := range c.CommandNotes() {
+		if n.Constraint == id && slices.ContainsFunc(c.Locations, n.Describes) {
+			return n.Command
+		}
+	}
+	return ""
 }
 
 // WriteCommandNote sets the property. The attribute must be set before.

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 )
 
 // WatchdogDevice is the name by which a fencing level refers to the node's watchdog. Pacemaker registers this device by
@@ -25,6 +26,25 @@ func (c CIB) WatchdogCovers(node string) bool {
 	return c.WatchdogFencing() && !slices.ContainsFunc(c.FenceDevices, func(d FenceDevice) bool {
 		return d.Name == WatchdogDevice && !d.MayFence(node)
 	})
+}
+
+// DevicesFor returns the configured devices that may fence a node, without the watchdog.
+func (c CIB) DevicesFor(node string) (names []string) {
+	for _, device := range c.FenceDevices {
+		if device.Agent != WatchdogAgent && device.MayFence(node) {
+			names = append(names, device.Name)
+		}
+	}
+	return names
+}
+
+// WatchdogWaitFor returns how long Pacemaker waits for a lost node's watchdog, or 0 if it does not or that is unknown. always is false
+// if a device may fence the node first.
+func (c CIB) WatchdogWaitFor(node string) (wait time.Duration, always bool) {
+	if _, wait = c.WatchdogWait(); wait <= 0 || !c.WatchdogCovers(node) {
+		return 0, false
+	}
+	return wait, len(c.DevicesFor(node)) == 0
 }
 
 // FencingLevels returns the devices of each fencing level of a node, in the order in which the levels are tried. All devices

@@ -3,8 +3,6 @@ package crm
 import (
 	"context"
 	"strings"
-
-	"pgsqlms/internal/secret"
 )
 
 // propertySet is the id of the cluster_property_set for values that must outlive every node. Pacemaker ignores properties
@@ -72,35 +70,4 @@ func (c *Cluster) SetNodeAttribute(ctx context.Context, node, name, value string
 		return nil
 	}
 	return err
-}
-
-// StatusAttribute returns the name of the node attribute in which crm_mon -A shows a problem with the node's instance.
-func StatusAttribute(resource string) string { return resource + "-status" }
-
-// SetStatus sets the status attribute until the node's next reboot, or deletes it if text is empty.
-func (c *Cluster) SetStatus(ctx context.Context, node, resource, text string) error {
-	action := "--update=" + sanitizeStatus(text)
-	if text == "" {
-		action = "-D"
-	}
-	_, err := c.run(ctx, "attrd_updater", "-n", StatusAttribute(resource), "-N", node, action)
-	return err
-}
-
-// MaxStatus is the longest status that crm_mon shows without breaking its table.
-const MaxStatus = 240
-
-// sanitizeStatus reduces text to printable ASCII without double quotes, because Pacemaker's releases differ in how they treat the
-// rest. It also hides passwords.
-func sanitizeStatus(text string) string {
-	text = strings.Map(func(r rune) rune {
-		switch {
-		case r == '"' || r == '`':
-			return '\''
-		case r < ' ' || r > '~':
-			return ' '
-		}
-		return r
-	}, secret.Hide(text))
-	return text[:min(len(text), MaxStatus)]
 }

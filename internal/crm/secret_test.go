@@ -11,13 +11,13 @@ import (
 )
 
 func TestTheStatusAttributeHoldsNoPassword(t *testing.T) {
-	require.Equal(t, "role 'password="+secret.Mask+"' does not exist", sanitizeStatus(`role "password=two words" does not exist`))
+	require.Equal(t, "role 'password="+secret.Mask+"' does not exist", ShownStatus(`role "password=two words" does not exist`))
 }
 
 func TestAnyStatusIsShortAndPrintableASCII(t *testing.T) {
 	piece := rapid.OneOf(rapid.String(), rapid.SampledFrom([]string{`"`, "`", "\n", "\x7f", "\xff", "password=", strings.Repeat("a", MaxStatus)}))
 	rapid.Check(t, func(t *rapid.T) {
-		status := sanitizeStatus(strings.Join(rapid.SliceOf(piece).Draw(t, "pieces"), ""))
+		status := ShownStatus(strings.Join(rapid.SliceOf(piece).Draw(t, "pieces"), ""))
 		require.Regexp(t, `^[ -~]*$`, status)
 		require.False(t, strings.ContainsAny(status, "\"`"), status)
 		require.LessOrEqual(t, len(status), MaxStatus)

@@ -82,9 +82,12 @@ var clusterConditions = []Condition{
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, f := range d.State.Fencings {
 				if f.Status != "success" && !d.FencingResolved(f) {
-					found = append(found, reportOn(f.Target, report(
-						fmt.Sprintf("its fencing (%s) is %s; until it succeeds, Pacemaker starts nothing elsewhere that ran there", f.Action, f.Status),
-						"no fencing that is under way or has failed", fencingToDo(f)))...)
+					text := fmt.Sprintf("its fencing (%s) is %s", f.Action, f.Status)
+					if f.Status == "failed" {
+						text = fmt.Sprintf("its fencing (%s) has failed", f.Action)
+					}
+					found = append(found, inBrief(text, reportOn(f.Target, report(text+"; until it succeeds, Pacemaker starts nothing elsewhere that ran there",
+						"no fencing that is under way or has failed", fencingToDo(f))))...)
 				}
 			}
 			return found
@@ -95,7 +98,7 @@ var clusterConditions = []Condition{
 			if !d.InMaintenanceMode() {
 				return asExpected("maintenance mode off")
 			}
-			return report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", "crm_attribute -n maintenance-mode -v false")
+			return report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", setProperty("maintenance-mode", "false"))
 		}},
 	{Code: "transition", Check: "transition", Level: LevelWarning, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case { return d.underWay(d.State.UnderWay("")) }},
@@ -132,7 +135,7 @@ func (d *Diagnosis) fenceDevices() (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
 		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent:
-		case i.Role == crm.RoleStarted && !i.Failed:
+		case (i.Role == crm.RoleStarted || i.Pending == crm.Starting) && !i.Failed: // as when it moves away from a lost node
 			up = append(up, i.Resource+" on "+i.Node)
 		default:
 			down = append(down, i.Resource)
@@ -144,9 +147,9 @@ func (d *Diagnosis) fenceDevices() (up, down []string) {
 // fencingToDo returns the remedy for a fencing that is pending, or has failed and still matters.
 func fencingToDo(f crm.Fencing) string {
 	if f.Status == "failed" {
-		return "repair the fence device; once the node is fenced or back: stonith_admin --cleanup --history " + shell.Word(f.Target)
+		return "repair the fence device; once the node is fenced or back: pcs stonith history cleanup " + shell.Word(f.Target)
 	}
-	return "stonith_admin --history " + shell.Word(f.Target) + " --verbose"
+	return "pcs stonith history show " + shell.Word(f.Target)
 }
 
 // primaryConditions concern which node is the primary, and what keeps all nodes from being promoted.
@@ -156,9 +159,9 @@ var primaryConditions = []Condition{
 			return reportIf(len(d.primaries) > 1, strings.Join(d.primaries, " and ")+" run primaries: whatever commits on one is not on the other",
 				"one primary", d.twoPrimariesToDo())
 		}},
-	{Code: "no-primary", Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
+	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo())
+			return inBrief("no client can write", reportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo()))
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -184,7 +187,7 @@ var primaryConditions = []Condition{
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			return reportIf(d.unpromoted() && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]), "the cluster is told to stop all resources (stop-all-resources)",
-				"", "crm_attribute -n stop-all-resources -v false")
+				"", setProperty("stop-all-resources", "false"))
 		}},
 	{Code: "resource-unmanaged", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
@@ -255,7 +258,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	todo := "bring standbys back, or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch survey.Parameters(d.Resource).Sync {
 	case metadata.SyncStrict:
-		todo = "bring standbys back; or let the primary run without a synchronous standby: " + setParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
+		todo = "bring standbys back; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 	case metadata.SyncPrefer:
 		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
 	}
@@ -264,7 +267,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 
 // pastConditions concern Pacemaker's failure history and the cluster's record.
 var pastConditions = []Condition{
-	{Code: "failed-actions", Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
+	{Code: FailedActions, Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			var all, cleanups []string
 			for _, f := range d.State.Failures {
@@ -340,10 +343,10 @@ var constraintConditions = []Condition{
 			}
 			return found
 		}},
-	{Code: "guard-off", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+	{Code: "guard-off", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Find: func(d *Diagnosis) []Case {
 			value, off := d.GuardOff()
-			found := reportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", "crm_resource -r "+shell.Word(d.Resource.Name)+" --set-parameter "+metadata.SyncGuard+" --parameter-value true")
+			found := reportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", SetParameter(d.Resource, metadata.SyncGuard, "true"))
 			for _, c := range d.Checkups {
 				if off && c.Err == nil && c.Settings["synchronous_standby_names"] != "" {
 					found[0].Level = LevelError

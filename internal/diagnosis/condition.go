@@ -27,7 +27,7 @@ type Condition struct {
 
 // groups returns all conditions, in the order in which status shows them.
 func groups() [][]Condition {
-	return [][]Condition{endpointConditions, clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
+	return [][]Condition{endpointConditions, clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions, readinessConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
 		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, unloggedConditions, listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
 }
 
@@ -50,6 +50,7 @@ type Shown uint8
 const (
 	InStatus Shown = 1 << iota
 	InCheck
+	InAlerts // with InStatus: even as a notice it is a warning for Nagios
 )
 
 // Blocks is the set of operations that a condition prevents.
@@ -62,6 +63,7 @@ const (
 	BlocksMoveTo                         // a switchover, if it is found on the target
 	BlocksPromotion                      // the promotion of the node, by a switchover or after a failure
 	BlocksFailover                       // the promotion of any node
+	BlocksService                        // a switchover to the node: Pacemaker would promote it, but clients could not work there
 	BlocksRejoin                         // a rejoin of the node, or of any node if it concerns the cluster
 	warnsSwitchover                      // nothing, but it is shown as a warning before a switchover
 	shownBeforeRejoin                    // nothing, but it is shown before a rejoin
@@ -80,14 +82,16 @@ type Case struct {
 
 	NotAsked bool // with LevelUnknown: no probe failed, but it cannot be queried from here
 
-	place int // the condition's index in the list
+	brief  string   // replaces Found below a cause
+	awaits []string // the nodes that an election waits for
+	place  int      // the condition's index in the list
 }
 
 // StopsSwitchover reports whether the finding prevents a switchover from one node to another.
 func (c Case) StopsSwitchover(from, to string) bool {
 	return c.Blocks&BlocksSwitchover != 0 ||
 		c.Blocks&BlocksMoveFrom != 0 && c.isAbout(from) ||
-		c.Blocks&(BlocksMoveTo|BlocksPromotion) != 0 && c.isAbout(to)
+		c.Blocks&(BlocksMoveTo|BlocksPromotion|BlocksService) != 0 && c.isAbout(to)
 }
 
 // WarnsOfSwitchover reports whether the finding is shown as a warning before a switchover from one node to another.
@@ -197,6 +201,14 @@ func (d *Diagnosis) PromotionBlockers(node string) []Case {
 // FailoverBlockers returns the findings that keep all nodes from being promoted.
 func (d *Diagnosis) FailoverBlockers() []Case {
 	return d.Select(func(one Case) bool { return one.Blocks&BlocksFailover != 0 })
+}
+
+// ServiceBlockers returns the findings because of which clients may be unable to work after a failover. The votes choose the standby, so
+// each one counts that can be promoted.
+func (d *Diagnosis) ServiceBlockers() []Case {
+	return d.Select(func(one Case) bool {
+		return one.Blocks&BlocksService != 0 && (one.About == "" || one.About != d.Primary && len(d.PromotionBlockers(one.About)) == 0)
+	})
 }
 
 // Has reports whether a condition was found.

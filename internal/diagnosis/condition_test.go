@@ -14,8 +14,10 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -129,6 +131,16 @@ var errSilent = errors.New("no answer")
 
 // examples make each condition true, except for those of check, which package operator tests.
 var examples = map[Code]func(*cluster){
+	"login-refused":              func(f *cluster) { f.refused("n1", "n3", pg.LoginRule) },
+	"locale-missing":             func(f *cluster) { f.lacksLocale("n3") },
+	"library-missing":            func(f *cluster) { f.lacksHstore("hstore") },
+	"nodes-differ-in-sort-order": func(f *cluster) { f.differsInICU(readiness.ICU) },
+	"not-self-tested":            func(f *cluster) { f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{}) },
+	"readiness-unknown":          func(f *cluster) { f.Readiness.OwnErr = errSilent },
+	"locales-unknown": func(f *cluster) {
+		f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{"n3": probe.Failed[readiness.Locales](errSilent)}
+	},
+
 	"not-one-primary":     (*cluster).demoted,
 	"settings-unreadable": func(f *cluster) { f.Resource.Params["settings"] = "work_mem" },
 	"setting-not-applied": func(f *cluster) { f.Resource.Params["settings"] = "work_mem=8MB" },

@@ -61,23 +61,13 @@ func (d *Diagnosis) watchdogsOfTwoNodes() []Case {
 		"a qdevice, a third node, or a fence device that runs", fencingPage)
 }
 
-// devicesFor returns the configured devices that may fence a node, without the watchdog.
-func (d *Diagnosis) devicesFor(node string) (names []string) {
-	for _, device := range d.CIB.FenceDevices {
-		if device.Agent != crm.WatchdogAgent && device.MayFence(node) {
-			names = append(names, device.Name)
-		}
-	}
-	return names
-}
-
 // namedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
 func (j *checker) namedByDevices() {
 	if j.Has(NoFenceDevice) {
 		return
 	}
 	for _, node := range j.NodesToFence() {
-		if len(j.devicesFor(node)) == 0 {
+		if len(j.CIB.DevicesFor(node)) == 0 {
 			j.noDeviceOf(node)
 		}
 	}
@@ -109,7 +99,7 @@ func (d *Diagnosis) worksWithoutPower(name string) bool {
 func (d *Diagnosis) survivesPowerLoss(node string) bool {
 	levels := d.CIB.FencingLevels(node)
 	if len(levels) == 0 {
-		return slices.ContainsFunc(d.devicesFor(node), d.worksWithoutPower)
+		return slices.ContainsFunc(d.CIB.DevicesFor(node), d.worksWithoutPower)
 	}
 	if d.WatchdogFences(node) && slices.Equal(levels[len(levels)-1], []string{crm.WatchdogDevice}) {
 		return true
@@ -123,7 +113,7 @@ func (d *Diagnosis) survivesPowerLoss(node string) bool {
 func (j *checker) fencePower() {
 	var nodes, devices []string
 	for _, node := range j.NodeNames() {
-		sharing := slices.DeleteFunc(j.devicesFor(node), j.worksWithoutPower)
+		sharing := slices.DeleteFunc(j.CIB.DevicesFor(node), j.worksWithoutPower)
 		if j.CIB.Fencing() && len(sharing) > 0 && !j.survivesPowerLoss(node) {
 			nodes, devices = append(nodes, node), append(devices, sharing...)
 		}

@@ -12,8 +12,10 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 // instanceConditions concern the instance on a node. The status that its agent publishes takes precedence over what can be
@@ -51,25 +53,11 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusInconsistent, "the standby ", "wait; it streams that WAL as soon as there is a primary")
 		}},
-	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
-		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusOther, "", "") }},
-	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
-		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !v.withoutStatus() || v.State != StateStopped || d.meantToStop(v) || d.InMaintenanceMode() && d.lastFailure(v.Name) == "" {
-				return nil
-			}
-			reason, todo := d.lastFailure(v.Name), "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name)
-			switch {
-			case reason != "":
-				todo = Cleanup(d.Resource.Name, v.Name)
-			case !d.Live():
-				todo = pacemakerToDo(d.StateErr)
-			}
-			return report("PostgreSQL does not run there"+reason, "", todo)
-		}},
+	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).otherStatus},
+	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).stopped},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateStopped && !d.meantToStop(v) && d.InMaintenanceMode() && d.lastFailure(v.Name) == "",
+			return reportIf(v.withoutStatus() && v.State == StateStopped && !d.meantToStop(v) && d.InMaintenanceMode() && !d.hasFailed(v.Name),
 				"PostgreSQL does not run there, and under maintenance mode Pacemaker does not start it", "", "")
 		}},
 	{Code: "not-started", Level: LevelWarning, Blocks: BlocksPromotion,
@@ -79,7 +67,11 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
+			found := reportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
+			if f, _ := d.tellingFailure(v.Name); len(found) > 0 && f.Task == metadata.Start {
+				return d.failedToRun(f)
+			}
+			return found
 		}},
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -140,7 +132,7 @@ var instanceConditions = []Condition{
 		OfNode: (*Diagnosis).unopened},
 	{Code: "silent-here", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !v.present || !v.Here || d.Local.OK() || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
+			if !v.present || !v.Here || probe.Failure(d.Local.Err) == nil || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
 				return nil
 			}
 			if pg.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
@@ -306,7 +298,7 @@ func (d *Diagnosis) WhyUnfit(node string) string {
 // empty, the agent's own remedy is used.
 func (v *Node) statusOf(code election.StatusCode, subject, todo string) []Case {
 	what, help, _ := strings.Cut(v.status, ocf.HelpMark)
-	return reportIf(v.present && v.status != "" && election.StatusCodeOf(v.status) == code, subject+what, "", cmp.Or(todo, help))
+	return reportIf(v.present && v.status != "" && election.StatusCodeOf(v.status) == code, subject+what, "", cmp.Or(todo, naming(v.Name, help)))
 }
 
 // withoutStatus reports whether the node is present and its agent publishes no status, so that only observation shows what
@@ -348,7 +340,7 @@ func (d *Diagnosis) startedAgo(v *Node) (age time.Duration, young bool) {
 
 // meantToStop reports whether the configuration keeps the instance stopped on purpose.
 func (d *Diagnosis) meantToStop(v *Node) bool {
-	return v.member.Standby || d.lastFailure(v.Name) == "" && (d.Bans(v.Name) || d.KeptOffBy(v.Name) != "" || d.ToldToStop())
+	return v.member.Standby || !d.hasFailed(v.Name) && (d.Bans(v.Name) || d.KeptOffBy(v.Name) != "" || d.ToldToStop())
 }
 
 // recoveryToDo returns the remedy for an instance that does not answer.
@@ -356,7 +348,7 @@ func (d *Diagnosis) recoveryToDo(v *Node) string {
 	switch {
 	case v.State == StateStarting:
 		return "wait until it has replayed its WAL; a standby may also need a primary in order to open"
-	case d.lastFailure(v.Name) != "":
+	case d.hasFailed(v.Name):
 		return "read PostgreSQL's log; repair the cause, then " + Cleanup(d.Resource.Name, v.Name)
 	case v.State != StateCrashed:
 		return "read PostgreSQL's log"
@@ -371,16 +363,6 @@ func (d *Diagnosis) ifMonitored(v *Node, comes string) string {
 		return comes
 	}
 	return "read PostgreSQL's log; nothing happens automatically, because Pacemaker does not watch this instance"
-}
-
-// lastFailure returns ": " and the exit reason of a failed action on a node, or "" if there is none.
-func (d *Diagnosis) lastFailure(node string) string {
-	for _, f := range d.failuresOf(node) {
-		if f.Reason != "" {
-			return ": " + f.Reason
-		}
-	}
-	return ""
 }
 
 // failuresOf returns the failed actions of the instance on a node that Pacemaker remembers.
@@ -405,7 +387,8 @@ func (d *Diagnosis) failedTooOften(v *Node) []Case {
 	}
 	if failures := d.failuresOf(v.Name); len(failures) > 0 && v.State != stateDiverged {
 		f := failures[0]
-		text += strings.TrimSuffix(fmt.Sprintf("; %s exited with %d at %s: %s", f.Task, f.Code, console.Time(f.At), f.Reason), ": ")
+		why, _ := d.ExitReason(f)
+		text += strings.TrimSuffix(fmt.Sprintf("; %s exited with %d at %s: %s", f.Task, f.Code, console.Time(f.At), why), ": ")
 	}
 	return report(text, "", "repair the cause, then "+Cleanup(d.Resource.Name, v.Name))
 }
@@ -424,6 +407,9 @@ func countText(n int) string {
 	}
 	return fmt.Sprint(n)
 }
+
+// ScoreOutdated is the code of a standby that has begun to stream since the primary's last monitor.
+const ScoreOutdated Code = "score-outdated"
 
 const wasRefused = "a promotion or a switchover of it was refused, and it has not streamed since"
 
@@ -445,7 +431,7 @@ var scoreConditions = []Condition{
 				"it streams from "+v.Upstream+", and "+d.Primary+" is the primary: no commit waits for it, and it cannot be promoted",
 				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes with target_session_attrs=read-write")
 		}},
-	ofScore("score-outdated", LevelWarning, func(d *Diagnosis, v *Node) bool {
+	ofScore(ScoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v)
 	}, "it did not stream at the primary's last monitor; the next monitor checks again", ""),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead

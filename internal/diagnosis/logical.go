@@ -45,9 +45,9 @@ func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	_, isSet := forAll[logical.Setting]
 	switch {
 	case d.upstream != nil && pg.Major(d.upstream.Version) < pg.SlotSyncMajor:
-		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + setParameter(d.Resource, metadata.LogicalFailover, "false")
+		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + SetParameter(d.Resource, metadata.LogicalFailover, "false")
 	case !p.Slots:
-		return "the parameter " + metadata.Slots + " is not true", setParameter(d.Resource, metadata.Slots, "true")
+		return "the parameter " + metadata.Slots + " is not true", SetParameter(d.Resource, metadata.Slots, "true")
 	case isSet:
 		return "it is one of the cluster's settings", "pgsqlms config unset " + logical.Setting
 	case strings.Contains(strings.ReplaceAll(p.StartOpts, "-", "_"), logical.Setting):

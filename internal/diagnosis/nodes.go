@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"slices"
+	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -19,31 +20,33 @@ var machineConditions = []Condition{
 			if !v.member.Unclean {
 				return nil
 			}
-			return d.lostNode(v.Name)
+			return inBrief("the node is lost", d.lostNode(v.Name))
 		}},
 	{Code: "node-offline", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.Live() && !v.member.Unclean && v.State == StateOffline, "the node is not in the cluster: it is down, cut off, or Pacemaker does not run there",
-				"online", "check the machine; on it: systemctl start corosync pacemaker")
+			if !d.Live() || v.member.Unclean || v.State != StateOffline {
+				return nil
+			}
+			return d.offlineNode(v.Name)
 		}},
 	{Code: "pacemaker-down", Check: "node", Level: LevelWarning, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			m := v.member
-			return reportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining, "Pacemaker does not run on the node, or is still starting", "online", "systemctl start pacemaker, on "+v.Name)
+			return reportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining, "Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-joining", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return reportIf(d.Live() && !v.member.Unclean && v.member.Pending && v.State == StateJoining,
-				"Corosync runs on the node, but Pacemaker does not, or is still starting", "online", "systemctl start pacemaker, on "+v.Name)
+				"Corosync runs on the node, but Pacemaker does not, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-in-standby", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", "crm_standby -N "+v.Name+" -D")
+			return reportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", unstandby(v.Name))
 		}},
 	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return reportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
-				"off", "crm_attribute -t nodes -N "+shell.Word(v.Name)+" -n maintenance -D")
+				"off", "pcs node unmaintenance "+shell.Word(v.Name))
 		}},
 	{Code: "node-leaving", Check: "node", Level: LevelWarning, Blocks: blocksUse,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -58,6 +61,20 @@ var machineConditions = []Condition{
 		}},
 }
 
+// rebootTime is how long a fenced node may take to come back.
+const rebootTime = 5 * time.Minute
+
+// offlineNode reports a node that is not in the cluster.
+func (d *Diagnosis) offlineNode(node string) []Case {
+	todo := "check the machine; then " + startNodes(node)
+	for _, f := range d.State.Fencings {
+		if ago := d.Taken.Sub(f.Completed); f.Target == node && f.Status == "success" && f.Action == "reboot" && ago < rebootTime {
+			return report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online", "wait for its reboot; if it stays away, "+todo)
+		}
+	}
+	return report("the node is not in the cluster: it is down, cut off, or Pacemaker does not run there", "online", todo)
+}
+
 // NodeLost is the code of a node that waits to be fenced.
 const NodeLost Code = "node-lost"
 
@@ -68,10 +85,12 @@ func (d *Diagnosis) lostNode(node string) []Case {
 		return report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
 	}
 	text := "the node is lost and not fenced yet: it may still write, so no other node is promoted"
-	todo := "wait for the fencing: crm_mon -1 -m 3"
-	last, pending := crm.Fencing{}, false
+	todo := "wait for the fencing: pcs stonith history show " + shell.Word(node)
+	if wait, always := d.CIB.WatchdogWaitFor(node); always {
+		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) + "; pcs stonith history show " + shell.Word(node)
+	}
+	last := crm.Fencing{}
 	for _, f := range d.State.Fencings {
-		pending = pending || f.Target == node && f.Status == "pending"
 		if f.Target == node && f.Status == "failed" && !f.Completed.Before(last.Completed) {
 			last = f
 		}
@@ -81,10 +100,7 @@ func (d *Diagnosis) lostNode(node string) []Case {
 		if last.Reason != "" {
 			text += " (" + last.Reason + ")"
 		}
-		todo = "repair the fence device; or, only if you have seen that it is off: stonith_admin --confirm " + shell.Word(node)
-	}
-	if pending {
-		text += "; an attempt is under way"
+		todo = "repair the fence device; or, only if you have seen that it is off: pcs stonith confirm " + shell.Word(node)
 	}
 	return report(text, "online", todo)
 }

@@ -61,12 +61,12 @@ func wrongValues(r crm.Resource) (found []Case) {
 		}
 		if r.Params[w.Name] != "" { // otherwise it is wrong because pgdata is
 			found = append(found, report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
-				parameters.Expected(w.Name), setParameter(r, w.Name, "VALUE")+", where VALUE is "+parameters.Expected(w.Name))...)
+				parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+parameters.Expected(w.Name))...)
 		}
 	}
 	if _, err := pg.SplitOptions(p.StartOpts); err != nil { // the value may hold a password
 		found = append(found, report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts, err, noStart),
-			"options of postgres, quoted as for a shell", setParameter(r, metadata.StartOpts, "VALUE"))...)
+			"options of postgres, quoted as for a shell", SetParameter(r, metadata.StartOpts, "VALUE"))...)
 	}
 	return found
 }
@@ -78,7 +78,7 @@ func (d *Diagnosis) wrongBinDir() []Case {
 		return nil
 	}
 	return reportOn(d.Node, report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again", metadata.BinDir, console.FirstLine(d.BinariesErr)),
-		expected, setParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+"; or install PostgreSQL's server there"))
+		expected, SetParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+"; or install PostgreSQL's server there"))
 }
 
 // unknownNames reports parameters that nothing reads: crm_resource accepts any name.
@@ -113,7 +113,7 @@ func (d *Diagnosis) wrongMeta() (found []Case) {
 	return found
 }
 
-// setParameter returns the command that gives a parameter a value.
-func setParameter(r crm.Resource, name, value string) string {
+// SetParameter returns the command that gives a parameter a value.
+func SetParameter(r crm.Resource, name, value string) string {
 	return shell.Line("crm_resource", "-r", r.Name, "--set-parameter", name, "--parameter-value", value)
 }

@@ -35,9 +35,16 @@ func Cleanup(resource, node string) string {
 // MoveDataAway returns the steps that empty a data directory which Pacemaker may use. An instance whose files are moved while it
 // runs cannot be stopped, and its node is fenced.
 func MoveDataAway(node, dir string) string {
-	standby := "crm_standby -N " + shell.Word(node)
-	return standby + " -v on; crm_resource --wait; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + standby + " -D"
+	return standbyAndWait(node) + "; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + unstandby(node)
 }
+
+func standbyAndWait(node string) string { return "pcs node standby " + shell.Word(node) + " --wait" }
+
+func unstandby(nodes ...string) string { return "pcs node unstandby " + shell.Line(nodes...) }
+
+func startNodes(nodes ...string) string { return "pcs cluster start " + shell.Line(nodes...) }
+
+func setProperty(name, value string) string { return "pcs property set " + shell.Word(name+"="+value) }
 
 // Deletion returns the command that deletes a constraint which crm_resource did not create.
 func Deletion(id string) string {
@@ -72,7 +79,7 @@ func RecreateSlot(r crm.Resource, node, slot, more string) string {
 
 // fencingOn returns the command that switches fencing on.
 func fencingOn(c crm.CIB) string {
-	return "crm_attribute -n " + shell.Word(c.FencingProperty()) + " -v true"
+	return setProperty(c.FencingProperty(), "true")
 }
 
 // grantMonitor returns the command that lets a role see which standbys stream.
@@ -206,20 +213,20 @@ func quorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
 		return twoNode + "; then " + quorumMatters
 	}
-	return "bring nodes back: corosync-quorumtool"
+	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all"
 }
 
 const (
 	twoNodesPage  = ": docs/topologies.md, Two nodes"
 	twoNode       = "two_node: 1" + twoNodesPage
-	quorumMatters = "crm_attribute -n " + crm.NoQuorumProperty + " -v " + crm.NoQuorumStop
+	quorumMatters = "pcs property set " + crm.NoQuorumProperty + "=" + crm.NoQuorumStop
 )
 
 // pacemakerToDo returns the remedy for a Pacemaker that is down, or for one that hangs.
 func pacemakerToDo(err error) string {
 	var tool *crm.ToolError
 	if errors.As(err, &tool) {
-		return "systemctl start pacemaker"
+		return "pcs cluster start"
 	}
 	return "systemctl status pacemaker corosync"
 }

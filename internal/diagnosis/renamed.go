@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"cmp"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/election"
@@ -29,8 +31,8 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.unknownRecordNodes()
 	return reportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
-		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+setParameter(d.Resource, metadata.SyncGuard, "false")+
-			"; as soon as there is a primary: "+setParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.declareOutsiders(names))
+		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+SetParameter(d.Resource, metadata.SyncGuard, "false")+
+			"; as soon as there is a primary: "+SetParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.declareOutsiders(names))
 }
 
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
@@ -38,12 +40,13 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if election.IsCatchUpFailure(v.status) {
 		return v.statusOf(election.StatusWaits, "the election ", "let this node connect to the other standbys by their names, as the user of "+
-			"its primary_conninfo; the agent's log there has the whole error, and it tries again automatically")
+			"its primary_conninfo; the agent tries again automatically")
 	}
 	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
 	}
-	todo := "start PostgreSQL on a node that it waits for, with the data it had"
+	awaits := d.StatusOf(v.Name).Nodes
+	todo := d.BringBack(awaits)
 	if outsiders := d.Outsiders(); len(outsiders) > 0 {
 		todo += ", or see that restore_command reaches the WAL of " + strings.Join(outsiders, ", ")
 	}
@@ -51,5 +54,32 @@ func (d *Diagnosis) electionWaits(v *Node) []Case {
 		todo = "start PostgreSQL on any other node that it waits for, or allow the promotion of the standby that accepts no connections: " +
 			"set its recovery_min_apply_delay to 0 and reload, or remove its ban from the promoted role"
 	}
-	return v.statusOf(election.StatusWaits, "the election ", todo+"; the promotion then goes on automatically")
+	found := v.statusOf(election.StatusWaits, "the election ", todo)
+	for n := range found {
+		found[n].awaits = awaits
+	}
+	return found
+}
+
+// BringBack returns how to get the votes of the awaited nodes, the easiest way first. An older agent does not name them.
+func (d *Diagnosis) BringBack(awaited []string) string {
+	var inStandby, offline, steps []string
+	for _, v := range d.Nodes {
+		if v.Description.OnlyVotes || awaited != nil && !slices.Contains(awaited, v.Name) {
+			continue
+		}
+		if v.member.Standby {
+			inStandby = append(inStandby, v.Name)
+		}
+		if !v.present {
+			offline = append(offline, v.Name)
+		}
+	}
+	if len(inStandby) > 0 {
+		steps = append(steps, unstandby(inStandby...))
+	}
+	if len(offline) > 0 {
+		steps = append(steps, "boot "+strings.Join(offline, ", ")+" with the data it had; then "+startNodes(offline...))
+	}
+	return cmp.Or(strings.Join(steps, "; if the election still waits, "), "start PostgreSQL on a node that it waits for, with the data it had")
 }

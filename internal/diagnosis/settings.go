@@ -16,7 +16,7 @@ var settingConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			if _, err := d.Wanted(); err != nil {
 				return report("no node applies the parameter "+metadata.Settings+": "+err.Error(), "what pgsqlms config set writes",
-					setParameter(d.Resource, metadata.Settings, "VALUE")+", where VALUE is like 'work_mem=64MB max_connections=200'")
+					SetParameter(d.Resource, metadata.Settings, "VALUE")+", where VALUE is like 'work_mem=64MB max_connections=200'")
 			}
 			return nil
 		}},

@@ -59,7 +59,7 @@ func (j *checker) repairRoomInPlace(setting string) {
 
 // setInPlace returns the command that has repairs work in place.
 func (j *checker) setInPlace() string {
-	return setParameter(j.Resource, metadata.RepairInPlace, "true")
+	return SetParameter(j.Resource, metadata.RepairInPlace, "true")
 }
 
 // repairLayout checks that mount points and links allow the kind of repair that is set.

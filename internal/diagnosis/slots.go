@@ -138,7 +138,7 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
 	}
 	meanwhile := "; or, until it is back, " + j.settingToDo(node, logical.Setting)
-	toList := j.settingToDo(node, logical.Setting) + "; or " + setParameter(j.Resource, metadata.LogicalFailover, "true")
+	toList := j.settingToDo(node, logical.Setting) + "; or " + SetParameter(j.Resource, metadata.LogicalFailover, "true")
 	if j.keepsStandbySlots() {
 		meanwhile = "; the agent takes it out of the setting as soon as that is safe"
 		toList = "run the command again in a minute: the agent lists a standby once it streams by its slot; otherwise see the agent's log on " + node

@@ -18,7 +18,7 @@ func (d *Diagnosis) lookAtNodes() {
 	names := d.NodeNames()
 	for _, node := range d.State.Nodes {
 		placed, found := d.State.On(d.Resource.Name, node.Name)
-		if node.Remote && (found && placed.Role != crm.RoleStopped || d.lastFailure(node.Name) != "") {
+		if node.Remote && (found && placed.Role != crm.RoleStopped || d.hasFailed(node.Name)) {
 			names = append(names, node.Name)
 		}
 	}
@@ -30,7 +30,7 @@ func (d *Diagnosis) lookAtNodes() {
 
 // lookAt determines the role and state of the instance on a node, from the most reliable source for each.
 func (d *Diagnosis) lookAt(name string) Node {
-	v := Node{Name: name, Here: name == d.Node, status: d.CIB.Status(name, d.Resource.Name), report: d.ReportOf(name)}
+	v := Node{Name: name, Here: name == d.Node, status: d.StatusOf(name).Text, report: d.ReportOf(name)}
 	v.member, _ = d.State.Node(name)
 	v.instance, v.runs = d.State.On(d.Resource.Name, name)
 	v.runs = v.runs && v.instance.Role != crm.RoleStopped

@@ -41,15 +41,19 @@ func (d *Diagnosis) planMove(s *Switchover) {
 	s.Target = cmp.Or(s.Target, d.bestStandby())
 }
 
-// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. It returns "" if
-// there is none.
+// bestStandby returns the streaming standby that may be promoted and has the highest priority, and then score. One that could not serve
+// comes last. It returns "" if there is none.
 func (d *Diagnosis) bestStandby() string {
+	blockers := map[string]int{}
+	for _, one := range Of(d.Survey).ServiceBlockers() {
+		blockers[one.About] = 1
+	}
 	best := Node{}
 	for _, n := range d.Nodes {
 		if n.Role != RoleStandby || n.State != StateStreaming || n.score() <= 0 || !n.Description.MayBePrimary {
 			continue
 		}
-		if best.Name == "" || cmp.Or(cmp.Compare(n.Description.Priority, best.Description.Priority), cmp.Compare(n.score(), best.score())) > 0 {
+		if best.Name == "" || cmp.Or(blockers[best.Name]-blockers[n.Name], n.Description.Priority-best.Description.Priority, n.score()-best.score()) > 0 {
 			best = n
 		}
 	}

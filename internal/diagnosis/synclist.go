@@ -46,13 +46,13 @@ const badSyncStandbys Code = "sync-standbys"
 
 func (d *Diagnosis) syncStandbysProblem() []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], append(d.NodeNames(), d.Outsiders()...)
-	found, todo := metadata.SyncStandbys+"='"+text+"'", setParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
+	found, todo := metadata.SyncStandbys+"='"+text+"'", SetParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
 	spec, err := election.ParseSyncSpec(text)
 	switch strangers := nonNodeNames(spec.Names, nodes); {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
-		return report(found+" has no effect", "the parameter "+metadata.Sync+", too", setParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
+		return report(found+" has no effect", "the parameter "+metadata.Sync+", too", SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
 	case err != nil:
 		return invalidSyncStandbys(found+" cannot be read: synchronous_standby_names may stay as it is, even if a standby is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
 	case len(strangers) > 0:
@@ -104,7 +104,7 @@ func changeStartOpts(r crm.Resource, words []string) string {
 		return shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", metadata.StartOpts)
 	}
 	if slices.ContainsFunc(words, secret.In) { // the command would be printed, and pasted, without the password
-		return "take that option out of " + metadata.StartOpts + ", and keep the others: " + setParameter(r, metadata.StartOpts, "VALUE")
+		return "take that option out of " + metadata.StartOpts + ", and keep the others: " + SetParameter(r, metadata.StartOpts, "VALUE")
 	}
-	return setParameter(r, metadata.StartOpts, shell.Exact(words...))
+	return SetParameter(r, metadata.StartOpts, shell.Exact(words...))
 }

@@ -21,7 +21,7 @@ var syncOutsiderConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			nodes := slices.DeleteFunc(survey.Parameters(d.Resource).SyncOutsiders, func(name string) bool { return slices.Contains(d.Outsiders(), name) })
 			return reportIf(len(nodes) > 0, metadata.SyncOutsiders+" names "+strings.Join(nodes, ", ")+", which has no effect for a node",
-				"only standbys outside the cluster", setParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
+				"only standbys outside the cluster", SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
 		}},
 	{Code: "outsider-unready", Check: outsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).unreadyOutsiders},
 	setup("outsider-wal", (*checker).outsidersWAL),
@@ -49,7 +49,7 @@ func (d *Diagnosis) unreadyOutsiders() (found []Case) {
 // declareOutsiders returns the remedy for names in a list of synchronous standbys that are neither nodes nor declared.
 func (d *Diagnosis) declareOutsiders(names []string) string {
 	return "if restore_command reaches all WAL of " + strings.Join(names, ", ") + ", as with Barman: " +
-		setParameter(d.Resource, metadata.SyncOutsiders, strings.Join(append(d.Outsiders(), names...), ","))
+		SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(append(d.Outsiders(), names...), ","))
 }
 
 // outsidersWAL checks the declaration on this node: restore_command must deliver what an outsider had confirmed a moment before.

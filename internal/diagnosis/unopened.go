@@ -27,5 +27,5 @@ func (d *Diagnosis) unopened(v *Node) []Case {
 	if why.Parameter == metadata.SystemUser {
 		expected = "the Unix user who owns the data directory"
 	}
-	return report(found, expected, "correct the parameter: "+setParameter(d.Resource, why.Parameter, "VALUE")+", where VALUE is "+expected)
+	return report(found, expected, "correct the parameter: "+SetParameter(d.Resource, why.Parameter, "VALUE")+", where VALUE is "+expected)
 }

@@ -19,6 +19,7 @@ type Promotion struct {
 	To       string       // the node that was promoted
 	Cause    Cause        // why From lost the role; empty if not recorded
 	Subject  string       // the operation or constraint that Cause refers to; usually empty
+	Command  string       // the command of pgsqlms that has made that constraint; usually empty
 	Lost     Loss
 
 	// GivenUp are the unfinished promotions before it that the lineage does not continue. Lost covers what they have acknowledged.
@@ -125,6 +126,9 @@ func (p Promotion) text() string {
 	for _, g := range p.GivenUp[max(0, len(p.GivenUp)-maxGivenUp):] {
 		text += ":" + escape(g.Node) + "@" + g.At.String()
 	}
+	if p.Command != "" {
+		text += ":" + commandField + escape(p.Command)
+	}
 	return text
 }
 
@@ -172,8 +176,21 @@ func readPromotion(s string) (Promotion, bool) {
 	lost, ok := parseLoss(parts[6])
 	return Promotion{
 		Timeline: wal.Timeline(timeline), Time: at, From: names[0], To: names[1], Cause: Cause(names[2]), Subject: names[3], Lost: lost,
-		GivenUp: readGivenUp(parts[7:]),
+		GivenUp: readGivenUp(parts[7:]), Command: readCommand(parts[7:]),
 	}, ok && err == nil && err2 == nil
+}
+
+// commandField begins the further field of an entry that has its Command.
+const commandField = "by-"
+
+func readCommand(fields []string) string {
+	for _, field := range fields {
+		if text, found := strings.CutPrefix(field, commandField); found && !strings.Contains(field, "@") {
+			command, _ := unescape(text)
+			return command
+		}
+	}
+	return ""
 }
 
 // readGivenUp parses the further fields of an entry, such as n1@6#83889816, and skips those of another form.

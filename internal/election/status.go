@@ -1,6 +1,9 @@
 package election
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // StatusCode is the prefix of a node's status, the one text in which its agent reports a problem with the instance (shown
 // by crm_mon -A). Agents and commands act on the code; the rest of the text is for people. The codes are words because
@@ -58,4 +61,16 @@ func StatusCodeOf(status string) StatusCode {
 		}
 	}
 	return StatusOther
+}
+
+// AwaitedNodes returns the nodes whose votes an election waits for, sorted.
+func AwaitedNodes(awaits []Wait) (nodes []string) {
+	for _, w := range awaits {
+		nodes = append(nodes, w.Of...)
+		if w.Primary != "" {
+			nodes = append(nodes, w.Primary)
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }

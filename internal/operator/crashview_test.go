@@ -29,5 +29,6 @@ func TestCrashesAreShown(t *testing.T) {
 	require.Equal(t, changes, explanation.Changes)
 	const told = "n1: 2026-11-21 17:47:30 UTC: the postmaster was killed; PostgreSQL accepted connections again after 1.5 s"
 	require.Contains(t, history.text(console.Style{Columns: console.MostColumns}), told)
+	explanation.verbose = true
 	require.Contains(t, explanation.text(console.Style{Columns: console.MostColumns}), told)
 }

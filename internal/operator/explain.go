@@ -18,19 +18,23 @@ func explainCommand() subcommand {
 		name:    "explain",
 		purpose: "why a node is promoted or not, and where the time of the last role changes went",
 		args:    " [NODE]",
-		example: "pgsqlms explain                    # the cluster, every node, the last role changes\n" +
+		example: "pgsqlms explain                    # what is wrong, and what to do\n" +
+			"pgsqlms explain --verbose          # also every node, and the last role changes step by step\n" +
 			"pgsqlms explain n3                 # why n3 is not promoted; exit code 0 if it could be\n" +
 			"pgsqlms explain --last 1 --output json | jq '.changes[0].spent'\n",
 		setup: func(f *pflag.FlagSet) action {
-			last := f.Int("last", 3, "show this `number` of role changes, 0 to 100")
-			return func(ctx context.Context, c *call) (ExitCode, error) { return explain(ctx, c, *last) }
+			last := f.Int("last", 3, "show this `number` of role changes, 0 to 100; implies --verbose")
+			verbose := f.Bool("verbose", false, "also show every node, and the last role changes step by step")
+			return func(ctx context.Context, c *call) (ExitCode, error) {
+				return explain(ctx, c, *last, *verbose || f.Changed("last"))
+			}
 		},
 	}
 }
 
 const maxChanges = 100
 
-func explain(ctx context.Context, c *call, last int) (ExitCode, error) {
+func explain(ctx context.Context, c *call, last int, verbose bool) (ExitCode, error) {
 	if len(c.args) > 1 {
 		return ExitUsage, usagef("takes one node, found %s", strings.Join(c.args, " "))
 	}
@@ -53,6 +57,7 @@ func explain(ctx context.Context, c *call, last int) (ExitCode, error) {
 		return ExitUsage, usagef("the cluster has no node %q, found %s", asked, console.OrNone(f.NodeNames()))
 	}
 	v := explainAll(f, asked, last)
+	v.verbose = verbose
 	if err := c.print(v, v.text); err != nil {
 		return ExitUnknown, err
 	}
@@ -87,42 +92,11 @@ func surveyToExplain(ctx context.Context, s survey.Surveyor, j survey.Journals, 
 	return s.ReadPast(ctx, found, j), nil
 }
 
-// text formats the view for a terminal.
-func (v explainView) text(s console.Style) string {
-	var b strings.Builder
-	color := console.Red
-	if v.Primary != "" {
-		color = console.Green
-	}
-	for _, line := range console.Wrap(console.Clean(v.Verdict), s.Columns) {
-		b.WriteString(s.Paint(line, color) + "\n")
-	}
-	section(s, &b, "Why", console.Red, v.Because)
-	var nodes []remark
-	for _, n := range v.Nodes {
-		nodes = append(nodes, remark{Node: n.Node, Text: n.Verdict})
-		for _, r := range n.Because {
-			nodes = append(nodes, remark{Text: "- " + r.Text, ToDo: r.ToDo})
-		}
-	}
-	section(s, &b, "Node by node", console.Plain, nodes)
-	section(s, &b, crashesHeading, console.Plain, crashRemarks(v.Crashes))
-	for _, c := range v.Changes {
-		c.text(s, &b)
-	}
-	var notes []remark
-	for _, text := range v.Notes {
-		notes = append(notes, remark{Text: text})
-	}
-	section(s, &b, "Notes", console.Plain, notes)
-	return b.String()
-}
-
 func (c changeView) title() string {
 	var b strings.Builder
 	switch {
 	case c.To == "":
-		b.WriteString("No node has been promoted yet")
+		b.WriteString("Without a primary")
 	case c.From == c.To:
 		fmt.Fprintf(&b, "%s was promoted again", c.To)
 	case c.From == "":
@@ -136,8 +110,8 @@ func (c changeView) title() string {
 			b.WriteString(" from " + c.LSN)
 		}
 	}
-	if c.Reason != "" {
-		b.WriteString(": " + c.Reason)
+	if c.reason != "" {
+		b.WriteString(": " + c.reason)
 	}
 	return b.String()
 }
@@ -147,7 +121,8 @@ var (
 	stepRight   = []bool{false, true, true, false, false}
 )
 
-func (c changeView) text(s console.Style, b *strings.Builder) {
+// summary writes the title of a change, and how long it took.
+func (c changeView) summary(s console.Style, b *strings.Builder) {
 	b.WriteString("\n")
 	for _, line := range console.Wrap(console.Clean(c.title()), s.Columns) {
 		b.WriteString(s.Paint(line, console.Bold) + "\n")
@@ -155,6 +130,10 @@ func (c changeView) text(s console.Style, b *strings.Builder) {
 	if c.Begun != nil {
 		b.WriteString(c.durationText(s.Columns))
 	}
+}
+
+func (c changeView) text(s console.Style, b *strings.Builder) {
+	c.summary(s, b)
 	for _, line := range c.Why {
 		s.Item(b, "  ", "why there: "+line)
 	}
@@ -162,10 +141,7 @@ func (c changeView) text(s console.Style, b *strings.Builder) {
 		c.table(s, b)
 	}
 	for _, r := range c.Unknown {
-		s.Item(b, "  ", "not known here: "+r.Text)
-		if r.ToDo != "" {
-			b.WriteString("    to do: " + console.Clean(r.ToDo) + "\n")
-		}
+		writeItem(s, b, "  ", "not known here: "+r.Text, r.ToDo)
 	}
 }
 
@@ -178,7 +154,7 @@ func (c changeView) durationText(width int) string {
 	total := 0.0
 	for _, p := range c.Spent {
 		total += p.Seconds
-		on = append(on, fmt.Sprintf("%s %.1f s", partText(p.On), p.Seconds))
+		on = append(on, fmt.Sprintf("%s %.1f s", c.partText(p.On), p.Seconds))
 	}
 	length := fmt.Sprintf("%.1f s", total)
 	if c.AtLeast {

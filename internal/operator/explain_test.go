@@ -101,7 +101,9 @@ func withoutQuorum(t *testing.T) survey.Past {
 func TestExplainEachSituation(t *testing.T) {
 	for name, f := range explanations(t) {
 		t.Run(name, func(t *testing.T) {
-			text := explainAll(f, "", 3).text(console.Style{Columns: console.LeastColumns})
+			v := explainAll(f, "", 3)
+			v.verbose = true
+			text := v.text(console.Style{Columns: console.LeastColumns})
 			golden(t, "explain/"+name+".txt", text)
 			for line := range strings.Lines(text) {
 				require.LessOrEqual(t, utf8.RuneCountInString(strings.TrimRight(line, "\n")), console.MostColumns, line)
@@ -175,7 +177,7 @@ func TestExplainCountsVotes(t *testing.T) {
 	require.Equal(t, "0/1774488 on timeline 4", verdictOf().Vote)
 
 	e := explainer{Past: f, Diagnosis: diagnosis.Of(f.Survey)}
-	require.Contains(t, e.nomination(), "the present votes say: waits for n1 or n2")
+	require.Contains(t, nominate(e.Diagnosis).Reason, "waits for n1 or n2")
 
 	vote.Serial--
 	answerOf(t, f.Votes)["n3"] = vote.Ballot()
@@ -238,8 +240,8 @@ func TestRemoteNodes(t *testing.T) {
 	vote := election.Vote{Node: "n3", Position: at(4, 0x1774488), History: wal.History{Timeline: 4}}
 	guest.Votes = probe.Answered(map[string]string{"n3": vote.Ballot()})
 	e := explainer{Past: guest, Diagnosis: diagnosis.Of(guest.Survey)}
-	require.NotContains(t, e.nomination(), "far")
-	require.NotEmpty(t, e.nomination())
+	require.NotContains(t, nominate(e.Diagnosis).Reason, "far")
+	require.NotEmpty(t, nominate(e.Diagnosis).Reason)
 }
 
 // The message about a lost quorum follows no-quorum-policy. With ignore it is no reason for a missing primary, but a
@@ -266,7 +268,7 @@ func TestWithoutQuorum(t *testing.T) {
 		require.Equal(t, policy == "ignore", strings.Contains(refused(planSwitchover(f.Survey, "n1").Checks).Found, "no-quorum-policy=ignore"), policy)
 		f.State.Nodes = f.State.Nodes[:2]
 		rejoin := refused(planRejoin(survey.RejoinFacts{Survey: f.Survey}, rejoinOptions{}).Checks)
-		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo, "two_node: 1: docs/topologies.md, Two nodes; then crm_attribute -n no-quorum-policy -v stop"), rejoin)
+		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop"), rejoin)
 	}
 }
 

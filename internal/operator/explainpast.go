@@ -23,6 +23,7 @@ func explainAll(f survey.Past, asked string, last int) explainView {
 	e := explainer{Past: f, Diagnosis: diagnosis.Of(f.Survey), past: history}
 	v.Changes = e.changes()
 	e.verdicts(&v)
+	v.causes, v.risks = e.causesToShow(v), history.risks()
 	v.Changes = v.Changes[:min(last, len(v.Changes))]
 	v.Crashes = slices.Clone(history.Crashes[max(0, len(history.Crashes)-last):])
 	slices.Reverse(v.Crashes)
@@ -52,7 +53,7 @@ func (e *explainer) change(c past.Change) changeView {
 	v := changeView{To: c.To, Begun: &c.From, Ended: timeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{}, Why: []string{}, Unknown: []remark{}}
 	if p := c.Promotion; p != nil {
 		one := promotionViewOf(*p)
-		v.From, v.Timeline, v.LSN, v.Reason = one.From, one.Timeline, one.LSN, one.Reason
+		v.From, v.Timeline, v.LSN, v.Reason, v.reason = one.From, one.Timeline, one.LSN, one.Reason, one.reason
 	}
 	if c.ResultOnly {
 		v.Ended = nil
@@ -66,6 +67,7 @@ func (e *explainer) change(c past.Change) changeView {
 	for _, spent := range c.Spent {
 		v.Spent = append(v.Spent, spentView{spent.On, spent.Took.Seconds()})
 	}
+	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s past.Step) bool { return s.Watchdog > 0 })
 	v.Steps = e.stepViews(c.Steps)
 	v.Scores, v.Why = c.Scores, reasonsForTarget(c)
 	e.addUnknown(&v, c)
@@ -77,6 +79,8 @@ func reasonsForTarget(c past.Change) []string {
 	why := []string{}
 	if p := c.Promotion; p != nil {
 		switch {
+		case p.Command != "":
+			why = append(why, "pgsqlms "+p.Command+" asked for it")
 		case p.Cause == election.CauseMoved:
 			why = append(why, "a constraint asked for it ("+p.Subject+"), as crm_resource --move and --ban make them")
 		case p.From == p.To && p.To != "":
@@ -117,6 +121,9 @@ func (e *explainer) addUnknown(v *changeView, c past.Change) {
 	if has(func(s past.Step) bool { return s.Kind == past.KindFencing && s.StartUnknown && !s.Open }) {
 		v.AtLeast = true
 		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.otherNode(v.From))
+		if wait, _ := e.CIB.WatchdogWaitFor(v.From); wait > 0 {
+			add("whether Pacemaker has also waited "+console.Duration(wait)+" for the watchdog, as it does if the fence devices fail", "")
+		}
 	}
 	voted := has(func(s past.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
 	if c.To != "" && c.To != e.Node && !voted {
@@ -160,13 +167,21 @@ func (e *explainer) stepText(s past.Step, steps []past.Step) string {
 	case past.KindFailed:
 		return strings.TrimSuffix("monitor of "+s.Node+" failed: "+s.Text, ": ")
 	case past.KindFencing:
-		switch {
-		case s.Open:
-			return "fencing of " + s.Node + " is under way"
-		case s.Code != 0:
-			return strings.TrimSuffix("fencing of "+s.Node+" failed: "+s.Text, ": ")
-		}
-		return s.Node + " is fenced"
+		return fencingText(s)
 	}
 	return e.operationText(s)
+}
+
+func fencingText(s past.Step) string {
+	how := ""
+	if s.Watchdog > 0 {
+		how = ": Pacemaker waits " + console.Duration(s.Watchdog) + " for its watchdog"
+	}
+	switch {
+	case s.Open:
+		return "fencing of " + s.Node + " is under way" + how
+	case s.Code != 0:
+		return strings.TrimSuffix("fencing of "+s.Node+" failed: "+s.Text, ": ")
+	}
+	return s.Node + " is fenced" + how
 }

@@ -29,11 +29,13 @@ func (e *explainer) verdicts(v *explainView) {
 	}
 	if v.Primary != "" {
 		v.Verdict, v.Since = e.primaryText(v)
+		v.headline = v.Verdict
 		v.Because = append(v.Because, e.primaryProblems(v.Primary)...)
 		return
 	}
 	v.Because = append(v.Because, e.causes()...)
 	v.Verdict = "no node is promoted"
+	v.headline = e.unlessUnknown(v.Verdict)
 	if first := v.Because[0]; first.Node != "" {
 		v.Verdict += ", because of " + first.Node + ": " + first.Text
 	} else {
@@ -41,6 +43,23 @@ func (e *explainer) verdicts(v *explainView) {
 	}
 	v.Verdict = e.unlessUnknown(v.Verdict)
 }
+
+// causesToShow returns the problems of status, and what Because adds to them. The cause of a missing primary comes first. If a node was
+// named, the problems of other nodes are left out.
+func (e *explainer) causesToShow(v explainView) []diagnosis.Cause {
+	problems := slices.DeleteFunc(causesAt(diagnosis.LevelError, e.Causes()), func(c diagnosis.Cause) bool {
+		return c.Code == diagnosis.NoPrimary || v.Asked != "" && c.About != v.Asked && !c.Covers(diagnosis.NoPrimary)
+	})
+	var added []diagnosis.Cause
+	for _, r := range v.Because {
+		if !isTold(problems, r) && (r != noneCanBePromoted || len(problems) == 0) {
+			added = append(added, diagnosis.Cause{Case: diagnosis.Case{Code: diagnosis.Code(r.Code), Finding: diagnosis.Finding{Node: r.Node, Found: r.Text, ToDo: r.ToDo}}})
+		}
+	}
+	return slices.Insert(problems, 1+slices.IndexFunc(problems, func(c diagnosis.Cause) bool { return c.Covers(diagnosis.NoPrimary) }), added...)
+}
+
+var noneCanBePromoted = remark{Text: "no node can be promoted", ToDo: "repair the node with the right data: pgsqlms explain --verbose has the reasons"}
 
 // unlessUnknown returns the verdict, or that it is unknown if Pacemaker has not answered and only PostgreSQL was asked.
 func (e *explainer) unlessUnknown(verdict string) string {
@@ -70,10 +89,10 @@ func (e *explainer) primaryText(v *explainView) (string, *time.Time) {
 	}
 	reason := ""
 	if p := e.lastPromotionOf(primary); p != nil && (at == nil || p.At.After(at.Add(-promotionSkew))) { // not the reason of an earlier promotion
-		reason = p.Reason
+		reason = p.reason
 	}
 	if len(changes) > 0 && changes[0].To == primary && changes[0].Reason != "" {
-		reason = changes[0].Reason
+		reason = changes[0].reason
 	}
 	if reason != "" {
 		text += ", because: " + reason
@@ -130,12 +149,12 @@ func (e *explainer) causes() []remark {
 	case has(diagnosis.ElectionWaits):
 		return append(causes, e.lastResort("only if these nodes are lost permanently, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
 	}
-	if n := nominate(e.Diagnosis); n.CatchUp.Node != "" {
+	n := nominate(e.Diagnosis)
+	if n.CatchUp.Node != "" {
 		return append(causes, remark{Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain"})
 	}
-	if reason := e.nomination(); reason != "" {
-		causes = append(causes, remark{Text: reason, ToDo: "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
-			shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"})
+	if n.Reason != "" {
+		causes = append(causes, remark{Text: "the present votes say: " + n.Reason, ToDo: e.votesToDo(n)})
 	}
 	switch {
 	case len(causes) > 0:
@@ -143,7 +162,7 @@ func (e *explainer) causes() []remark {
 	case slices.ContainsFunc(e.Nodes, func(n diagnosis.Node) bool { return len(e.PromotionBlockers(n.Name)) == 0 }):
 		return []remark{{Text: "no reason is known; a transition may be about to begin", ToDo: "crm_resource --wait; then pgsqlms explain"}}
 	}
-	return []remark{{Text: "no node can be promoted: the reasons are below", ToDo: "repair the node with the right data: pgsqlms status"}}
+	return []remark{noneCanBePromoted}
 }
 
 func remarks(found []diagnosis.Case) []remark {
@@ -156,26 +175,24 @@ func remarks(found []diagnosis.Case) []remark {
 
 // lastResort returns the advice that may cost data: switch a guard off, and on again before the next failover.
 func (e *explainer) lastResort(when, parameter, off string) []remark {
-	set := "crm_resource -r " + shell.Word(e.Resource.Name) + " --set-parameter " + shell.Word(parameter) + " --parameter-value "
 	back := e.Resource.Params[parameter]
 	if back == "" || back == off {
 		back = metadata.Default(parameter)
 	}
-	said := []remark{{Text: when + ":", ToDo: set + off}}
+	said := []remark{{Text: when + ":", ToDo: diagnosis.SetParameter(e.Resource, parameter, off)}}
 	if back != off {
-		said = append(said, remark{Text: "and as soon as there is a primary:", ToDo: set + shell.Word(back)})
+		said = append(said, remark{Text: "and as soon as there is a primary:", ToDo: diagnosis.SetParameter(e.Resource, parameter, back)})
 	}
 	return said
 }
 
-// nomination describes the result of the current votes. It is empty if they have a winner, a node has a promotion score, or
-// no node has voted.
-func (e *explainer) nomination() string {
-	n := nominate(e.Diagnosis)
-	if n.Reason == "" {
-		return ""
+// votesToDo returns the remedy for votes that have no winner.
+func (e *explainer) votesToDo(n election.Nomination) string {
+	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.CIB.Record(e.Resource.Name) != "" {
+		return e.BringBack(awaited)
 	}
-	return "the present votes say: " + n.Reason
+	return "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
+		shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"
 }
 
 // voteOf returns a node's current vote. A vote with another serial than the record's is from before the last promotion, and

@@ -3,6 +3,7 @@ package operator
 import (
 	"time"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
 )
@@ -25,7 +26,11 @@ type explainView struct {
 	Log     *logSpan      `json:"log"`     // the agent's journal on this node; null: there is none
 	Notes   []string      `json:"notes"`   // what could not be read, and why
 
-	dead bool // the primary does not answer
+	headline string // Verdict without what causes says
+	causes   []diagnosis.Cause
+	risks    []string // of Notes, those on lost commits
+	verbose  bool
+	dead     bool // the primary does not answer
 }
 
 // nodeVerdict says why a node is promoted or not.
@@ -55,6 +60,9 @@ type changeView struct {
 	Scores  map[string]int `json:"promotion_scores_before"` // by node; the present ones while no node is promoted; null: not known
 	Why     []string       `json:"why_there"`
 	Unknown []remark       `json:"unknown"` // what this node cannot tell, and where it can be told
+
+	byWatchdog bool   // the fencing was the wait for it
+	reason     string // Reason for people
 }
 
 // spentView is the time that one part of a change took.
@@ -77,8 +85,12 @@ type stepView struct {
 }
 
 // partText returns the printed name of a part.
-func partText(p past.Part) string {
+func (c changeView) partText(p past.Part) string {
 	switch p {
+	case past.PartFencing:
+		if c.byWatchdog {
+			return "fencing (the wait for the watchdog)"
+		}
 	case past.PartStop:
 		return "demote and stop"
 	case past.PartFollowers:

@@ -10,7 +10,7 @@ import (
 )
 
 // failoverReady reports whether the loss of the primary's node would lead to an automatic promotion: the others keep a
-// quorum, a standby can be promoted, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
+// quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
 // commit.
 func failoverReady(d *diagnosis.Diagnosis) bool {
 	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
@@ -22,7 +22,12 @@ func failoverReady(d *diagnosis.Diagnosis) bool {
 			voters = append(voters, n.Name)
 		}
 	}
-	return hasPromotableStandby(d) && votesSuffice(d, voters)
+	return !mayPromoteUnfit(d) && hasPromotableStandby(d) && votesSuffice(d, voters)
+}
+
+// mayPromoteUnfit reports whether a failover may end on a node that is known to be unable to serve.
+func mayPromoteUnfit(d *diagnosis.Diagnosis) bool {
+	return slices.ContainsFunc(d.ServiceBlockers(), func(one diagnosis.Case) bool { return one.Level != diagnosis.LevelUnknown })
 }
 
 // hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.
@@ -42,10 +47,10 @@ func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 }
 
 // failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,
-// or if Corosync has not answered.
+// if Corosync has not answered, or if it is unknown whether a standby could serve.
 func failoverReadyIfKnown(d *diagnosis.Diagnosis) (ready, known bool) {
 	ready = failoverReady(d)
-	return ready, d.Live() && (!ready || !d.FromDisk && d.Corosync.Failure() == nil)
+	return ready, d.Live() && (!ready || !d.FromDisk && d.Corosync.Failure() == nil && len(d.ServiceBlockers()) == 0)
 }
 
 // writableIfKnown returns writable, and whether that is certain. True is certain only from the primary itself, which alone
@@ -83,5 +88,5 @@ func writable(d *diagnosis.Diagnosis) bool {
 		// A server that refuses only this program, as when its socket is gone, does not hang.
 		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (pg.IsRefused(d.Local.Err) || pg.IsAuth(d.Local.Err))
 		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
-	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries)
+	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary)
 }

@@ -47,18 +47,14 @@ func writeFindings(s console.Style, b *strings.Builder, all diagnosis.Findings) 
 	}
 }
 
-// section writes remarks under a heading: the text wrapped, and what to do on a line of its
-// own, from which a command can be copied.
+// section writes remarks under a heading.
 func section(s console.Style, b *strings.Builder, heading string, c console.Color, remarks []remark) {
 	if len(remarks) == 0 {
 		return
 	}
 	fmt.Fprintf(b, "\n%s\n", s.Paint(heading, c))
 	for _, r := range remarks {
-		s.Item(b, "  ", strings.TrimPrefix(r.Node+": "+r.Text, ": "))
-		if r.ToDo != "" {
-			b.WriteString("    to do: " + console.Clean(r.ToDo) + "\n")
-		}
+		writeItem(s, b, "  ", strings.TrimPrefix(r.Node+": "+r.Text, ": "), r.ToDo)
 	}
 }
 

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,11 +20,14 @@ func historyCommand() subcommand {
 		purpose: "the promotions of this cluster: when, from which node to which, why, and what was lost",
 		example: "pgsqlms history                    # the oldest first\n" +
 			"pgsqlms history --output json | jq '.promotions[-1]'\n",
-		setup: func(*pflag.FlagSet) action { return showHistory },
+		setup: func(f *pflag.FlagSet) action {
+			verbose := f.Bool("verbose", false, "also show the timeline numbers that were skipped")
+			return func(ctx context.Context, c *call) (ExitCode, error) { return showHistory(ctx, c, *verbose) }
+		},
 	}
 }
 
-func showHistory(ctx context.Context, c *call) (ExitCode, error) {
+func showHistory(ctx context.Context, c *call, verbose bool) (ExitCode, error) {
 	f, err := survey.TakePast(ctx, survey.NewSurveyor(c.Environ, c.resource), survey.SystemJournals(c.Environ), c.now())
 	if ctx.Err() != nil {
 		return ExitUnknown, errInterrupted
@@ -32,6 +36,7 @@ func showHistory(ctx context.Context, c *call) (ExitCode, error) {
 		return ExitUnknown, err
 	}
 	v := historyOf(f)
+	v.verbose = verbose
 	err = c.print(v, v.text)
 	if err != nil {
 		return ExitUnknown, err
@@ -52,7 +57,9 @@ func (v historyView) text(s console.Style) string {
 	var b strings.Builder
 	rows := make([][]console.Cell, 0, len(v.Promotions))
 	for _, p := range v.Promotions {
-		rows = append(rows, p.row())
+		if v.verbose || !p.Skipped {
+			rows = append(rows, p.row())
+		}
 	}
 	if len(rows) == 0 {
 		fmt.Fprintf(&b, "%s: no promotion is known here\n", console.Clean(v.Resource))
@@ -61,11 +68,7 @@ func (v historyView) text(s console.Style) string {
 	}
 	section(s, &b, crashesHeading, console.Plain, crashRemarks(v.Crashes))
 	section(s, &b, "Automatic repairs", console.Plain, v.repairRemarks())
-	var notes []remark
-	for _, text := range v.footnotes() {
-		notes = append(notes, remark{Text: text})
-	}
-	section(s, &b, "Notes", console.Plain, notes)
+	section(s, &b, "Notes", console.Plain, noteRemarks(v.footnotes()))
 	return b.String()
 }
 
@@ -83,7 +86,7 @@ func (p promotionView) row() []console.Cell {
 			when = "<= " + when
 		}
 	}
-	reason := p.Reason
+	reason := cmp.Or(p.reason, p.Reason)
 	if p.Lineage != nil && !*p.Lineage && !p.Skipped {
 		reason = strings.TrimPrefix(reason+"; not in the cluster's history", "; ")
 	}

@@ -1,6 +1,7 @@
 package operator
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,6 +22,8 @@ type historyView struct {
 	Crashes    []crashView     `json:"crashes"`    // recovered in place: all of this node and the last ten of the cluster, the oldest first
 	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
 	Notes      []string        `json:"notes"`      // what could not be read, and why
+
+	verbose bool
 }
 
 // logSpan says how far back the journal goes.
@@ -39,13 +42,16 @@ type promotionView struct {
 	Parent    wal.Timeline `json:"parent,omitempty"` // the timeline before it
 	LSN       string       `json:"lsn,omitempty"`    // where it left the timeline before it
 	Reason    string       `json:"reason,omitempty"`
-	LostBytes *uint64      `json:"wal_lost_bytes"` // of the old primary's log that the new one did not have; null if not known
+	Command   string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
+	LostBytes *uint64      `json:"wal_lost_bytes"`    // of the old primary's log that the new one did not have; null if not known
 	LostOn    string       `json:"wal_lost_on,omitempty"`
 	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not known here
 	Risk      past.Risk    `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
 	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
 	Lineage   *bool        `json:"in_the_clusters_history"`      // null: not known here
 	Skipped   bool         `json:"skipped,omitempty"`            // never begun here: the number was left out, as another node may have begun it
+
+	reason string // Reason for people
 }
 
 // historyOf makes the view. It does no I/O.
@@ -56,14 +62,14 @@ func historyOf(f survey.Past) historyView {
 	for _, p := range f.Sources().Promotions() {
 		v.Promotions = append(v.Promotions, promotionViewOf(p))
 	}
-	v.addRisks()
+	v.Notes = append(v.Notes, v.risks()...)
 	v.addNotes(f)
 	return v
 }
 
 func promotionViewOf(p past.Promotion) promotionView {
 	v := promotionView{
-		At: timeOrNil(p.Time), AtMost: p.AtMost, From: p.From, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
+		At: timeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
 		LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if belongs := p.Belongs == past.InHistory; p.Belongs != past.BelongingUnknown {
@@ -74,20 +80,21 @@ func promotionViewOf(p past.Promotion) promotionView {
 		return v
 	}
 	v.LSN = p.Parent.End.String()
-	v.Reason = past.CauseText(p.Cause, p.Subject, p.From)
+	v.Reason, v.reason = past.CauseText(p.Cause, p.Subject, p.From), p.Reason()
 	if p.Lost.Known {
 		v.LostBytes = &p.Lost.Bytes
 	}
 	return v
 }
 
-// addRisks adds a note for each promotion that a diverged node contradicts. explain shows these notes, too.
-func (v *historyView) addRisks() {
+// risks returns a note for each promotion that a diverged node contradicts. explain shows these notes, too.
+func (v *historyView) risks() (notes []string) {
 	for _, p := range v.Promotions {
 		if p.Risk != "" {
-			v.Notes = append(v.Notes, fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s", p.Timeline, p.RiskOn, p.Risk))
+			notes = append(notes, fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s", p.Timeline, p.RiskOn, p.Risk))
 		}
 	}
+	return notes
 }
 
 func (v *historyView) addNotes(f survey.Past) {

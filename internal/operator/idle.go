@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -24,7 +25,7 @@ type stateReader interface {
 // idleWait is one command's wait for Pacemaker's pending actions. A nil idleWait does not wait.
 type idleWait struct {
 	cluster      stateReader
-	allResources bool // wait for the actions of all resources, not only of this one
+	allResources bool // wait for the actions of all resources, and for the score of a standby that has begun to stream
 	say          func(string)
 	until        time.Time // the deadline; zero until the first wait
 }
@@ -46,13 +47,17 @@ func (w *idleWait) wait(ctx context.Context, found survey.Survey) bool {
 		resource = ""
 	}
 	busy := found.State.UnderWay(resource)
-	if len(busy) == 0 {
+	awaited := crm.Actions(busy)
+	if w.allResources && diagnosis.Of(found).Has(diagnosis.ScoreOutdated) {
+		awaited = append(awaited, "the primary's next monitor")
+	}
+	if len(awaited) == 0 {
 		return false
 	}
 	if w.until.IsZero() {
 		wait := idleBound(found.Resource, busy)
 		w.until = time.Now().Add(wait)
-		w.say(fmt.Sprintf("waits for Pacemaker, for %s at most: %s", console.Duration(wait), strings.Join(crm.Actions(busy), ", ")))
+		w.say(fmt.Sprintf("waits for Pacemaker, for %s at most: %s", console.Duration(wait), strings.Join(awaited, ", ")))
 	}
 	ctx, cancel := context.WithDeadline(ctx, w.until)
 	defer cancel()

@@ -74,6 +74,19 @@ func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
 	})
 }
 
+// status says that all is well as soon as a standby streams, which is before the primary has given it a score.
+func TestASwitchoverWaitsForTheScoreOfAStandbyThatStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cluster := busySurvey(t, "pgsqld")
+		f := situation(t, "healthy")
+		idle := &idleWait{cluster: cluster, allResources: true, say: func(string) {}}
+		require.False(t, idle.wait(t.Context(), f))
+		f.CIB = cibWith(t, "healthy", `value="990"`, `value="-1000"`)
+		require.True(t, planSwitchover(f, "n3").Refused)
+		require.True(t, idle.wait(t.Context(), f))
+	})
+}
+
 // After a failover during the wait, the role moves again only to an explicit target.
 func TestSwitchoverAfterAFailover(t *testing.T) {
 	plan := planSwitchover(situation(t, "healthy"), "")

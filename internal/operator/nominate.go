@@ -1,8 +1,6 @@
 package operator
 
 import (
-	"slices"
-
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/survey"
@@ -50,16 +48,4 @@ func promotionScores(d *diagnosis.Diagnosis) map[string]int {
 		}
 	}
 	return scores
-}
-
-// awaitedNodes returns the nodes whose votes an election waits for, sorted.
-func awaitedNodes(n election.Nomination) (nodes []string) {
-	for _, w := range n.Awaits {
-		nodes = append(nodes, w.Of...)
-		if w.Primary != "" {
-			nodes = append(nodes, w.Primary)
-		}
-	}
-	slices.Sort(nodes)
-	return slices.Compact(nodes)
 }

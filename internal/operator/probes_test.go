@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	fetched "pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/pg/settings"
@@ -105,7 +106,9 @@ func withWaits(f *survey.Survey) {
 	f.Resolved = survey.Resolved{"n1": resolvesTo("10.77.0.11")}
 	f.Waits = map[string]probe.Result[pg.Waits]{}
 	f.Configurations = map[string]probe.Result[settings.Snapshot]{}
+	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{}
 	for _, node := range f.NodeNames() {
+		f.Readiness.Locales[node] = probe.Answered(readiness.Locales{})
 		f.Configurations[node] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{})})
 		f.Waits[node] = probe.Answered(pg.Waits{KeepsFrom: probe.Answered("")})
 	}
@@ -134,6 +137,7 @@ var notNeeded = map[string]string{
 	"Others[n3].Report.Backlog": "asked only of a primary",
 	"Repair.Source.SlotsErr":    "matters to a rejoin only",
 	"OutsiderWAL[barman]":       "asked only with sync_outsiders, see TestTheDeclarationOfAnOutsiderIsTried",
+	"Statuses":                  "the CIB has the same in brief",
 	"Qdevice":                   "asked only of two nodes with watchdogs, see TestFencingByWatchdog",
 	"Quorum":                    "asked only of two nodes, see TestCheckOfTwoNodes",
 }
@@ -183,7 +187,8 @@ func TestEveryProbeOfStatus(t *testing.T) {
 
 // A switchover and a restart name each failed probe, and are refused if it guards them.
 func TestEveryProbeOfAGuard(t *testing.T) {
-	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start"}
+	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start",
+		"Readiness.Published", "Readiness.OwnErr", "Readiness.Needs"}
 	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.RestartFacts { f := restartable(t); withWaits(&f.Survey); return f }) {
 		if notNeeded[path] != "" {
 			continue
@@ -196,7 +201,7 @@ func TestEveryProbeOfAGuard(t *testing.T) {
 		if !strings.HasPrefix(path, "Waits[n2]") && !strings.HasPrefix(path, "Configurations[n2]") { // which has no part in it
 			assert.NotEmpty(t, notOK(move.Checks), path)
 		}
-		assert.Equal(t, slices.Contains(refuses, path), move.Refused, path)
+		assert.Equal(t, slices.Contains(refuses, path) || path == "Readiness.Locales[n3]", move.Refused, path)
 		assert.Equal(t, slices.Contains(refuses, path), restart.Refused, path)
 	}
 }

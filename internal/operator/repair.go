@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
@@ -364,7 +365,7 @@ func (r *repairer) giveUp(ctx context.Context, found repairSurvey, why string) {
 	r.runHooks(ctx, found, repairEvent{kind: eventNotRepaired, entry: past.Entry{Time: r.c.now(), Node: found.Node, Text: why, Diverged: found.divergence()}})
 }
 
-// showWait shows what the repair waits for, and logs it when the status changes: the log has space for all of it.
+// showWait shows what the repair waits for, and logs it when the status changes.
 func (r *repairer) showWait(ctx context.Context, found repairSurvey, why string) {
 	before := r.shown
 	if r.showReason(ctx, found, "; not repaired yet: "+why); r.shown != before {
@@ -375,7 +376,7 @@ func (r *repairer) showWait(ctx context.Context, found repairSurvey, why string)
 // showReason adds to the node's status why it is not repaired.
 func (r *repairer) showReason(ctx context.Context, found repairSurvey, why string) {
 	const mark = "not repaired "
-	base, _, _ := strings.Cut(found.CIB.Status(found.Node, found.Resource.Name), ocf.HelpMark)
+	base, _, _ := strings.Cut(found.StatusOf(found.Node).Text, ocf.HelpMark)
 	base, _, _ = strings.Cut(base, mark)
 	if base = strings.TrimSuffix(base, "; "); election.StatusCodeOf(base) == election.StatusRepair {
 		base = ""
@@ -384,19 +385,7 @@ func (r *repairer) showReason(ctx context.Context, found repairSurvey, why strin
 	if found.plan.Risk != "" {
 		todo = diagnosis.SaveFirst(found.Node)
 	}
-	r.setStatus(ctx, found, fittingStatus(cmp.Or(found.plan.Problem, base), why, todo))
-}
-
-// fittingStatus joins the parts of a status. The reason may name a file, so what does not fit is taken from the others first.
-func fittingStatus(problem, why, todo string) string {
-	if len(problem+why+ocf.HelpMark+todo) > crm.MaxStatus {
-		problem, _, _ = strings.Cut(problem, ";")
-	}
-	text := strings.TrimPrefix(problem+why, "; ")
-	if len(text+ocf.HelpMark+todo) > crm.MaxStatus {
-		return text
-	}
-	return text + ocf.HelpMark + todo
+	r.setStatus(ctx, found, strings.TrimPrefix(cmp.Or(found.plan.Problem, base)+why, "; ")+ocf.HelpMark+todo)
 }
 
 // setStatus sets the node's status, unless the text is unchanged.
@@ -406,7 +395,7 @@ func (r *repairer) setStatus(ctx context.Context, found repairSurvey, text strin
 	}
 	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
-	if err := r.s.Cluster.SetStatus(ctx, found.Node, found.Resource.Name, text); err != nil {
+	if err := (nodereport.Status{Text: text}).Publish(ctx, r.s.Cluster, found.Node, found.Resource.Name); err != nil {
 		r.log.Infof("repair: the node's status cannot be shown (%s): %v", text, err)
 		return
 	}

@@ -114,8 +114,6 @@ func TestWhatARepairWaitsFor(t *testing.T) {
 			}
 			require.False(t, is.Repair || is.Final, "%s, %s", name, mode)
 			require.Contains(t, is.Reason, c.says, name)
-			shown := fittingStatus(found.plan.Problem, "; not repaired yet: "+is.Reason, "pgsqlms rejoin on this node")
-			require.Contains(t, shown[:min(len(shown), crm.MaxStatus)], c.says, name)
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
 
@@ -83,17 +84,23 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 // restartProbes returns the probes for the server before the restart and the one after it.
 func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node string, started time.Time) (probes [2]primaryProbe) {
 	conninfo, err := survey.Bounded(ctx, survey.LookWait, found.Instance.Conninfo)
+	ask := func(ctx context.Context) (pg.Report, error) {
+		if node == found.Node {
+			return found.Instance.Report(ctx)
+		}
+		if err != nil {
+			return pg.Report{}, err
+		}
+		a := found.Ask(ctx, conninfo.At(node))
+		return a.Report, a.Err
+	}
 	for n := range probes {
-		probes[n] = func(ctx context.Context) (bool, error) {
-			if node == found.Node {
-				report, err := found.Instance.Report(ctx)
-				return !report.InRecovery && report.Started.Equal(started) == (n == 0), err
+		probes[n] = func(ctx context.Context) (pg.Report, error) {
+			report, err := ask(ctx)
+			if report.Started.Equal(started) != (n == 0) { // the other probe's server
+				err = errNotYet
 			}
-			if err != nil {
-				return false, err
-			}
-			a := found.Ask(ctx, conninfo.At(node))
-			return !a.Report.InRecovery && a.Report.Started.Equal(started) == (n == 0), a.Err
+			return report, err
 		}
 	}
 	return probes

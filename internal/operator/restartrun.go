@@ -274,10 +274,10 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: plan, Resource: found.Resource.Clone, primitive: found.Resource.Name})
 	m.began = r.began
 	moving := r.c.now()
-	if err := m.pausePools(ctx); err != nil {
+	if err := m.run(ctx, "restart"); err != nil {
 		return fmt.Errorf("no switchover took place: %w", err)
 	}
-	m.move(ctx)
+	r.v.CommitGapSeconds = m.v.CommitGapSeconds
 	r.v.Target, r.v.GapSeconds, r.v.GapSource, r.v.Pools = m.v.Target, m.v.GapSeconds, m.v.GapSource, m.v.Pools
 	if m.v.Outcome != outcomeDone || !m.v.Cleared {
 		r.v.ToDo = m.v.todo()

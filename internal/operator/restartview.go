@@ -13,18 +13,19 @@ type restartView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	restartPlan
-	options    restartOptions
-	primitive  string
-	DryRun     bool         `json:"dry_run"`
-	Outcome    outcome      `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
-	Reason     string       `json:"reason,omitempty"`
-	Primary    string       `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
-	Seconds    float64      `json:"seconds,omitempty"`
-	GapSeconds *float64     `json:"without_primary_seconds"`
-	GapSource  string       `json:"without_primary_measured,omitempty"`
-	Pools      []pausedPool `json:"pools,omitempty"` // that were paused while the primary was restarted
-	ToDo       string       `json:"to_do,omitempty"`
-	GoOn       string       `json:"go_on,omitempty"` // the command that does the rest
+	options          restartOptions
+	primitive        string
+	DryRun           bool         `json:"dry_run"`
+	Outcome          outcome      `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `stopped`
+	Reason           string       `json:"reason,omitempty"`
+	Primary          string       `json:"primary,omitempty"` // the promoted node in the end, as Pacemaker says
+	Seconds          float64      `json:"seconds,omitempty"`
+	GapSeconds       *float64     `json:"without_primary_seconds"`
+	GapSource        string       `json:"without_primary_measured,omitempty"`
+	CommitGapSeconds *float64     `json:"without_commits_seconds"` // until the new primary had its synchronous standbys and its virtual IP; null if not known
+	Pools            []pausedPool `json:"pools,omitempty"`         // that were paused while the primary was restarted
+	ToDo             string       `json:"to_do,omitempty"`
+	GoOn             string       `json:"go_on,omitempty"` // the command that does the rest
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.
@@ -82,9 +83,7 @@ func (v restartView) endText(s console.Style) string {
 		e.Line("stopped after %.1f s: %s", v.Seconds, v.Reason)
 		e.Line("restarted: %s; not restarted: %s; the primary is %s", console.OrNone(done), console.OrNone(left), console.OrUnknown(v.Primary, true))
 	}
-	if v.GapSeconds != nil {
-		e.Line("no node was a primary for at most %.1f s (%s)", *v.GapSeconds, v.GapSource)
-	}
+	gapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
 	poolsText(e, v.Pools)
 	e.ToDo(v.ToDo)
 	if v.GoOn != "" {

@@ -311,7 +311,7 @@ func TestStatusOfACrash(t *testing.T) {
 		f.Local, f.Control.State = noAnswer(errConnRefused), pg.StateInProduction
 		change(&f)
 		for _, p := range assess(f).Problems {
-			if strings.Contains(p.Text, "was not shut down") {
+			if p.Code == "crashed" {
 				return p.ToDo
 			}
 		}

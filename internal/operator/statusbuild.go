@@ -17,7 +17,7 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 		Taken: d.Taken, Cluster: d.CIB.Properties["cluster-name"], AskedOn: d.Node, Resource: d.Resource.Name, Clone: d.Resource.Clone,
 		Nodes: append([]diagnosis.Node{}, d.Nodes...), Pacemaker: pacemakerOf(d), Record: recordOf(d), Site: followedSiteOf(d),
 		Followers: d.FollowersOfPrimary(), Failures: []failureView{}, Constraints: constraintsOf(d),
-		Problems: []remark{}, Notices: []remark{}, Unknown: []remark{},
+		Problems: []remark{}, Notices: []remark{}, Unknown: []remark{}, causes: d.Causes(),
 	}
 	for _, one := range d.Found {
 		if one.Shown&diagnosis.InStatus == 0 {
@@ -35,11 +35,11 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 	v.Well = len(v.Problems) == 0 && len(v.Unknown) == 0
 	v.noFailover = d.Primary != "" && len(d.Nodes) > 1 && !hasPromotableStandby(d)
 	for _, f := range d.State.Failures {
-		reason := f.Reason
 		if f.Task == crm.ReportedTask { // Pacemaker labels every reported failure as simulated
-			reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
+			f.Reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
 		}
-		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, reason, timeOrNil(f.At)})
+		why, _ := d.ExitReason(f)
+		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, f.Reason, timeOrNil(f.At), why})
 	}
 	if node, at := d.LastPromotion(); node != "" {
 		v.Promotion = &eventView{node, at}

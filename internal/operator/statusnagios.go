@@ -3,7 +3,6 @@ package operator
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -76,21 +75,19 @@ func nagiosVerdict(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 // nagiosOfActiveSite is nagiosVerdict for a cluster that should have a primary.
 func nagiosOfActiveSite(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
 	writes, ready := writable(d), failoverReady(d) || !d.Live()
-	code, said := nagiosOK, []string{d.Primary + " is the primary"}
-	remarks := v.Problems
+	code, said := v.nagiosByFindings(), []string{d.Primary + " is the primary"}
+	notices := v.alerts()
 	switch {
 	case !d.Live() && d.Primary == "":
 		code, said[0] = nagiosUnknown, "which node is the primary cannot be determined here"
 	case !writes:
 		code, said[0] = nagiosCritical, "clients cannot write"
+	case mayPromoteUnfit(d):
+		code, said[0] = nagiosCritical, said[0]+", and the next one may be unable to serve"
 	case !ready && len(v.Problems) > 0:
 		code, said[0] = nagiosCritical, said[0]+", and no other node could take its place"
 	case !ready: // on purpose, or temporarily
-		code, said[0], remarks = nagiosWarning, said[0]+", and no other node could take its place", v.Notices
-	case len(v.Problems) > 0:
-		code = nagiosWarning
-	case !v.Well:
-		code = nagiosUnknown
+		code, said[0], notices = nagiosWarning, said[0]+", and no other node could take its place", causesAt(diagnosis.LevelWarning, v.causes)
 	}
 	if d.NoInstance && code == nagiosOK {
 		said[0] += ", as far as Pacemaker and the agents know"
@@ -98,32 +95,40 @@ func nagiosOfActiveSite(d *diagnosis.Diagnosis, v statusView) (ExitCode, string)
 	if writes && !ready && !quorumRemains(d) { // no problem or notice says it
 		said = append(said, "without "+d.Primary+" the other nodes have no quorum: corosync-quorumtool")
 	}
-	return code, strings.Join(append(said, nagiosRemarks(v, remarks)...), "; ")
+	return code, strings.Join(append(said, nagiosRemarks(v, notices)...), "; ")
 }
 
 // nagiosOfStandbySite is nagiosVerdict for a standby site. It is critical if no WAL arrives there.
 func nagiosOfStandbySite(d *diagnosis.Diagnosis, v statusView) (ExitCode, string) {
-	code := nagiosOK
+	code := v.nagiosByFindings()
 	switch {
 	case !d.Live():
 		code = nagiosUnknown
 	case len(v.Problems) > 0 && !d.NoInstance && len(d.StreamingFromOutside()) == 0:
 		code = nagiosCritical
-	case len(v.Problems) > 0:
-		code = nagiosWarning
-	case !v.Well:
-		code = nagiosUnknown
 	}
-	return code, strings.Join(append([]string{v.Site.text()}, nagiosRemarks(v, v.Problems)...), "; ")
+	return code, strings.Join(append([]string{v.Site.text()}, nagiosRemarks(v, v.alerts())...), "; ")
+}
+
+// nagiosByFindings returns the code of a cluster in which nothing is critical.
+func (v statusView) nagiosByFindings() ExitCode {
+	switch {
+	case len(v.Problems) > 0, v.Well && len(v.alerts()) > 0:
+		return nagiosWarning
+	case !v.Well:
+		return nagiosUnknown
+	}
+	return nagiosOK
 }
 
 // nagiosRemarks returns the end of the line. Unknowns are listed only if there is no problem.
-func nagiosRemarks(v statusView, remarks []remark) (said []string) {
+func nagiosRemarks(v statusView, notices []diagnosis.Cause) (said []string) {
+	causes := append(causesAt(diagnosis.LevelError, v.causes), notices...)
 	if len(v.Problems) == 0 {
-		remarks = slices.Concat(remarks, v.Unknown)
+		causes = append(causes, causesAt(diagnosis.LevelUnknown, v.causes)...)
 	}
-	for _, one := range remarks {
-		said = append(said, strings.TrimPrefix(one.Node+": "+one.Text, ": "))
+	for _, one := range causes {
+		said = append(said, one.Sentence())
 	}
 	if !v.Well {
 		said = append(said, "to do: pgsqlms status")

@@ -87,7 +87,7 @@ func samplesOf(d *diagnosis.Diagnosis, v statusView, version string) map[string]
 		add("pgsqlms_election_waits", boolValue(is))
 	}
 	all["pgsqlms_problem"], all["pgsqlms_notice"], all["pgsqlms_unknown"] = countCodes(v.Problems), countCodes(v.Notices), countCodes(v.Unknown)
-	for _, node := range awaitedNodes(waits) {
+	for _, node := range election.AwaitedNodes(waits.Awaits) {
 		add("pgsqlms_election_awaited", 1, "node", node)
 	}
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))

@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,14 +19,16 @@ func (v statusView) text(s console.Style) string {
 		rows = append(rows, nodeRow(n))
 	}
 	s.Table(&b, statusHeading, statusRight, rows, columnRestart, columnUpstream, columnReplayLag)
+	causeSection(s, &b, "Problems", console.Red, causesAt(diagnosis.LevelError, v.causes))
+	if slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }) { // otherwise their cause is shown
+		section(s, &b, "Failed actions", console.Red, v.failureRemarks())
+	}
+	causeSection(s, &b, "Not known here", console.Plain, causesAt(diagnosis.LevelUnknown, v.causes))
+	causeSection(s, &b, "Notices", console.Yellow, causesAt(diagnosis.LevelWarning, v.causes))
 	b.WriteByte('\n')
 	for _, line := range v.summaryLines() {
 		s.Labelled(&b, line.label, line.text)
 	}
-	section(s, &b, "Problems", console.Red, v.Problems)
-	section(s, &b, "Failed actions", console.Red, v.failureRemarks())
-	section(s, &b, "Notices", console.Yellow, v.Notices)
-	section(s, &b, "Not known here", console.Plain, v.Unknown)
 	return b.String()
 }
 
@@ -40,13 +43,20 @@ func (v statusView) title(s console.Style) string {
 	verdict := s.Paint("all is well", console.Green)
 	switch {
 	case len(v.Problems) > 0:
-		verdict = s.Paint(console.Plural(len(v.Problems), "problem"), console.Red)
+		verdict = s.Paint(console.Plural(len(causesAt(diagnosis.LevelError, v.causes)), "problem"), console.Red)
 	case !v.Well:
 		verdict = s.Paint(v.unknownText(), console.Yellow)
 	case v.noFailover: // on purpose, so the exit code stays 0
 		verdict = s.Paint("no other node could be promoted", console.Yellow)
+	case len(v.alerts()) > 0:
+		verdict = s.Paint(console.Plural(len(v.alerts()), "warning"), console.Yellow)
 	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
+}
+
+// alerts returns the notices that somebody should act on.
+func (v statusView) alerts() []diagnosis.Cause {
+	return slices.DeleteFunc(causesAt(diagnosis.LevelWarning, v.causes), func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InAlerts == 0 })
 }
 
 // unknownText returns the verdict for a status that has no problem but is incomplete.
@@ -172,7 +182,7 @@ func restartCell(n diagnosis.Node) console.Cell {
 
 type fact struct{ label, text string }
 
-// summaryLines returns the lines between the table and the problems.
+// summaryLines returns the lines below the problems.
 func (v statusView) summaryLines() (lines []fact) {
 	p := v.Pacemaker
 	add := func(label, format string, args ...any) {
@@ -228,8 +238,8 @@ func (v statusView) failureRemarks() (remarks []remark) {
 			at = ", " + v.when(*f.At)
 		}
 		text := fmt.Sprintf("%s exited with %d (%s)%s", f.Operation, f.Code, f.Text, at)
-		if f.Reason != "" {
-			text += ": " + f.Reason
+		if f.why != "" {
+			text += ": " + f.why
 		}
 		remarks = append(remarks, remark{Node: f.Node, Text: text})
 	}

@@ -203,7 +203,7 @@ func TestStatusOfWhatWasToldToStop(t *testing.T) {
 func TestStatusOnASmallTerminal(t *testing.T) {
 	for name, f := range situations(t) {
 		text := assess(f).text(Process{Terminal: true, Columns: console.NarrowColumns, Environ: []string{"NO_COLOR=1"}}.style())
-		table, _, _ := strings.Cut(text, "\n\nCluster")
+		table := strings.Join(strings.Split(text, "\n\n")[:2], "\n")
 		for line := range strings.Lines(table) {
 			require.LessOrEqual(t, len([]rune(strings.TrimRight(line, "\n"))), console.NarrowColumns, "%s: %s", name, line)
 		}

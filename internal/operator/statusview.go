@@ -32,7 +32,8 @@ type statusView struct {
 	Notices  []remark `json:"notices"`  // what is so on purpose, or passes by itself
 	Unknown  []remark `json:"unknown"`  // what cannot be known from here, and where it can
 
-	noFailover bool // there are other nodes, and none could take the primary's place
+	causes     []diagnosis.Cause // the same findings for people
+	noFailover bool              // there are other nodes, and none could take the primary's place
 }
 
 // The values of pacemakerView.Source.
@@ -82,6 +83,8 @@ type failureView struct {
 	Text      string     `json:"exit_status"`
 	Reason    string     `json:"exit_reason"`
 	At        *time.Time `json:"at"`
+
+	why string // Reason for people
 }
 
 type constraintView struct {

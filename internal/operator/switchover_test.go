@@ -20,6 +20,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
 
@@ -417,7 +418,7 @@ func TestSwitchoverWithAMistake(t *testing.T) {
 		w.m.c.runAction(t.Context(), switchoverName, func(ctx context.Context, _ *call) (ExitCode, error) {
 			if os.Getenv(where) == "asker" {
 				w.m.c.constraint.Store(&activeConstraint{constraint: "cli-prefer-pgsqld-clone", remove: w.m.removeOnce})
-				wrong := func(context.Context) (bool, error) { panic("a mistake") }
+				wrong := func(context.Context) (pg.Report, error) { panic("a mistake") }
 				startGap(ctx, w.m.c, [2]primaryProbe{wrong, wrong}).wait()
 			}
 			return w.m.execute(ctx)

@@ -5,11 +5,13 @@ import (
 	"sync"
 	"time"
 
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
 
-// primaryProbe asks one instance whether it is a primary.
-type primaryProbe func(ctx context.Context) (bool, error)
+// primaryProbe asks one instance for its report.
+type primaryProbe func(ctx context.Context) (pg.Report, error)
 
 // primaryProbes returns the probes for the old primary and the target; nil for one that cannot be queried over SQL.
 func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
@@ -20,15 +22,12 @@ func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
 	for n, node := range []string{m.v.From, m.v.Target} {
 		switch {
 		case node == m.found.Node:
-			probes[n] = func(ctx context.Context) (bool, error) {
-				r, err := m.found.Instance.Report(ctx)
-				return !r.InRecovery, err
-			}
+			probes[n] = m.found.Instance.Report
 		case err == nil && m.found.Others[node].OK():
 			there := conninfo.At(node)
-			probes[n] = func(ctx context.Context) (bool, error) {
+			probes[n] = func(ctx context.Context) (pg.Report, error) {
 				a := m.found.Ask(ctx, there)
-				return !a.Report.InRecovery, a.Err
+				return a.Report, a.Err
 			}
 		}
 	}
@@ -37,10 +36,12 @@ func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
 
 // gap measures how long neither of two instances answered as a primary.
 type gap struct {
-	mu       sync.Mutex
-	lastOld  time.Time // when the old primary was last asked and still was one
-	firstNew time.Time // when a primary answered first after that: the target, or the old one again
-	running  sync.WaitGroup
+	mu            sync.Mutex
+	lastOld       time.Time // when the old primary was last asked and still was one
+	firstNew      time.Time // when a primary answered first after that: the target, or the old one again
+	firstCommit   time.Time // when the target first had the standbys that its commits wait for
+	lacksStandbys bool      // by its last answer as a primary
+	running       sync.WaitGroup
 }
 
 // startGap runs both probes repeatedly until ctx ends. If one is nil, it runs neither.
@@ -66,10 +67,41 @@ func startGap(ctx context.Context, c *call, probes [2]primaryProbe) *gap {
 
 func (g *gap) once(ctx context.Context, ask primaryProbe, old bool) {
 	asked := time.Now()
-	primary, err := survey.Bounded(ctx, survey.InstanceWait, ask)
-	if err == nil && primary {
-		g.note(old, asked, time.Now())
+	report, err := survey.Bounded(ctx, survey.InstanceWait, ask)
+	if err != nil || report.InRecovery {
+		return
 	}
+	g.note(old, asked, time.Now())
+	if missing, known := missingStandbys(report); known && !old {
+		g.noteStandbys(missing > 0, time.Now())
+	}
+}
+
+func (g *gap) noteStandbys(lacking bool, answered time.Time) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.lacksStandbys = lacking; !lacking && g.firstCommit.IsZero() {
+		g.firstCommit = answered
+	}
+}
+
+// commitsWait reports whether the target is a primary whose commits are known to wait for a standby.
+func (g *gap) commitsWait() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.lacksStandbys
+}
+
+// missingStandbys returns how many more standbys a primary's commits need, and whether its report tells that.
+func missingStandbys(r pg.Report) (missing int, known bool) {
+	names, err := election.ParseSynchronousStandbyNames(r.SynchronousStandbyNames)
+	missing = names.Need
+	for _, row := range r.Standbys {
+		if row.State == "streaming" && isSynchronous(row.SyncState) {
+			missing--
+		}
+	}
+	return missing, err == nil && (names.Need == 0 || r.UnprivilegedRole == "")
 }
 
 // maxAnswerInterval exceeds the time between two answers of an uninterrupted primary. If the old one answers as a primary

@@ -40,10 +40,10 @@ func TestSwitchoverInstances(t *testing.T) {
 			"unmanaged":   {func(i *crm.Instance, _ *crm.Node) { i.Managed = false }, manage},
 			"blocked":     {func(i *crm.Instance, _ *crm.Node) { i.Managed, i.Blocked = false, true }, cleanup},
 			"failed":      {func(i *crm.Instance, _ *crm.Node) { i.Failed = true }, cleanup},
-			"maintenance": {func(i *crm.Instance, n *crm.Node) { i.Managed, n.Maintenance = false, true }, "crm_attribute -t nodes -N " + node + " -n maintenance -D"},
-			"standby":     {func(_ *crm.Instance, n *crm.Node) { n.Standby = true }, "crm_standby -N " + node + " -D"},
+			"maintenance": {func(i *crm.Instance, n *crm.Node) { i.Managed, n.Maintenance = false, true }, "pcs node unmaintenance " + node},
+			"standby":     {func(_ *crm.Instance, n *crm.Node) { n.Standby = true }, "pcs node unstandby " + node},
 			"leaving":     {func(_ *crm.Instance, n *crm.Node) { n.Shutdown = true }, "pgsqlms status, once it is back"},
-			"lost":        {func(_ *crm.Instance, n *crm.Node) { n.Unclean = true }, "wait for the fencing: crm_mon -1 -m 3"},
+			"lost":        {func(_ *crm.Instance, n *crm.Node) { n.Unclean = true }, "wait for the fencing: pcs stonith history show " + node},
 		} {
 			f := situation(t, "healthy")
 			change(f.State, node, c.change)
@@ -245,8 +245,8 @@ func TestSwitchoverFencing(t *testing.T) {
 			offline(f)
 			f.State.Fencings = []crm.Fencing{failed, {Target: "n3", Status: "success", Completed: time.Unix(200, 0)}}
 		}, ""},
-		"failed":    {func(f *survey.Survey) { offline(f); f.State.Fencings = []crm.Fencing{failed} }, "stonith_admin --cleanup --history n3"},
-		"under way": {func(f *survey.Survey) { f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}} }, "stonith_admin --history n3 --verbose"},
+		"failed":    {func(f *survey.Survey) { offline(f); f.State.Fencings = []crm.Fencing{failed} }, "pcs stonith history cleanup n3"},
+		"under way": {func(f *survey.Survey) { f.State.Fencings = []crm.Fencing{{Target: "n3", Status: "pending"}} }, "pcs stonith history show n3"},
 		"watchdogs": {func(f *survey.Survey) {
 			noDevice(f)
 			f.CIB.Properties["stonith-watchdog-timeout"], f.CIB.Properties["have-watchdog"] = "10s", "true"

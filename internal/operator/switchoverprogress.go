@@ -20,6 +20,7 @@ type progress struct {
 	lastPrimary time.Time // when a primary was last seen before the gap
 	demoted     bool      // a state without a primary was seen
 	nextPrimary time.Time // when a primary was first seen after the gap
+	followed    time.Time // when the colocated resources were first seen on the target
 }
 
 // advance takes the next state, and returns the steps to print that are new in it.
@@ -52,7 +53,14 @@ func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	for _, name := range p.followers {
 		say(p.started(s, name), name+" is started on "+p.target)
 	}
+	p.noteFollowers(s, now)
 	return lines
+}
+
+func (p *progress) noteFollowers(s crm.State, now time.Time) {
+	if len(p.followers) > 0 && p.followed.IsZero() && len(p.missing(s)) == 0 {
+		p.followed = now
+	}
 }
 
 func (p *progress) started(s crm.State, name string) bool {

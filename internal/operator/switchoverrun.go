@@ -45,25 +45,32 @@ func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView)
 	}
 }
 
-// execute pauses the pools, moves the role, and prints the result.
+// execute runs the switchover, and prints the result.
 func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
 	defer stop()
+	if err := m.run(ctx, switchoverName); err != nil {
+		m.v.Refused, m.v.Reason = true, err.Error()
+		return m.v.end(m.c, outcomeRefused)
+	}
+	return m.finish()
+}
+
+// run pauses the pools and moves the role for the named command. After an error, no switchover has begun.
+func (m *mover) run(ctx context.Context, name string) error {
 	// The pools are paused afterwards, so that they do not wait for the note. The lifetime counts from the creation of the constraint.
 	until := m.c.now().Add(m.v.lifetime + noteMargin + slowness(ctx, noteAnswers+markAnswers+creationAnswers))
-	forget := m.noteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Until: until})
+	forget := m.noteConstraint(ctx, m.crm, crm.CommandNote{Constraint: crm.MoveID(m.found.Resource.Clone), Node: m.found.Node, On: m.v.Target, Command: name, Until: until})
 	defer forget()
 	defer m.unmarkTarget(ctx)
 	err := m.markTarget(ctx)
 	if err == nil {
 		err = m.pausePools(ctx)
 	}
-	if err != nil {
-		m.v.Refused, m.v.Reason = true, err.Error()
-		return m.v.end(m.c, outcomeRefused)
+	if err == nil {
+		m.move(ctx)
 	}
-	m.move(ctx)
-	return m.finish()
+	return err
 }
 
 // markAnswers is how many answers of Pacemaker markTarget waits for.
@@ -125,8 +132,12 @@ func (m *mover) move(ctx context.Context) {
 	if known := m.recordPrimary(uninterrupted); known && moved && m.v.Cleared && m.v.Primary != m.v.Target {
 		m.v.Outcome = outcomeReturned
 	}
+	if moved {
+		m.awaitCommits(ctx, gap)
+	}
 	stopAsking()
 	m.v.measure(gap.wait(), m.progress)
+	m.v.measureCommits(gap, m.progress)
 	if m.keeper != nil {
 		m.v.Pools = <-m.keeper.resumed // bounded by the timeouts of the pools
 	}
@@ -245,6 +256,16 @@ func (m *mover) awaitQuiet(ctx context.Context) {
 	})
 }
 
+// awaitCommits waits while the new primary answers, and its commits wait for a standby.
+func (m *mover) awaitCommits(ctx context.Context, g *gap) {
+	_, _ = m.await(ctx, m.followerWait, func(context.Context) (missing, fatal error) {
+		if g.commitsWait() {
+			return errNotYet, nil
+		}
+		return nil, nil
+	})
+}
+
 // recordPrimary stores the final primary in the view, and reports whether Pacemaker answered.
 func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 	state, err := m.queryState(ctx)
@@ -254,11 +275,11 @@ func (m *mover) recordPrimary(ctx context.Context) (known bool) {
 	return err == nil
 }
 
-// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong.
+// finish prints the outcome. A constraint or a paused pool that is left behind makes the exit code ExitWrong, as do commits that hang.
 func (m *mover) finish() (ExitCode, error) {
 	code, err := m.v.end(m.c, m.v.Outcome)
 	paused := slices.ContainsFunc(m.v.Pools, func(p pausedPool) bool { return p.Error != "" })
-	if code == ExitWell && (!m.v.Cleared || paused) {
+	if code == ExitWell && (!m.v.Cleared || paused || m.v.commitsWait) {
 		code = ExitWrong
 	}
 	return code, err

@@ -15,21 +15,23 @@ type switchoverView struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
 	switchoverPlan
-	primitive string
-	byAgent   bool    // the target's agent cancelled the switchover
-	DryRun    bool    `json:"dry_run"`
-	Outcome   outcome `json:"outcome"` /* `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`,
+	primitive   string
+	commitsWait bool    // they still wait for a standby
+	byAgent     bool    // the target's agent cancelled the switchover
+	DryRun      bool    `json:"dry_run"`
+	Outcome     outcome `json:"outcome"` /* `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`,
 	`timeout`, `cancelled`, `not followed`, `elsewhere`, `returned` */
-	Reason     string       `json:"reason,omitempty"`
-	NotStarted []string     `json:"not_started,omitempty"` // of the followers
-	Primary    string       `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
-	Seconds    float64      `json:"seconds,omitempty"`     // from the request to the end
-	GapSeconds *float64     `json:"without_primary_seconds"`
-	GapSource  string       `json:"without_primary_measured,omitempty"`
-	Pools      []pausedPool `json:"pools,omitempty"`    // that were paused meanwhile
-	Cleared    bool         `json:"constraint_removed"` // whether the command's own constraint is gone
-	ClearError string       `json:"constraint_error,omitempty"`
-	ToDo       string       `json:"to_do,omitempty"`
+	Reason           string       `json:"reason,omitempty"`
+	NotStarted       []string     `json:"not_started,omitempty"` // of the followers
+	Primary          string       `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
+	Seconds          float64      `json:"seconds,omitempty"`     // from the request to the end
+	GapSeconds       *float64     `json:"without_primary_seconds"`
+	GapSource        string       `json:"without_primary_measured,omitempty"`
+	CommitGapSeconds *float64     `json:"without_commits_seconds"` // until the new primary had its synchronous standbys and its virtual IP; null if not known
+	Pools            []pausedPool `json:"pools,omitempty"`         // that were paused meanwhile
+	Cleared          bool         `json:"constraint_removed"`      // whether the command's own constraint is gone
+	ClearError       string       `json:"constraint_error,omitempty"`
+	ToDo             string       `json:"to_do,omitempty"`
 }
 
 // measure stores the time without a primary: as measured over SQL, or else as Pacemaker showed it.
@@ -46,6 +48,26 @@ func (v *switchoverView) measure(bySQL time.Duration, p progress) {
 	}
 	seconds := gap.Seconds()
 	v.GapSeconds = &seconds
+}
+
+// measureCommits stores the time until a client could commit again, which also takes the virtual IP.
+func (v *switchoverView) measureCommits(g *gap, p progress) {
+	v.commitsWait = g.commitsWait()
+	if v.Outcome != outcomeDone || g.lastOld.IsZero() || g.firstCommit.IsZero() {
+		return
+	}
+	seconds := max(g.firstCommit.Sub(g.lastOld), p.followed.Sub(g.lastOld)).Seconds()
+	v.CommitGapSeconds = &seconds
+}
+
+// gapText writes how long clients had to wait, as far as that is known.
+func gapText(e *console.Ending, withoutCommits, withoutPrimary *float64, source string) {
+	if withoutCommits != nil {
+		e.Line("no commit was possible for at most %.1f s", *withoutCommits)
+	}
+	if withoutPrimary != nil {
+		e.Line("no node was a primary for at most %.1f s (%s)", *withoutPrimary, source)
+	}
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.
@@ -88,6 +110,9 @@ func (v switchoverView) todo() string {
 	case outcomeTimeout, outcomeInterrupted, outcomeFailed, outcomeElsewhere:
 		return "pgsqlms status"
 	}
+	if v.commitsWait {
+		return "pgsqlms status"
+	}
 	return ""
 }
 
@@ -124,8 +149,9 @@ func (v switchoverView) endText(s console.Style) string {
 	default:
 		e.Line("%s after %.1f s; the primary is %s, and Pacemaker may still be at work", v.Reason, v.Seconds, console.OrUnknown(v.Primary, true))
 	}
-	if v.GapSeconds != nil {
-		e.Line("no node was a primary for at most %.1f s (%s)", *v.GapSeconds, v.GapSource)
+	gapText(e, v.CommitGapSeconds, v.GapSeconds, v.GapSource)
+	if v.commitsWait {
+		e.Line("commits still wait for a synchronous standby")
 	}
 	poolsText(e, v.Pools)
 	if v.ClearError != "" && !v.Cleared {

@@ -137,6 +137,19 @@ func CauseText(cause election.Cause, subject, from string) string {
 	return string(cause) // from a newer agent
 }
 
+// Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and stay.
+func (p Promotion) Reason() string {
+	switch {
+	case p.Command != "":
+		return "pgsqlms " + p.Command
+	case p.Cause == election.CauseShutdown:
+		return p.From + " was shut down or rebooted"
+	case p.Cause == election.CauseNoPrimary && p.Replaced != "":
+		return "the primary had been down"
+	}
+	return CauseText(p.Cause, p.Subject, p.From)
+}
+
 // failedText describes a failed action. A reported failure means that the agent found the postmaster killed.
 func failedText(task, node string) string {
 	if task == crm.ReportedTask {

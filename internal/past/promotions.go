@@ -33,6 +33,8 @@ type Promotion struct {
 	From, To string       // the previous primary and the promoted node; empty if unknown
 	Cause    election.Cause
 	Subject  string // what Cause refers to
+	Command  string // of pgsqlms, if one has asked for it
+	Replaced string // the node that began the parent timeline, which From need not be; empty if unknown
 	Lost     election.Loss
 	LostOn   string // the node that came back with the lost WAL
 	Risk     Risk   // why acknowledged commits may be missing, whatever the record says
@@ -144,7 +146,7 @@ func (p *Promotion) take(told election.Promotion) {
 		p.Time, p.AtMost = time.Unix(told.Time, 0), false
 	}
 	if told.Cause != "" {
-		p.Cause, p.Subject = told.Cause, told.Subject
+		p.Cause, p.Subject, p.Command = told.Cause, told.Subject, cmp.Or(told.Command, p.Command)
 	}
 	if told.Lost != (election.Loss{}) {
 		p.Lost = told.Lost
@@ -200,12 +202,9 @@ func (h *history) inOrder() []*Promotion {
 	return all
 }
 
-// fillFrom sets a missing From to the node that began the parent timeline.
+// fillFrom sets Replaced, and a missing From unless there was no primary.
 func fillFrom(all []*Promotion) {
 	for _, p := range all {
-		if p.From != "" || p.Cause == election.CauseNoPrimary {
-			continue
-		}
 		var parents []string
 		for _, other := range all {
 			if other.Timeline == p.Parent.Timeline && other.To != "" && !slices.Contains(parents, other.To) {
@@ -213,7 +212,10 @@ func fillFrom(all []*Promotion) {
 			}
 		}
 		if len(parents) == 1 {
-			p.From = parents[0]
+			p.Replaced = parents[0]
+		}
+		if p.Cause != election.CauseNoPrimary {
+			p.From = cmp.Or(p.From, p.Replaced)
 		}
 	}
 }

@@ -32,9 +32,10 @@ type Step struct {
 	Resource     string
 	Operation    string
 	Code         int
-	Text         string // why it failed
-	Entry        *Entry // the agent's journal entry; nil if only Pacemaker's history has the step
-	FromRecord   bool   // a promotion that is known only from the cluster's record
+	Text         string        // why it failed
+	Entry        *Entry        // the agent's journal entry; nil if only Pacemaker's history has the step
+	Watchdog     time.Duration // of a fencing by the watchdog alone: how long Pacemaker waits for that
+	FromRecord   bool          // a promotion that is known only from the cluster's record
 }
 
 func (s Step) operation(resource, name string) bool {
@@ -159,9 +160,23 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 				step.To = begun
 			}
 		}
-		steps = append(steps, step)
+		steps = append(steps, s.withWatchdog(step))
 	}
 	return steps
+}
+
+// withWatchdog returns a fencing that includes the wait for the watchdog. The notification cannot be relied on for its start, because
+// Pacemaker may send that afterwards.
+func (s Sources) withWatchdog(fencing Step) Step {
+	wait, always := s.CIB.WatchdogWaitFor(fencing.Node)
+	if !always || fencing.Code != 0 {
+		return fencing
+	}
+	fencing.Watchdog = wait
+	if !fencing.Open && fencing.To.Sub(fencing.From) < wait-sameEventWindow {
+		fencing.From, fencing.StartUnknown, fencing.Coarse = fencing.To.Add(-wait), false, true
+	}
+	return fencing
 }
 
 func (s Sources) endOf(f crm.Fencing) time.Time {

@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -189,27 +191,34 @@ func identify(ctx context.Context, c *Conn) (system string, err error) {
 
 // Space is the size and free space of a file system.
 type Space struct {
-	Path        string
-	Free, Total uint64 // bytes; Free is what users other than root can use
+	Path  string `json:"path"`
+	Free  uint64 `json:"free"` // bytes that users other than root can use
+	Total uint64 `json:"total"`
 
-	FreeFiles, Files uint64 // inodes; Files is 0 if the file system allocates them on demand
+	FreeFiles uint64 `json:"freeFiles"` // inodes
+	Files     uint64 `json:"files"`     // 0 if the file system allocates them on demand
+
+	Device uint64 `json:"-"`
 }
 
 // Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
 // an error it returns what it could determine.
 func (i *Instance) Space() (found []Space, err error) {
 	err = i.asUser(func() error {
-		seen := map[syscall.Fsid]bool{}
+		seen := map[uint64]bool{}
 		look := func(path string, again bool) error {
 			var s syscall.Statfs_t
-			if err := syscall.Statfs(path, &s); err != nil {
+			var dir syscall.Stat_t
+			if err := cmp.Or(syscall.Statfs(path, &s), syscall.Stat(path, &dir)); err != nil {
 				return fmt.Errorf("%s: %w", path, err)
 			}
-			if again || !seen[s.Fsid] {
+			if again || !seen[dir.Dev] {
 				block := uint64(max(s.Bsize, 0))
-				found = append(found, Space{Path: path, Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree, Files: s.Files})
+				found = append(found, Space{
+					Path: safefile.Resolve(path), Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree, Files: s.Files, Device: dir.Dev,
+				})
 			}
-			seen[s.Fsid] = true
+			seen[dir.Dev] = true
 			return nil
 		}
 		for _, name := range []string{"", "pg_wal"} {

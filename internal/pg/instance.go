@@ -75,3 +75,10 @@ func (i *Instance) WithDataDir(dir string) *Instance {
 	c.DataDir = dir
 	return New(c)
 }
+
+// InDatabase returns the same instance, whose connections go to another database; to the usual one if the name is empty.
+func (i *Instance) InDatabase(name string) *Instance {
+	c := i.Config()
+	c.Database = name
+	return New(c)
+}

@@ -26,6 +26,8 @@ const (
 	codeUndefinedObject    = "42704"
 	codeUndefinedFile      = "58P01"
 	codeNoDatabase         = "3D000"
+	codeInvalidValue       = "22023"
+	codeInvalidPassword    = "28P01"
 	classAuthorization     = "28"
 )
 
@@ -115,6 +117,15 @@ func IsAuth(err error) bool { return strings.HasPrefix(sqlState(err), classAutho
 // IsNoPrivilege reports whether the server has let the role in, and it lacks a right.
 func IsNoPrivilege(err error) bool { return sqlState(err) == codeNoPrivilege }
 
+// IsInvalidValue reports whether the server has rejected the value of a setting.
+func IsInvalidValue(err error) bool { return sqlState(err) == codeInvalidValue }
+
+// IsUnknownHost reports whether a host name could not be resolved.
+func IsUnknownHost(err error) bool {
+	var lookup *net.DNSError
+	return errors.As(err, &lookup)
+}
+
 // IsRefused reports whether nobody listens: the connection was refused, or there is no such socket.
 func IsRefused(err error) bool {
 	return errors.Is(err, syscall.ECONNREFUSED) || errors.Is(err, syscall.ENOENT) || errors.Is(err, syscall.ENOTDIR) || errors.Is(err, errNoResponse)
@@ -134,11 +145,10 @@ var notReached = []error{
 // temporarily. With several servers, one such error is enough.
 func IsTransient(err error) bool {
 	var server *pgconn.PgError
-	var lookup *net.DNSError
 	switch {
 	case err == nil:
 		return false
-	case IsTimeout(err), IsRefused(err), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), errors.As(err, &lookup),
+	case IsTimeout(err), IsRefused(err), errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF), IsUnknownHost(err),
 		slices.ContainsFunc(notReached, func(one error) bool { return errors.Is(err, one) }):
 		return true
 	case errors.As(err, &server) && len(server.Code) > 2 && slices.Contains(transientClasses, server.Code[:2]):

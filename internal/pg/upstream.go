@@ -85,6 +85,10 @@ func WasTooSlow(ctx context.Context, u Upstream, err error) bool {
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
 
+// RefusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign of a primary: a
+// standby that has kept the virtual IP is refused by its own pg_hba.conf.
+func (u Upstream) RefusedConnection() bool { return u.Refusal != "" && u.Timeline == 0 && !u.Foreign }
+
 // IsNewPrimaryFor reports whether the server is on a later timeline than a standby on timeline t, and has diverged from that standby,
 // or would let it stream but for its slot.
 func (u Upstream) IsNewPrimaryFor(t wal.Timeline) bool {

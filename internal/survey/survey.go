@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
@@ -78,6 +79,9 @@ type Survey struct {
 
 	Diverged    map[string]past.Divergence // by node, as each publishes it, even after a rejoin; nil if not queried
 	DivergedErr error
+
+	Statuses  probe.Result[map[string]nodereport.Status] // by node; see StatusOf
+	Readiness Readiness
 
 	Votes probe.Result[map[string]string] // the ballots of the online nodes
 
@@ -151,6 +155,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	var asked sync.WaitGroup
 	if f.StateErr == nil {
 		asked.Go(func() { f.ArchiveGaps = probe.Of(s.privateAttribute(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
+		s.askAgents(ctx, &f, &asked)
 	}
 	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {
 		asked.Go(func() { f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name) })
@@ -174,7 +179,9 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	}
 	f.askOtherNodes(ctx)
 	f.Resolve(ctx, LookWait, f.senders()...)
+	f.askReadiness(ctx)
 	asked.Wait()
+	f.askNeeds(ctx)
 	f.Site = MostTelling(f.identified(site))
 	return f, nil
 }
@@ -310,6 +317,9 @@ func (s *Survey) askLocal(ctx context.Context) {
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askOtherNodes(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.conninfo)
+	if pg.IsTimeout(err) { // of this node, which must not be taken for one of the others
+		err = errors.New(err.Error())
+	}
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	var asked sync.WaitGroup

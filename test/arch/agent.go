@@ -15,7 +15,7 @@ var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
 	{"action", "config"},
 	{"state", "journal", "peers", "validate"},
-	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim", "leftover", "server/replay", "stops"},
+	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim", "leftover", "server/replay", "stops", "selftest"},
 	{"server"},
 	{"score", "judge", "promotion", "restart", "demoted"},
 	{"cause", "archive", "consumers", "slots", "outsider"},
@@ -35,7 +35,7 @@ var belowAgent = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 	"internal/failpoint", "internal/past", "internal/parameters", "internal/recordfile", "internal/background", "internal/pg/volumes",
 	"internal/pg/logical", "internal/pg/settings", "internal/pg/restored", "internal/pg/route", "internal/topology", "internal/pg/walcopy",
-	"internal/pg/unlogged", "internal/pg/rejoin",
+	"internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness", "internal/nodereport",
 }
 
 // mayImportInAgent returns what a package of the agent may import, and whether it has a floor.

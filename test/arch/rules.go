@@ -24,7 +24,7 @@ var mayImport = map[string][]string{
 		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
 		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
 		"internal/operator/repair", "internal/background", "internal/setup", "internal/topology",
-		"internal/pg/rejoin", "internal/pg/settings",
+		"internal/pg/rejoin", "internal/pg/settings", "internal/nodereport",
 	},
 	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "internal/wal", "metadata"},
 	"internal/health": {
@@ -37,14 +37,19 @@ var mayImport = map[string][]string{
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "metadata",
 	},
 	"internal/diagnosis": {
+		"internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
 		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
+		"internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
 		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
 	},
+
+	"internal/nodereport":   {"internal/crm", "internal/pg", "internal/pg/readiness"},
+	"internal/pg/readiness": {"internal/pg"},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
 

@@ -106,7 +106,7 @@ func TestExplainFailover(t *testing.T) {
 		assert.Empty(t, s.Primary)
 		assert.Contains(t, s.Verdict, "no node is promoted, because of "+old+": the node is lost and not fenced yet")
 		require.NotEmpty(t, s.Because)
-		assert.Contains(t, s.Because[0].ToDo, "stonith_admin --confirm "+old)
+		assert.Contains(t, s.Because[0].ToDo, "pcs stonith confirm "+old)
 		require.NotEmpty(t, s.Changes)
 		assert.Empty(t, s.Changes[0].To, "it goes on")
 		assert.True(t, s.Changes[0].did(old+" is lost"))

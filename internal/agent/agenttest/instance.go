@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
 )
@@ -43,4 +44,8 @@ func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, err
 
 func (f *FakeInstance) IsPrimaryAt(_ context.Context, c pg.Conninfo, _ string) bool {
 	return c.Host() == f.PrimaryOn
+}
+
+func (f *FakeInstance) SelfTest(context.Context, []string) (readiness.SelfTest, error) {
+	return readiness.SelfTest{}, nil
 }

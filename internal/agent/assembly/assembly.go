@@ -27,6 +27,7 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/selftest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/site"
 	"pgsqlms/internal/agent/slots"
@@ -105,6 +106,7 @@ type Parts struct {
 	Site       *site.Follower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
+	SelfTest   *selftest.Tester
 	Leftovers  *leftover.Finder
 }
 
@@ -124,6 +126,7 @@ func (a *Parts) Wire() {
 	a.Nodes = nodes.New(a.Req, a.CRM, a.Host, state.Field(all, nodesPart))
 	a.Delay = delay.New(a.Req, a.Log, a.CRM, state.Field(all, delayPart))
 	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
+	a.SelfTest = selftest.New(a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, selftestPart))
 	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
 	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
 	a.Site = site.New(a.Conf.RemotePrimary, a.Log, a.DB)

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
+	"pgsqlms/internal/agent/selftest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/slots"
@@ -60,6 +61,7 @@ type ActionState struct {
 	DelayState
 	DemotedState
 	LeftoverState
+	SelftestState
 }
 
 // The parts of the state file. The aliases give the embedded fields their names.
@@ -90,6 +92,7 @@ type (
 	DelayState      = delay.State
 	DemotedState    = demoted.State
 	LeftoverState   = leftover.State
+	SelftestState   = selftest.State
 )
 
 // The selectors of those parts, for state.Field.
@@ -119,6 +122,7 @@ func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
 func delayPart(m *ActionState) *delay.State           { return &m.DelayState }
 func demotedPart(m *ActionState) *demoted.State       { return &m.DemotedState }
 func leftoverPart(m *ActionState) *leftover.State     { return &m.LeftoverState }
+func selftestPart(m *ActionState) *selftest.State     { return &m.SelftestState }
 func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
@@ -135,6 +139,7 @@ func (m ActionState) keptByStart() ActionState {
 		ConfigureState:  m.ConfigureState,
 		NodesState:      m.NodesState,
 		DelayState:      m.DelayState,
+		SelftestState:   m.SelftestState,
 	}
 }
 

@@ -130,7 +130,10 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 	lost := cause.Finding{From: "a", FoundAt: time.Now(), Cause: election.CauseFenced}
 	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}))
-	assert.Equal(t, "c", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}))
+	assert.Equal(t, "a", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, &election.Record{Node: "a"}), "c was refused")
+	begunByC := &election.Record{Node: "a", Next: []election.Attempt{{Rule: election.Rule{Primary: "c"}}}}
+	assert.Equal(t, "c", a.Cause.OldPrimary(election.Transition{OldPrimary: "c"}, begunByC))
+	assert.Equal(t, "b", a.Cause.OldPrimary(election.Transition{OldPrimary: "b"}, &election.Record{Node: "a"}))
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), "there was another primary since")
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, nil))
 	lost.Cause = election.CauseShutdown
@@ -164,6 +167,7 @@ func TestCauseOfASecondCandidate(t *testing.T) {
 		"fenced":                    {"b", crm.State{Nodes: []crm.Node{{Name: "a", Unclean: true}}}, "a was fenced"},
 		"failed":                    {"b", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
 		"failed recovery":           {"a", crm.State{Nodes: online, Failures: failure}, "monitor of a failed"},
+		"reboot":                    {"b", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Shutdown: true}}}, "a was shut down"},
 		"all nodes in standby mode": {"", crm.State{Nodes: []crm.Node{{Name: "a", Online: true, Standby: true}}}, "there was no primary"},
 	} {
 		a := agenttest.On(t, &agenttest.FakeCluster{ClusterState: c.state}, beforeDemote("c", c.first))

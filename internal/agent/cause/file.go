@@ -13,6 +13,9 @@ type finding struct {
 	FoundAt time.Time      `json:"asked,omitzero"`
 	Cause   election.Cause `json:"cause,omitempty"`
 	Subject string         `json:"subject,omitempty"`
+	Command string         `json:"command,omitempty"`
+
+	HasSuccessor bool `json:"hasSuccessor,omitempty"` // the transition was to promote a node
 }
 
 // file returns the file that holds the last finding.

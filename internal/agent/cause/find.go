@@ -42,7 +42,7 @@ func (f *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	var writeErr error
 	_ = parallel.Beside(
 		func() {
-			if needsCause(n, f.req.Node()) {
+			if needsCause(n, f.req.Node()) && !f.demotesRefusedCandidate(ctx) {
 				writeErr = f.file().Replace(f.causeOf(ctx, f.req.Transition()))
 			}
 		},
@@ -62,10 +62,11 @@ func (f *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 // whichever node the transition names: no other node reads the answer.
 func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
 	tenure := past.Tenure{From: t.OldPrimary, To: f.req.Node()}
-	found := finding{From: t.OldPrimary, FoundAt: f.host.Now()}
+	found := finding{From: t.OldPrimary, FoundAt: f.host.Now(), HasSuccessor: len(f.req.Notify.Promote) > 0}
 	if t.Kind == election.Switchover {
 		if cib, err := f.crm.CIB(ctx); err == nil {
 			found.Cause, found.Subject = tenure.MoveCause(cib, f.req.Instance)
+			found.Command = cib.CommandOf(found.Subject)
 		}
 	}
 	if found.Cause != "" {
@@ -77,7 +78,7 @@ func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
 			state.Fencings = nil // the node has rejoined since it was last fenced
 		}
 		if len(state.Fencings)+len(state.Failures) > 0 {
-			tenure.Since = f.tenureBegan(ctx)
+			tenure.Since = past.TenureBegan(f.record(ctx))
 		}
 		found.Cause, found.Subject = tenure.EndCause(state, f.req.Instance)
 	}
@@ -91,9 +92,15 @@ func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
 	return found
 }
 
-// tenureBegan returns when the current primary was promoted, or zero if the record does not say.
-func (f *Finder) tenureBegan(ctx context.Context) time.Time {
+// demotesRefusedCandidate reports whether the saved finding still holds. Pacemaker also demotes a node whose promotion has failed.
+func (f *Finder) demotesRefusedCandidate(ctx context.Context) bool {
+	found, demoted := f.readFinding(), f.req.Transition().OldPrimary
+	return found.From != "" && found.From != demoted && f.stillHolds(found, f.record(ctx), demoted)
+}
+
+// record returns the promotion record, which is empty if it cannot be read.
+func (f *Finder) record(ctx context.Context) *election.Record {
 	text, _, _ := f.crm.Property(ctx, f.req.Instance)
 	record, _ := election.ParseRecord(text)
-	return past.TenureBegan(&record)
+	return &record
 }

@@ -13,20 +13,26 @@ import (
 // and the cause is looked for again.
 const maxAge = 15 * time.Minute
 
-// lasting are the causes that still explain a promotion in a later transition. A shutdown, a stop and standby mode do not: they
-// may have hit all instances, and the next promotion is then the cluster's start.
+// lasting are the causes that still explain a promotion in a later transition. A shutdown, a stop and standby mode do only
+// if there was a successor. Otherwise they may have hit all instances, and the next promotion is then the cluster's start.
 var lasting = []election.Cause{election.CauseFenced, election.CauseFailed, election.CauseMoved, election.CauseSwitched}
 
 // OldPrimary returns the primary that a promotion replaces. The transition does not name it if Pacemaker has begun a new one since
 // the demotion: the first candidate yielded, fencing succeeded only at a later attempt, or an action failed. The saved finding
 // still has it.
 func (f *Finder) OldPrimary(t election.Transition, record *election.Record) string {
-	found := f.readFinding()
-	recent := system.Within(f.host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
-	if t.OldPrimary == "" && record != nil && found.From == record.Node && slices.Contains(lasting, found.Cause) && recent {
+	// That a primary is promoted again is never inferred or hidden, because it keeps diverged nodes from being repaired.
+	if found, self := f.readFinding(), f.req.Node(); found.From != self && t.OldPrimary != self && f.stillHolds(found, record, t.OldPrimary) {
 		return found.From
 	}
 	return t.OldPrimary
+}
+
+// stillHolds reports whether a finding is about the last primary. demoted is the node that Pacemaker takes for that, if any.
+func (f *Finder) stillHolds(found finding, record *election.Record, demoted string) bool {
+	recent := system.Within(f.host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
+	return recent && record != nil && found.From == record.Node && !slices.Contains(record.Successors(), demoted) &&
+		(found.HasSuccessor || slices.Contains(lasting, found.Cause))
 }
 
 // AddTo adds the cause and the time of the last promotion to the new primary's record.
@@ -44,4 +50,5 @@ func (f *Finder) AddTo(r *election.Record, promoted time.Time) {
 		found = finding{}
 	}
 	r.SetCause(found.Cause, found.Subject, promoted.Unix())
+	r.Past[0].Command = found.Command
 }

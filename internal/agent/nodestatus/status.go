@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
 )
 
 // rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
@@ -16,7 +17,23 @@ const rewriteInterval = time.Minute
 
 // Notice describes what is wrong with this node's instance. Subject stays the same while only numbers in Text change. It defaults
 // to Text.
-type Notice struct{ Subject, Text string }
+type Notice struct {
+	Subject, Text string
+
+	// As in nodereport.Status.
+	Code    nodereport.Code
+	Message string
+	Nodes   []string
+}
+
+// OfElection returns the notice of an election that has no winner.
+func OfElection(subject, text string, awaits []election.Wait) Notice {
+	n := Notice{Subject: subject, Text: text, Nodes: election.AwaitedNodes(awaits)}
+	if len(n.Nodes) > 0 {
+		n.Code = nodereport.AwaitsVotes
+	}
+	return n
+}
 
 // SubjectReplay is the subject of the notice that PostgreSQL replays its local WAL.
 const SubjectReplay = "replay"
@@ -41,7 +58,7 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	defer cancel()
 	self, err := r.req.NodeName(ctx)
 	if err == nil {
-		err = r.crm.SetStatus(ctx, self, r.req.Instance, text)
+		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.crm, self, r.req.Instance)
 	}
 	if err != nil {
 		r.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
@@ -73,7 +90,7 @@ func (r *Reporter) ShowAtOnce(ctx context.Context, text string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := r.crm.SetStatus(ctx, r.req.Node(), r.req.Instance, text); err != nil {
+	if err := (nodereport.Status{Text: text}).Publish(ctx, r.crm, r.req.Node(), r.req.Instance); err != nil {
 		r.log.Infof("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}

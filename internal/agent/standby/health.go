@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -142,19 +143,13 @@ func Step(s State, o Observation) (State, Decision) {
 		return stepElection(s, o)
 	case PrimaryAsked:
 		up := o.Answer.Upstream
-		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil || refusedConnection(up), s.PrimaryUnreachableCount)
+		s.PrimaryUnreachableCount = timing.CountIf(o.Answer.Err != nil || up.RefusedConnection(), s.PrimaryUnreachableCount)
 		s.PrimaryAcceptsCount = timing.CountIf(o.Answer.Err == nil && up.LetsStream() && !up.Delayed, s.PrimaryAcceptsCount)
 		return s, Decision{Action: Remedy, Remedies: s.remedies(o.Answer, o.Interval)}
 	case RestartRequested:
 		s.RestartWanted = o.Answer.Upstream.Timeline
 	}
 	return s, Decision{}
-}
-
-// refusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign of a primary: a
-// standby that has kept the virtual IP is refused by its own pg_hba.conf.
-func refusedConnection(up pg.Upstream) bool {
-	return up.Refusal != "" && up.Timeline == 0 && !up.Foreign
 }
 
 // stepDoesNotStream lets the first monitor pass: the standby may have just been started, or have just lost its primary.
@@ -277,15 +272,14 @@ func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 	return r
 }
 
-// notice returns why the standby does not stream, once that has lasted. A mistake in primary_conninfo is shown at once, because it
-// does not pass by itself. The primary reads these texts with election.ShowsNoStreaming.
+// notice returns why the standby does not stream, once that has lasted. The primary reads these texts with election.ShowsNoStreaming.
 func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.Notice) {
 	switch up := a.Upstream; {
-	case a.Err != nil && s.NotStreamingCount >= unreachable.MonitorsAt(interval), pg.IsConninfoRefused(a.Err):
-		why.Text = "does not stream: " + a.Err.Error()
+	case a.Err != nil && s.hasLasted(a.Err, interval):
+		why = notStreaming(a, a.Err.Error())
 	case a.Err != nil || !hasSettled(s.NotStreamingCount, interval):
 	case up.Refusal != "":
-		why = nodestatus.Notice{Subject: string(up.Cause), Text: "does not stream: " + up.Refusal}
+		why = notStreaming(a, up.Refusal)
 	case up.Divergence != nil && up.Divergence.Unread:
 		why.Text = "does not stream: its last WAL was not read in time, and may not be the primary's; run pgsqlms rejoin here"
 	case up.Delayed: // by design
@@ -296,6 +290,24 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 		why.Text = "does not stream, though the primary would let it"
 	}
 	return why
+}
+
+// hasLasted reports whether it is time to show why the primary could not be asked. A mistake in primary_conninfo does not pass by
+// itself, and a failover does not explain an unknown name.
+func (s State) hasLasted(err error, interval time.Duration) bool {
+	return pg.IsConninfoRefused(err) || pg.IsUnknownHost(err) && hasSettled(s.NotStreamingCount, interval) ||
+		s.NotStreamingCount >= unreachable.MonitorsAt(interval)
+}
+
+// notStreaming returns the notice for a message of the primary or the operating system. A resolver's names a new port each time.
+func notStreaming(a diverge.Answer, message string) nodestatus.Notice {
+	n := nodestatus.Notice{
+		Subject: string(a.Upstream.Cause), Text: "does not stream: " + message, Code: nodereport.CodeOfAnswer(a.Upstream, a.Err), Message: message,
+	}
+	if n.Code == nodereport.UnknownHost {
+		n.Subject = string(n.Code)
+	}
+	return n
 }
 
 // hasSettled reports whether so many consecutive monitors span timing.Settled.

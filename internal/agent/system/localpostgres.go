@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/volumes"
@@ -65,6 +66,10 @@ func (l localPostgres) ConfiguredSlots(ctx context.Context) (logical.State, erro
 
 func (l localPostgres) PrimarySlots(ctx context.Context) (logical.State, error) {
 	return logical.ReadPrimary(ctx, l.Instance)
+}
+
+func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
+	return command.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) { return readiness.Test(ctx, l.Instance, nodes) })
 }
 
 func (l localPostgres) HasWayBack() bool { return rejoin.Of(l.Instance).HasWayBack() }

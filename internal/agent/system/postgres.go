@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
@@ -36,6 +37,9 @@ type Postgres interface {
 	NextSizes(ctx context.Context) (map[string]int, error)
 	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
 	Report(ctx context.Context) (pg.Report, error)
+
+	// SelfTest is readiness.Test. It, too, returns soon after ctx has ended.
+	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
 }
 
 // Installation reads PostgreSQL's programs and configuration.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
@@ -101,7 +102,7 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 
 // suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
 func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
-	v.status.ShowText(ctx, o.String())
+	v.status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
 	err := v.scores.Suspend(ctx, v.req.CachedNodeName())
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -60,7 +61,7 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 		return v.stepBack(ctx, self, election.CatchUpFailed(cmp.Or(failure, err).Error()))
 	}
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
-		v.status.ShowText(ctx, o.String())
+		v.status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
 		return errors.Join(v.scores.Suspend(ctx, self), v.scores.AwaitSuspended(ctx, self))
 	}
 	if o.Winner == "" || o.Winner == self {

@@ -57,9 +57,7 @@ func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
 		return List{}, err
 	}
 	connect := func(name string) (*pg.Conn, error) {
-		c := i.Config()
-		c.Database = name
-		return pg.New(c).Connect(ctx)
+		return i.InDatabase(name).Connect(ctx)
 	}
 	return list(ctx, connect, func(oid, _ string, _ bool) bool {
 		return slices.ContainsFunc(found, func(d database) bool { return d.oid() == oid })
@@ -69,9 +67,7 @@ func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
 // ListAt lists the relations of another server, in each database but the closed template0.
 func ListAt(ctx context.Context, i *pg.Instance, at pg.Conninfo) (List, error) {
 	connect := func(name string) (*pg.Conn, error) {
-		c := i.Config()
-		c.Database = name
-		return pg.New(c).ConnectRemote(ctx, at)
+		return i.InDatabase(name).ConnectRemote(ctx, at)
 	}
 	return list(ctx, connect, func(_, name string, open bool) bool { return open || name != "template0" })
 }

@@ -10,9 +10,6 @@ import (
 
 // The methods of tools that run attrd_updater.
 
-// maxStatus is where crm.Cluster.SetStatus cuts a text.
-const maxStatus = 240
-
 // attrd connects to the local attrd. One that hangs does not accept the connection, so a request that is given up has no effect.
 func (t tools) attrd(ctx context.Context, method, detail string) (*attrd, error) {
 	const tool = "attrd_updater"
@@ -94,7 +91,7 @@ func (t tools) UnmarkTarget(ctx context.Context, node, resource string) error {
 }
 
 func (t tools) SetStatus(ctx context.Context, node, resource, text string) error {
-	return t.update(ctx, "SetStatus", node, update{name: crm.StatusAttribute(resource), text: text[:min(len(text), maxStatus)]})
+	return t.update(ctx, "SetStatus", node, update{name: crm.StatusAttribute(resource), text: crm.ShownStatus(text)})
 }
 
 func (t tools) RefreshAttributes(ctx context.Context) error {

@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
 	pgsettings "pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
@@ -107,6 +108,18 @@ func (i *instance) NextSizes(ctx context.Context) (map[string]int, error) {
 		return sizes(next), nil
 	}
 	return nil, nil
+}
+
+// SelfTest finds nothing wrong, but takes as long as the real one if a node is out of reach.
+func (i *instance) SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
+	_, err := i.connect(ctx, "SelfTest")
+	if err != nil {
+		return readiness.SelfTest{}, err
+	}
+	if n := slices.IndexFunc(nodes, func(node string) bool { return i.node.reach(node) == nil }); n >= 0 {
+		_, err = i.dial(ctx, "SelfTest", nodes[n])
+	}
+	return readiness.SelfTest{Libraries: []string{"plpgsql"}}, err
 }
 
 // Report has only what the agent reads of it.

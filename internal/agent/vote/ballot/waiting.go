@@ -19,7 +19,7 @@ type configuration interface {
 // WaitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
 // names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
 func WaitingNotice(ctx context.Context, cluster configuration, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
-	usual := nodestatus.Notice{Subject: n.Subject(), Text: n.Reason}
+	usual := nodestatus.OfElection(n.Subject(), n.Reason, n.Awaits)
 	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(slices.Concat(vacancy.Members, vacancy.Setup.Outsiders))) == 0 {
 		return usual
 	}

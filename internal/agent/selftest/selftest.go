@@ -1,0 +1,110 @@
+// Package selftest publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and whether it could
+// log in at the other nodes. No decision of an agent depends on it, and no failure here fails an action.
+package selftest
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/readiness"
+)
+
+// Cluster is what this package needs of Pacemaker, out of system.Cluster.
+type Cluster interface {
+	SetPrivate(ctx context.Context, node, name, value string) error
+}
+
+// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
+type Postgres interface {
+	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
+}
+
+// State is this package's part of the state file. It survives a change of role, which a test would only delay.
+type State struct {
+	SelfTestedAt     time.Time `json:"selfTested,omitzero"`
+	SelfTestChecksum uint32    `json:"selfTest,omitempty"` // of the published value
+}
+
+// Tester runs the test, and publishes its result.
+type Tester struct {
+	req   *action.Request
+	log   *ocf.Logger
+	crm   Cluster
+	db    Postgres
+	clock system.Clock
+	state state.Section[State]
+}
+
+// New returns the Tester of one action.
+func New(req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, clock system.Clock, state state.Section[State]) *Tester {
+	return &Tester{req: req, log: log, crm: crm, db: db, clock: clock, state: state}
+}
+
+const (
+	// interval is the time between two tests. Each costs two local connections, and one to each other node.
+	interval = 10 * time.Second
+	// timeout bounds a test, which uses it up if a node is down. No notification begins on this node meanwhile.
+	timeout = 700 * time.Millisecond
+)
+
+// Monitor runs the test if it is due, with a login at each of the nodes. It starts no process unless the result has changed.
+func (t *Tester) Monitor(ctx context.Context, nodes []string) {
+	if !t.req.Recurring() || t.req.Node() == "" || system.Within(t.clock, t.state.Get().SelfTestedAt, interval) {
+		return
+	}
+	t.state.Update(func(st *State) { st.SelfTestedAt = t.clock.Now() })
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	if found := t.run(ctx, nodes); found.Libraries != nil || found.LowSpace != nil { // otherwise nothing has answered in time
+		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
+	}
+}
+
+// AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor follows.
+func (t *Tester) AfterFailure(ctx context.Context, why error) {
+	if why == nil || t.req.Node() == "" {
+		return
+	}
+	ctx, cancel := t.req.FinalContext(ctx)
+	defer cancel()
+	failure := nodereport.Failure{Text: why.Error()}
+	if refusal, is := errors.AsType[*ocf.Error](why); is {
+		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
+	}
+	t.Republish()
+	t.publish(ctx, nodereport.SelfTest{SelfTest: t.run(ctx, nil), Failure: failure})
+}
+
+// Republish makes the next monitor run the test and publish it.
+func (t *Tester) Republish() { t.state.Update(func(st *State) { *st = State{} }) }
+
+func (t *Tester) run(ctx context.Context, nodes []string) readiness.SelfTest {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	found, err := t.db.SelfTest(ctx, nodes)
+	if err != nil {
+		t.log.Debugf("the self-test is incomplete: %v", err)
+	}
+	return found
+}
+
+func (t *Tester) publish(ctx context.Context, found nodereport.SelfTest) {
+	value := found.String()
+	checksum := crc32.ChecksumIEEE([]byte(value))
+	if checksum == t.state.Get().SelfTestChecksum {
+		return
+	}
+	if err := t.crm.SetPrivate(ctx, t.req.Node(), nodereport.SelfTestAttribute(t.req.Instance), value); err != nil {
+		t.log.Debugf("the result of the self-test is not published: %v", err)
+		checksum = 0 // it may have been
+	}
+	t.state.Update(func(st *State) { st.SelfTestChecksum = checksum })
+}

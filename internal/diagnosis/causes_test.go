@@ -1,0 +1,119 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/probe"
+)
+
+// reports has the agent on n3 publish a status with its values.
+func (f *cluster) reports(s nodereport.Status) {
+	f.tells(crm.ShownStatus(s.Text))
+	f.Statuses = probe.Answered(map[string]nodereport.Status{"n3": s})
+}
+
+func (f *cluster) failedToStart(whole nodereport.Failure) {
+	f.stopped()
+	reason := whole.Text + ocf.HelpMark + whole.ToDo
+	f.State.Failures = []crm.Failure{{Operation: "pgsqld_start_0", Task: "start", Node: "n3", Reason: reason[:min(len(reason), crm.MaxExitReason)]}}
+	f.tested("n3", func(t *nodereport.SelfTest) { t.Failure = whole })
+}
+
+func TestOneCauseIsToldOnce(t *testing.T) {
+	long := strings.Repeat("word ", 60) + "the end"
+	for name, c := range map[string]struct {
+		change      func(*cluster)
+		found, todo string
+	}{
+		"a lost primary": {func(f *cluster) {
+			f.member("n1", func(n *crm.Node) { n.Online, n.Unclean = false, true })
+			f.State.Fencings = []crm.Fencing{{Target: "n1", Action: "reboot", Status: "pending"}}
+			delete(f.Others, "n1")
+			f.instance("fencing", "", func(i *crm.Instance) { i.Role, i.Pending = crm.RoleStopped, crm.Starting })
+		}, "the node is lost", "pcs stonith history show n1"},
+		"an election that waits for a node in standby mode": {func(f *cluster) {
+			f.demoted()
+			f.member("n1", func(n *crm.Node) { n.Standby = true })
+			f.member("n2", func(n *crm.Node) { n.Standby = true })
+			f.reports(nodereport.Status{Text: "waits for n2; " + long, Code: nodereport.AwaitsVotes, Nodes: []string{"n2"}})
+		}, "the end", "pcs node unstandby n2"},
+		"the same by an older agent": {func(f *cluster) {
+			f.demoted()
+			f.member("n1", func(n *crm.Node) { n.Standby = true })
+			f.tells(("waits for n1; " + long)[:crm.MaxStatus])
+		}, "word ...", "pcs node unstandby n1"},
+		"a lost slot": {func(f *cluster) {
+			f.idle()
+			f.reports(nodereport.Status{Text: "does not stream: " + long, Code: nodereport.WALRemoved, Message: long})
+		}, "the primary has removed WAL", "pgsqlms rejoin, on n3"},
+		"the code of a newer agent": {func(f *cluster) {
+			f.idle()
+			f.reports(nodereport.Status{Text: long + ocf.HelpMark + "this", Code: "new"})
+		}, "the end", "this"},
+		"a failed start": {func(f *cluster) { f.failedToStart(nodereport.Failure{Text: long, ToDo: "this"}) }, "the end", "this; then crm_resource --cleanup"},
+		"a failed start on a full disk": {func(f *cluster) {
+			f.failedToStart(nodereport.Failure{Text: "it has exited"})
+			f.hasFree("n3", 0)
+		}, "a volume is full", "df /srv/tables"},
+		"a new password": {func(f *cluster) {
+			f.refused("n1", "n2", pg.LoginPassword)
+			f.refused("n3", "n1", pg.LoginPassword)
+		}, "n1, n3 could not log in", "--password-file"},
+	} {
+		f := healthy(t)
+		c.change(f)
+		problems := slices.DeleteFunc(Of(f.Survey).Causes(), func(c Cause) bool { return c.Level != LevelError })
+		if assert.Len(t, problems, 1, name) {
+			assert.Contains(t, problems[0].Found, c.found, name)
+			assert.Contains(t, problems[0].ToDo, c.todo, name)
+		}
+	}
+}
+
+func TestAnUnexplainedFailureStaysAProblem(t *testing.T) {
+	f := healthy(t)
+	f.failedToStart(nodereport.Failure{Text: "it has exited"})
+	f.State.Failures = append(f.State.Failures, crm.Failure{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "n1"})
+	assert.True(t, slices.ContainsFunc(Of(f.Survey).Causes(), func(c Cause) bool { return c.Code == FailedActions }))
+}
+
+// A link between two findings of one condition orders them by their nodes.
+func TestLinksNameConditionsAndFormNoCycle(t *testing.T) {
+	known, blockers := []Code{inodes}, []Code(nil)
+	for _, c := range slices.Concat(groups()...) {
+		if known = append(known, c.Code); c.Blocks&BlocksFailover != 0 {
+			blockers = append(blockers, c.Code)
+		}
+	}
+	causes := map[Code][]Code{}
+	for _, l := range links {
+		require.Subset(t, known, slices.Concat(l.results, l.causes))
+		if l.causes == nil {
+			l.causes = blockers
+		}
+		for _, result := range l.results {
+			if !slices.Equal(l.results, l.causes) {
+				causes[result] = append(causes[result], l.causes...)
+			}
+		}
+	}
+	var follow func(path ...Code)
+	follow = func(path ...Code) {
+		for _, cause := range causes[path[len(path)-1]] {
+			require.NotContains(t, path, cause)
+			follow(append(slices.Clone(path), cause)...)
+		}
+	}
+	for result := range causes {
+		follow(result)
+	}
+}

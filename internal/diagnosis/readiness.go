@@ -1,0 +1,179 @@
+package diagnosis
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
+)
+
+const (
+	loginRefused Code = "login-refused"
+
+	readinessCheck = "next primary"
+)
+
+// readinessConditions concern what shows only after the next promotion or restart, because a standby that streams needs none of it.
+var readinessConditions = []Condition{
+	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, Find: (*Diagnosis).refusedLogins},
+	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLocales},
+	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLibraries},
+	{Code: "nodes-differ-in-sort-order", Check: nodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: warnsSwitchover,
+		Find: func(d *Diagnosis) []Case {
+			return append(d.sortOrders(readiness.Libc, "the C library"), d.sortOrders(readiness.ICU, "ICU")...)
+		}},
+	{Code: "not-self-tested", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: warnsSwitchover,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			_, err := d.Readiness.Published.Get()
+			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
+			return reportIf(err == nil && !tested && v.serves(), "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
+				"a report", "pgsqlms check, on "+v.Name)
+		}},
+	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksService,
+		Find: func(d *Diagnosis) []Case {
+			return slices.Concat(
+				unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(), lookAtAttributes),
+				unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger),
+				unanswered("whether the databases use a library or a collation in which the nodes differ", d.Readiness.Needs.Failure(), askLonger))
+		}},
+	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			return unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
+		}},
+}
+
+const askLonger = "run the command again, with a longer --query-timeout"
+
+// serves reports whether the node runs the primary, or a standby that streams.
+func (v *Node) serves() bool {
+	return v.present && (v.State == StateRunning || v.State == StateStreaming || v.State == StateCatchingUp)
+}
+
+// refusedLogin is a refusal, with the nodes that get it.
+type refusedLogin struct {
+	pg.LoginRefusal
+	at   string // the node that refuses; empty for all
+	from []string
+}
+
+// refusedLogins reports the nodes that could not log in as a standby again. One that does not stream now is reported as that.
+func (d *Diagnosis) refusedLogins() (found []Case) {
+	for _, r := range d.groupedRefusals() {
+		where := "there as a standby"
+		if r.at == "" {
+			where = "as a standby after a switchover, a failover or a restart"
+		}
+		one := report(strings.Join(r.from, ", ")+" could not log in "+where+": "+r.Message, "a login at each node that may be the primary", d.loginToDo(r))[0]
+		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
+			one.Blocks = BlocksSwitchover
+		}
+		found = append(found, one)
+	}
+	return found
+}
+
+// groupedRefusals returns the refusals, one for each cause and node that refuses.
+func (d *Diagnosis) groupedRefusals() (all []refusedLogin) {
+	for _, from := range d.Nodes {
+		for _, at := range d.Nodes {
+			r := refusedLogin{LoginRefusal: d.refusalOf(&from, &at), from: []string{from.Name}}
+			if !r.Cause.OfAllNodes() {
+				r.at = at.Name
+			}
+			switch n := slices.IndexFunc(all, func(known refusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
+			case r.Cause == "":
+			case n < 0:
+				all = append(all, r)
+			default:
+				all[n].from = slices.Compact(append(all[n].from, from.Name))
+			}
+		}
+	}
+	return all
+}
+
+// refusalOf returns why one node could not follow another, if it may have to.
+func (d *Diagnosis) refusalOf(from, at *Node) pg.LoginRefusal {
+	toldByCheck := from.Here && d.Replication[at.Name].Err != nil
+	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary || slices.Contains(from.PendingRestart, "primary_conninfo") {
+		return pg.LoginRefusal{}
+	}
+	return d.SelfTestOf(from.Name).Refusals[at.Name]
+}
+
+// isDisconnected reports whether the instance is known not to serve. A refused login keeps a command from knowing the other nodes' state.
+func (v *Node) isDisconnected() bool { return !v.serves() && (v.State != StateUnknown || !v.runs) }
+
+func (d *Diagnosis) loginToDo(r refusedLogin) string {
+	switch r.Cause {
+	case pg.LoginPassword:
+		if r.Role == pg.ReplicationRole {
+			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms join --password-file FILE, on each standby"
+		}
+		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.from, ", ") + "; check its VALID UNTIL"
+	case pg.LoginRole:
+		return psql(d.Resource, d.Primary, "alter role "+pg.RoleInSQL(r.Role)+" login replication")
+	case pg.LoginCertificate:
+		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " + strings.Join(r.from, ", ")
+	}
+	return "correct pg_hba.conf on " + r.at + "; then " + psql(d.Resource, r.at, "select pg_reload_conf()")
+}
+
+func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
+	l, err := d.Readiness.Locales[v.Name].Get()
+	if err != nil { // see locales-unknown
+		return nil
+	}
+	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
+		found = append(found, report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
+			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+restartOn(v.Name))...)
+	}
+	return found
+}
+
+func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
+	needs, err := d.Readiness.Needs.Get()
+	if err != nil { // see readiness-unknown
+		return nil
+	}
+	for _, library := range d.LibrariesLacking(v.Name) {
+		if databases := needs.Libraries[library]; len(databases) > 0 && v.runs {
+			found = append(found, report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
+				"the libraries that the databases use", "install its package on "+v.Name+", as on "+d.PromotedNode())...)
+		}
+	}
+	return found
+}
+
+// databasesText names the first of some databases. An empty name stands for a role's sessions.
+func databasesText(names []string) string {
+	switch {
+	case names[0] == "":
+		return "the sessions of a role"
+	case len(names) > 1:
+		return fmt.Sprintf("database %q and %s", names[0], console.Plural(len(names)-1, "other"))
+	}
+	return fmt.Sprintf("database %q", names[0])
+}
+
+// sortOrders reports nodes with different versions of collations that are in use. For a check that is an error.
+func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case {
+	versions := d.CollationVersions(provider)
+	if needs, err := d.Readiness.Needs.Get(); len(versions) < 2 || err == nil && !slices.Contains(needs.Providers, provider) {
+		return nil
+	}
+	var all []string
+	for _, version := range slices.Sorted(maps.Keys(versions)) {
+		all = append(all, whoHas(versions[version])+" "+version)
+	}
+	found := report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
+		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
+	if d.detailed {
+		found[0].Level = LevelError
+	}
+	return found
+}

@@ -1,0 +1,104 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/probe"
+)
+
+// tested gives all nodes a self-test that has found nothing, and then changes that of one.
+func (f *cluster) tested(node string, change func(*nodereport.SelfTest)) {
+	all, err := f.Readiness.Published.Get()
+	if err != nil {
+		well := nodereport.SelfTest{SelfTest: readiness.SelfTest{Libraries: []string{"hstore", "plpgsql"}}}
+		all = map[string]nodereport.SelfTest{"n1": well, "n2": well, "n3": well}
+	}
+	one := all[node]
+	change(&one)
+	all[node] = one
+	f.Readiness.Published = probe.Answered(all)
+}
+
+func (f *cluster) refused(from, at string, cause pg.LoginCause) {
+	f.tested(from, func(t *nodereport.SelfTest) {
+		t.Refusals = map[string]pg.LoginRefusal{at: {Cause: cause, Role: pg.ReplicationRole, Message: "refused"}}
+	})
+}
+
+func (f *cluster) lacksLocale(node string) {
+	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{node: probe.Answered(readiness.Locales{Missing: map[string][]string{"de_DE": {"shop"}}})}
+}
+
+func (f *cluster) lacksHstore(used string) {
+	f.tested("n3", func(t *nodereport.SelfTest) { t.Libraries = []string{"plpgsql"} })
+	f.Readiness.Needs = probe.Answered(readiness.Needs{Libraries: map[string][]string{used: {"shop"}}})
+}
+
+func (f *cluster) differsInICU(used readiness.Provider) {
+	has := func(version string) probe.Result[readiness.Locales] {
+		return probe.Answered(readiness.Locales{Versions: map[readiness.Provider]string{readiness.ICU: version}})
+	}
+	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{"n1": has("153.14"), "n3": has("153.120")}
+	f.Readiness.Needs = probe.Answered(readiness.Needs{Providers: []readiness.Provider{used}})
+}
+
+func (f *cluster) hasFree(node string, free uint64) {
+	f.tested(node, func(t *nodereport.SelfTest) {
+		t.LowSpace = []pg.Space{{Path: "/srv/tables", Free: free, Total: 100 << 30}}
+	})
+}
+
+func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*cluster)
+		refused  []string // the targets of a switchover; "" is a restart without one
+		failover bool     // it is in doubt
+	}{
+		"a new password":                 {func(f *cluster) { f.refused("n1", "n2", pg.LoginPassword) }, []string{"", "n2", "n3"}, true},
+		"a standby's pg_hba.conf":        {func(f *cluster) { f.refused("n2", "n3", pg.LoginRule) }, []string{"n3"}, true},
+		"the primary's pg_hba.conf":      {func(f *cluster) { f.refused("n3", "n1", pg.LoginRule) }, []string{"", "n2", "n3"}, false},
+		"the report of a stopped node":   {func(f *cluster) { f.refused("n3", "n1", pg.LoginPassword); f.hasFree("n3", 0); f.stopped() }, []string{"n3"}, false},
+		"a locale":                       {func(f *cluster) { f.lacksLocale("n3") }, []string{"n3"}, true},
+		"a library":                      {func(f *cluster) { f.lacksHstore("hstore") }, []string{"n3"}, true},
+		"a library that is not used":     {func(f *cluster) { f.lacksHstore("plpgsql") }, nil, false},
+		"a standby's full volume":        {func(f *cluster) { f.hasFree("n3", 0) }, []string{"n3"}, true},
+		"a standby's nearly full volume": {func(f *cluster) { f.hasFree("n3", 1<<30) }, nil, false},
+		"the primary's full volume":      {func(f *cluster) { f.hasFree("n1", 0) }, nil, false},
+		"this node's own, later test": {func(f *cluster) {
+			f.refused("n2", "n1", pg.LoginPassword)
+			f.Readiness.Own = &readiness.SelfTest{}
+		}, nil, false},
+	} {
+		f := healthy(t)
+		c.change(f)
+		d := Of(f.Survey)
+		var refused []string
+		for _, target := range []string{"", "n2", "n3"} {
+			if len(d.Select(func(one Case) bool { return one.StopsSwitchover("n1", target) })) > 0 {
+				refused = append(refused, target)
+			}
+		}
+		assert.Equal(t, c.refused, refused, name)
+		assert.Equal(t, c.failover, len(d.ServiceBlockers()) > 0, name)
+	}
+}
+
+func TestTheBestStandbyIsOneThatCouldServe(t *testing.T) {
+	f := healthy(t)
+	f.lacksLocale("n2")
+	_, move := OfSwitchover(f.Survey, "")
+	assert.Equal(t, "n3", move.Target)
+}
+
+func TestOnlyCollationsInUseMustAgree(t *testing.T) {
+	for used, differs := range map[readiness.Provider]bool{readiness.ICU: true, readiness.Libc: false} {
+		f := healthy(t)
+		f.differsInICU(used)
+		assert.Equal(t, differs, Of(f.Survey).Has("nodes-differ-in-sort-order"))
+	}
+}

@@ -1,0 +1,73 @@
+package diagnosis
+
+import (
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/shell"
+)
+
+// The codes of a volume of the data, the WAL or a tablespace that is short of space or inodes.
+const (
+	diskSpace Code = "disk-space"
+	inodes    Code = "inodes"
+
+	spaceCheck = "free space"
+)
+
+var spaceConditions = []Condition{
+	{Code: diskSpace, Check: spaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: warnsSwitchover,
+		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+			if v.Here && d.detailed { // see freeSpace
+				return nil
+			}
+			for _, s := range d.lowSpaceOf(v) {
+				found = append(found, shortages(s)...)
+			}
+			return found
+		}},
+}
+
+// lowSpaceOf returns the node's volumes that are short. What the agent of a stopped instance has published counts only if it may
+// explain a failure, since nothing renews it.
+func (d *Diagnosis) lowSpaceOf(v *Node) []pg.Space {
+	if !v.Here && (!v.present || !v.runs && len(d.failuresOf(v.Name)) == 0) {
+		return nil
+	}
+	return d.SelfTestOf(v.Name).LowSpace
+}
+
+// HasFullVolume reports whether writes to one of a node's volumes fail.
+func (d *Diagnosis) HasFullVolume(node string) bool {
+	return slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.Name == node && slices.ContainsFunc(d.lowSpaceOf(&v), pg.Space.IsFull) })
+}
+
+func spaceText(s pg.Space) string {
+	return fmt.Sprintf("%s of %s free at %s", console.Bytes(s.Free), console.Bytes(s.Total), s.Path)
+}
+
+// shortages returns the findings about one volume; none if it has enough space and inodes.
+func shortages(s pg.Space) (found []Case) {
+	state, blocks := "a volume is nearly full: ", Blocks(0)
+	if s.IsFull() {
+		state, blocks = "a volume is full: ", BlocksService
+	}
+	add := func(code Code, level Level, text string, percent int, todo string) {
+		found = append(found, Case{Code: code, Blocks: blocks, Finding: Finding{
+			Check: spaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo,
+		}})
+	}
+	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) + "; in pg_wal remove nothing by hand"
+	switch {
+	case s.HasLessThan(pg.NearlyFullPercent):
+		add(diskSpace, LevelError, state+spaceText(s), pg.LowPercent, todo)
+	case s.HasLessThan(pg.LowPercent):
+		add(diskSpace, LevelWarning, "disk space is low: "+spaceText(s), pg.LowPercent, todo)
+	}
+	if s.LacksInodes() {
+		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path), pg.NearlyFullPercent, "df -i "+shell.Word(s.Path))
+	}
+	return found
+}

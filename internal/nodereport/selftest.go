@@ -1,0 +1,22 @@
+package nodereport
+
+import "pgsqlms/internal/pg/readiness"
+
+// SelfTest is the result of an agent's last test of its node.
+type SelfTest struct {
+	readiness.SelfTest
+	Failure Failure `json:"failure,omitzero"` // if the test has followed one
+}
+
+// Failure is the whole exit reason of an action.
+type Failure struct {
+	Reason string `json:"reason,omitempty"` // its name
+	Text   string `json:"text"`
+	ToDo   string `json:"toDo,omitempty"`
+}
+
+// SelfTestAttribute returns the name of the private attribute that has a SelfTest.
+func SelfTestAttribute(resource string) string { return "self-test-" + resource }
+
+// String returns the value of that attribute.
+func (t SelfTest) String() string { return encode(t) }

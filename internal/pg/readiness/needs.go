@@ -1,0 +1,58 @@
+package readiness
+
+import (
+	"context"
+	"slices"
+
+	"pgsqlms/internal/pg"
+)
+
+// Needs are what the databases need of a node. The catalogs are the same on all nodes, so the local server can tell.
+type Needs struct {
+	Libraries map[string][]string // the databases, by library; an empty name stands for a role's sessions in all
+	Providers []Provider          // of the collations by which a database or an index sorts
+}
+
+const databasesSQL = `
+SELECT datname, CASE WHEN to_jsonb(d) ->> 'datlocprovider' <> 'c' THEN to_jsonb(d) ->> 'datlocprovider' WHEN datcollate !~* '` + bytewise + `' THEN 'c' END
+FROM pg_database d WHERE datallowconn ORDER BY datname`
+
+const usedSQL = `
+SELECT probin, '' FROM pg_proc WHERE prolang = (SELECT oid FROM pg_language WHERE lanname = 'c')
+UNION
+SELECT '', collprovider::text FROM pg_collation
+WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index) AND (collprovider = 'i' OR collcollate !~* '` + bytewise + `')`
+
+// ReadNeeds opens every database, so it is only for nodes that differ. It skips a database that the server refuses to open: that one is
+// being dropped, or lacks its locale or a preloaded library, which the shared catalogs show.
+func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
+	needs := Needs{Libraries: map[string][]string{}}
+	preloaded, err := query(ctx, i, "", preloadedSQL, 2)
+	if err != nil {
+		return needs, err
+	}
+	for _, r := range preloaded {
+		needs.add(r[0], r[1], "")
+	}
+	databases, err := query(ctx, i, "", databasesSQL, 2)
+	for _, database := range databases {
+		needs.add(database[0], "", Provider(database[1]))
+		used, err := query(ctx, i, database[0], usedSQL, 2)
+		if err != nil && (!pg.IsServerError(err) || pg.IsTransient(err) || pg.IsAuth(err)) {
+			return needs, err
+		}
+		for _, r := range used {
+			needs.add(database[0], r[0], Provider(r[1]))
+		}
+	}
+	return needs, err
+}
+
+func (n *Needs) add(database, file string, provider Provider) {
+	if name := libraryName(file); file != "" && !slices.Contains(n.Libraries[name], database) {
+		n.Libraries[name] = append(n.Libraries[name], database)
+	}
+	if provider != "" && !slices.Contains(n.Providers, provider) {
+		n.Providers = append(n.Providers, provider)
+	}
+}
