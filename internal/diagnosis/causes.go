@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
 )
 
@@ -67,12 +68,13 @@ var links = []link{
 	{[]Code{CommitsHang}, []Code{NodeLost}, ofAnotherNode, brief},
 	{[]Code{CommitsHang}, slices.Concat(nodeAway, instanceDown), ofAnotherNode, withRemedy},
 	{[]Code{"stopped", "crashed"}, []Code{diskSpace, inodes}, isFull, withRemedy},
-	{[]Code{"not-streaming", "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
+	{[]Code{"not-streaming", agentStatus, "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
 	{[]Code{"not-asked"}, []Code{diskSpace, inodes}, isFull, hidden},
 	{[]Code{"silent-here"}, []Code{"crashed", storageHangs, UnderRepair}, sameNode, hidden},
 	{[]Code{Diverged}, []Code{commitsAtRisk}, sameNode, brief},
 	{[]Code{"rejoin-unfinished"}, []Code{UnderRepair}, sameNode, hidden},
 	{[]Code{"primary-by-hand"}, []Code{TwoPrimaries}, nil, brief},
+	{[]Code{agentStatus, "not-streaming"}, []Code{loginRefused}, mayLackLogin, brief},
 	{lowScore, instanceDown, sameNode, hidden},
 	{[]Code{"not-asked"}, []Code{loginRefused}, refusesThisNode, hidden},
 	{[]Code{FailedActions}, failureCauses, explainsAllFailures, hidden},
@@ -98,6 +100,10 @@ func isFull(d *Diagnosis, result, cause Case) bool {
 
 func onlyFullNodeFailed(d *Diagnosis, _, cause Case) bool {
 	return d.HasFullVolume(cause.About) && len(d.failuresOf(cause.About)) == len(d.State.Failures)
+}
+
+func mayLackLogin(d *Diagnosis, result, cause Case) bool {
+	return cause.About == "" && (result.Code != agentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
 }
 
 func saidByEarlierNode(_ *Diagnosis, result, cause Case) bool {

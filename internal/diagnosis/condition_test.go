@@ -137,6 +137,11 @@ var examples = map[Code]func(*cluster){
 	"nodes-differ-in-sort-order": func(f *cluster) { f.differsInICU(readiness.ICU) },
 	"not-self-tested":            func(f *cluster) { f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{}) },
 	"readiness-unknown":          func(f *cluster) { f.Readiness.OwnErr = errSilent },
+	"libraries-unknown":          func(f *cluster) { f.lacksHstore(""); f.Readiness.Needs = probe.Failed[readiness.Needs](errSilent) },
+	"login-unanswered": func(f *cluster) {
+		f.refused("n2", "n3", pg.LoginUnanswered)
+		f.report("n3", func(r *pg.Report) { r.Started = f.Taken.Add(-time.Hour) })
+	},
 	"locales-unknown": func(f *cluster) {
 		f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{"n3": probe.Failed[readiness.Locales](errSilent)}
 	},

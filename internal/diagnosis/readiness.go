@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
@@ -30,16 +31,25 @@ var readinessConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
-			return reportIf(err == nil && !tested && v.serves(), "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
+			return reportIf(err == nil && !tested && v.serves() && v.instance.Managed, "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
 				"a report", "pgsqlms check, on "+v.Name)
 		}},
 	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksService,
 		Find: func(d *Diagnosis) []Case {
 			return slices.Concat(
 				unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(), lookAtAttributes),
-				unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger),
-				unanswered("whether the databases use a library or a collation in which the nodes differ", d.Readiness.Needs.Failure(), askLonger))
+				unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger))
 		}},
+	{Code: "libraries-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			lacking := d.LibrariesLacking(v.Name)
+			if len(lacking) == 0 {
+				return nil
+			}
+			return unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")", d.Readiness.Needs.Failure(),
+				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
+		}},
+	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: warnsSwitchover, OfNode: (*Diagnosis).unansweredLogins},
 	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
@@ -85,7 +95,7 @@ func (d *Diagnosis) groupedRefusals() (all []refusedLogin) {
 				r.at = at.Name
 			}
 			switch n := slices.IndexFunc(all, func(known refusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
-			case r.Cause == "":
+			case r.Cause == "", r.Cause == pg.LoginUnanswered:
 			case n < 0:
 				all = append(all, r)
 			default:
@@ -96,10 +106,23 @@ func (d *Diagnosis) groupedRefusals() (all []refusedLogin) {
 	return all
 }
 
+// testedWithin is how old a published self-test can be, with the longest usual interval of the monitors.
+const testedWithin = time.Minute
+
+// unansweredLogins reports the nodes that got no answer from an instance, although that was up.
+func (d *Diagnosis) unansweredLogins(at *Node) (found []Case) {
+	age, _ := d.startedAgo(at)
+	for _, from := range d.Nodes {
+		found = append(found, reportIf(age > testedWithin && d.refusalOf(&from, at).Cause == pg.LoginUnanswered,
+			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer", "pgsqlms check, on "+from.Name)...)
+	}
+	return found
+}
+
 // refusalOf returns why one node could not follow another, if it may have to.
 func (d *Diagnosis) refusalOf(from, at *Node) pg.LoginRefusal {
 	toldByCheck := from.Here && d.Replication[at.Name].Err != nil
-	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary || slices.Contains(from.PendingRestart, "primary_conninfo") {
+	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary {
 		return pg.LoginRefusal{}
 	}
 	return d.SelfTestOf(from.Name).Refusals[at.Name]
@@ -124,10 +147,7 @@ func (d *Diagnosis) loginToDo(r refusedLogin) string {
 }
 
 func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
-	l, err := d.Readiness.Locales[v.Name].Get()
-	if err != nil { // see locales-unknown
-		return nil
-	}
+	l := d.SelfTestOf(v.Name).Locales
 	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
 		found = append(found, report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
 			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+restartOn(v.Name))...)
@@ -137,11 +157,11 @@ func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
 
 func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
 	needs, err := d.Readiness.Needs.Get()
-	if err != nil { // see readiness-unknown
+	if err != nil { // see libraries-unknown
 		return nil
 	}
 	for _, library := range d.LibrariesLacking(v.Name) {
-		if databases := needs.Libraries[library]; len(databases) > 0 && v.runs {
+		if databases := needs.Libraries[library]; len(databases) > 0 {
 			found = append(found, report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
 				"the libraries that the databases use", "install its package on "+v.Name+", as on "+d.PromotedNode())...)
 		}

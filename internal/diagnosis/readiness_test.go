@@ -5,6 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
@@ -69,6 +70,13 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 		"a standby's full volume":        {func(f *cluster) { f.hasFree("n3", 0) }, []string{"n3"}, true},
 		"a standby's nearly full volume": {func(f *cluster) { f.hasFree("n3", 1<<30) }, nil, false},
 		"the primary's full volume":      {func(f *cluster) { f.hasFree("n1", 0) }, nil, false},
+		"a locale, by the agent": {func(f *cluster) {
+			f.tested("n3", func(t *nodereport.SelfTest) { t.Locales.Missing = map[string][]string{"de_DE": {"shop"}} })
+		}, []string{"n3"}, true},
+		"the report of an unmanaged instance": {func(f *cluster) {
+			f.refused("n3", "n1", pg.LoginPassword)
+			f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false })
+		}, []string{"n3"}, false},
 		"this node's own, later test": {func(f *cluster) {
 			f.refused("n2", "n1", pg.LoginPassword)
 			f.Readiness.Own = &readiness.SelfTest{}

@@ -23,25 +23,16 @@ var spaceConditions = []Condition{
 			if v.Here && d.detailed { // see freeSpace
 				return nil
 			}
-			for _, s := range d.lowSpaceOf(v) {
+			for _, s := range d.SelfTestOf(v.Name).LowSpace {
 				found = append(found, shortages(s)...)
 			}
 			return found
 		}},
 }
 
-// lowSpaceOf returns the node's volumes that are short. What the agent of a stopped instance has published counts only if it may
-// explain a failure, since nothing renews it.
-func (d *Diagnosis) lowSpaceOf(v *Node) []pg.Space {
-	if !v.Here && (!v.present || !v.runs && len(d.failuresOf(v.Name)) == 0) {
-		return nil
-	}
-	return d.SelfTestOf(v.Name).LowSpace
-}
-
 // HasFullVolume reports whether writes to one of a node's volumes fail.
 func (d *Diagnosis) HasFullVolume(node string) bool {
-	return slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.Name == node && slices.ContainsFunc(d.lowSpaceOf(&v), pg.Space.IsFull) })
+	return slices.ContainsFunc(d.SelfTestOf(node).LowSpace, pg.Space.IsFull)
 }
 
 func spaceText(s pg.Space) string {

@@ -138,6 +138,7 @@ var notNeeded = map[string]string{
 	"Repair.Source.SlotsErr":    "matters to a rejoin only",
 	"OutsiderWAL[barman]":       "asked only with sync_outsiders, see TestTheDeclarationOfAnOutsiderIsTried",
 	"Statuses":                  "the CIB has the same in brief",
+	"Readiness.Needs":           "asked only if the nodes differ, see TestEachCondition",
 	"Qdevice":                   "asked only of two nodes with watchdogs, see TestFencingByWatchdog",
 	"Quorum":                    "asked only of two nodes, see TestCheckOfTwoNodes",
 }
@@ -188,7 +189,7 @@ func TestEveryProbeOfStatus(t *testing.T) {
 // A switchover and a restart name each failed probe, and are refused if it guards them.
 func TestEveryProbeOfAGuard(t *testing.T) {
 	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start",
-		"Readiness.Published", "Readiness.OwnErr", "Readiness.Needs"}
+		"Readiness.Published", "Readiness.OwnErr"}
 	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.RestartFacts { f := restartable(t); withWaits(&f.Survey); return f }) {
 		if notNeeded[path] != "" {
 			continue

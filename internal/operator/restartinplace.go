@@ -74,6 +74,7 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 	stopAsking()
 	if length := gap.wait(); length > 0 {
 		seconds := length.Seconds()
+		r.v.CommitGapSeconds = gap.withoutCommits(time.Time{})
 		r.v.GapSeconds, r.v.GapSource = &seconds, fmt.Sprintf("it was asked over SQL every %s", console.Duration(probeInterval))
 	}
 	i.Restarted, i.Seconds = true, r.c.now().Sub(began).Seconds()

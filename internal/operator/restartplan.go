@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -228,21 +228,11 @@ func (p *restartPlanner) blocksCommits(node string) bool {
 	if primary == nil {
 		return false
 	}
-	names, err := election.ParseSynchronousStandbyNames(primary.SynchronousStandbyNames)
-	if err != nil || names.Need == 0 {
-		return false
-	}
-	left, counts := 0, false
-	for _, row := range primary.Standbys {
-		switch {
-		case row.State != "streaming" || !isSynchronous(row.SyncState):
-		case strings.EqualFold(row.ApplicationName, node):
-			counts = true
-		default:
-			left++
-		}
-	}
-	return counts && left < names.Need
+	without := *primary
+	without.Standbys = slices.DeleteFunc(slices.Clone(primary.Standbys), func(row pg.StandbyReport) bool { return strings.EqualFold(row.ApplicationName, node) })
+	now, _ := missingStandbys(*primary)
+	then, known := missingStandbys(without)
+	return known && then > max(now, 0)
 }
 
 // isSynchronous reports whether commits may wait for a standby with this sync_state.

@@ -209,7 +209,8 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 		}
 		if f, failed := newFailure(was.State, found.State, was.Resource.Name, i.Node); failed {
 			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, i.Node)
-			return nil, fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(f.Reason, f.Text))
+			why, _ := diagnosis.Of(found).ExitReason(f)
+			return nil, fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(why, f.Text))
 		}
 		switch state, now := stateUnlessStreaming(found, i.Node), found.ReportOf(i.Node); {
 		case state != "":

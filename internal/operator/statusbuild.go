@@ -38,8 +38,8 @@ func viewStatus(d *diagnosis.Diagnosis) statusView {
 		if f.Task == crm.ReportedTask { // Pacemaker labels every reported failure as simulated
 			f.Reason = "reported by the agent when PostgreSQL was killed, or by crm_resource --fail"
 		}
-		why, _ := d.ExitReason(f)
-		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, f.Reason, timeOrNil(f.At), why})
+		why, todo := d.ExitReason(f)
+		v.Failures = append(v.Failures, failureView{f.Node, f.Operation, f.Code, f.Text, f.Reason, timeOrNil(f.At), why, todo})
 	}
 	if node, at := d.LastPromotion(); node != "" {
 		v.Promotion = &eventView{node, at}

@@ -241,7 +241,7 @@ func (v statusView) failureRemarks() (remarks []remark) {
 		if f.why != "" {
 			text += ": " + f.why
 		}
-		remarks = append(remarks, remark{Node: f.Node, Text: text})
+		remarks = append(remarks, remark{Node: f.Node, Text: text, ToDo: f.todo})
 	}
 	return remarks
 }

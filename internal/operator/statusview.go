@@ -84,7 +84,7 @@ type failureView struct {
 	Reason    string     `json:"exit_reason"`
 	At        *time.Time `json:"at"`
 
-	why string // Reason for people
+	why, todo string // Reason for people
 }
 
 type constraintView struct {

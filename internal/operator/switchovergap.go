@@ -133,3 +133,13 @@ func (g *gap) wait() time.Duration {
 	}
 	return g.firstNew.Sub(g.lastOld)
 }
+
+// withoutCommits returns, after wait, the seconds until a commit was possible; nil if that was not seen. reachable is when clients could
+// reach the new primary, if that is known.
+func (g *gap) withoutCommits(reachable time.Time) *float64 {
+	if g.lastOld.IsZero() || g.firstCommit.IsZero() {
+		return nil
+	}
+	seconds := max(g.firstCommit.Sub(g.lastOld), reachable.Sub(g.lastOld)).Seconds()
+	return &seconds
+}

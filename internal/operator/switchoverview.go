@@ -53,11 +53,9 @@ func (v *switchoverView) measure(bySQL time.Duration, p progress) {
 // measureCommits stores the time until a client could commit again, which also takes the virtual IP.
 func (v *switchoverView) measureCommits(g *gap, p progress) {
 	v.commitsWait = g.commitsWait()
-	if v.Outcome != outcomeDone || g.lastOld.IsZero() || g.firstCommit.IsZero() {
-		return
+	if v.Outcome == outcomeDone {
+		v.CommitGapSeconds = g.withoutCommits(p.followed)
 	}
-	seconds := max(g.firstCommit.Sub(g.lastOld), p.followed.Sub(g.lastOld)).Seconds()
-	v.CommitGapSeconds = &seconds
 }
 
 // gapText writes how long clients had to wait, as far as that is known.

@@ -133,7 +133,7 @@ SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, repl
        pg_catalog.host(client_addr),
        extract(epoch FROM write_lag), extract(epoch FROM flush_lag), extract(epoch FROM replay_lag),
        pid IN (SELECT active_pid FROM pg_catalog.pg_replication_slots WHERE slot_type = 'logical')
-FROM pg_catalog.pg_stat_replication
+FROM pg_catalog.pg_stat_replication WHERE ` + noLoginTestSQL + `
 ORDER BY application_name, pid;` + slotsSQL
 
 const (

@@ -6,6 +6,8 @@ import (
 	"errors"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/pg/conninfo"
 )
 
 // LoginRefusal is why a server would not let a standby log in. It is empty if nothing is known to prevent that.
@@ -24,25 +26,38 @@ const (
 	LoginRole        LoginCause = "role" // it is missing, or lacks LOGIN or REPLICATION
 	LoginRule        LoginCause = "rule" // of pg_hba.conf
 	LoginCertificate LoginCause = "certificate"
+	LoginUnanswered  LoginCause = "unanswered" // the server is down, busy or out of reach
 )
 
 // OfAllNodes reports whether the cause is in the catalog, which all nodes share.
 func (c LoginCause) OfAllNodes() bool { return c == LoginPassword || c == LoginRole }
 
-// TryStandbyLogin logs in at a node as this instance's WAL receiver would if that node were the primary. An error means that the
-// outcome is open.
-func (i *Instance) TryStandbyLogin(ctx context.Context, c Conninfo, node string) (LoginRefusal, error) {
-	at, sameNetwork, err := c.AsPrimary(ctx, node)
-	if err != nil {
-		return LoginRefusal{}, err
+// noLoginTestSQL leaves the connections of TryStandbyLogin out of pg_stat_replication.
+const noLoginTestSQL = `(state = 'startup' AND application_name IN ('` + conninfo.ApplicationName + `', '')) IS NOT TRUE`
+
+// TryStandbyLogin logs in at a node as this instance's WAL receiver would if that node were the primary.
+//
+// That cannot be done if the node's name is in another network, for which pg_hba.conf may have other rules, or if the server asks for a
+// password in cleartext. A standby then logs in at its primary, which tests what all nodes share.
+func (i *Instance) TryStandbyLogin(ctx context.Context, c Conninfo, node string) LoginRefusal {
+	try := func(at Conninfo) (refusal LoginRefusal, err error) {
+		_, err = i.TryReplication(ctx, at)
+		if refusal = loginRefusalOf(err); refusal.Cause != "" {
+			refusal.Role = cmp.Or(c.Value("user"), i.runner().Name)
+		}
+		return refusal, err
 	}
-	_, err = i.TryReplication(ctx, at)
-	refusal := loginRefusalOf(err)
-	if refusal.Cause == "" || !sameNetwork && !refusal.Cause.OfAllNodes() {
-		return LoginRefusal{}, err
+	if at, found := c.AsPrimary(ctx, node); found {
+		if refusal, err := try(at); err == nil || refusal.Cause != "" {
+			return refusal
+		}
 	}
-	refusal.Role = cmp.Or(c.Value("user"), i.runner().Name)
-	return refusal, nil
+	if standby, _ := i.StandbySignal(); standby { // a primary is refused by its own pg_hba.conf
+		if refusal, _ := try(c); refusal.Cause.OfAllNodes() {
+			return refusal
+		}
+	}
+	return LoginRefusal{}
 }
 
 // loginRefusalOf classifies the error of a connection. The server's refusals share one SQLSTATE, so the function that has raised it counts.
@@ -51,6 +66,8 @@ func loginRefusalOf(err error) LoginRefusal {
 	switch {
 	case IsCertificate(err):
 		return LoginRefusal{Cause: LoginCertificate, Message: NotConnected(err)}
+	case IsTransient(err) && !IsAuth(err): // without a message, which would change at each attempt
+		return LoginRefusal{Cause: LoginUnanswered}
 	case !errors.As(err, &said):
 	case said.Code == codeInvalidPassword:
 		return LoginRefusal{Cause: LoginPassword, Message: serverMessage(said)}

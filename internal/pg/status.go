@@ -105,7 +105,7 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
-FROM pg_catalog.pg_stat_replication
+FROM pg_catalog.pg_stat_replication WHERE ` + noLoginTestSQL + `
 ORDER BY application_name, pid;
 SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage') THEN pg_catalog.current_setting('primary_conninfo') END`
 

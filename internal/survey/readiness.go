@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
@@ -21,7 +22,7 @@ type Readiness struct {
 	Own    *readiness.SelfTest // of this node, as of now; nil if not made
 	OwnErr error               // why it is incomplete, although the instance has answered
 
-	Locales map[string]probe.Result[readiness.Locales] // by node whose instance has answered
+	Locales map[string]probe.Result[readiness.Locales] // by other node whose instance has answered
 	Needs   probe.Result[readiness.Needs]              // queried only if the nodes differ
 }
 
@@ -56,7 +57,7 @@ func (s *Survey) StatusOf(node string) (status nodereport.Status) {
 	return status.Explaining(s.CIB.Status(node, s.Resource.Name))
 }
 
-// askReadiness tests this node, and asks the instances that have answered for their locales.
+// askReadiness tests this node, and asks the other instances for their locales: a database may be newer than their self-tests.
 func (s *Survey) askReadiness(ctx context.Context) {
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait+LookWait)
 	defer cancel()
@@ -65,26 +66,20 @@ func (s *Survey) askReadiness(ctx context.Context) {
 	if !pg.IsTimeout(s.Local.Err) {
 		asked.Go(func() { s.testOwnNode(ctx) })
 	}
-	answered := slices.DeleteFunc(s.NodeNames(), func(node string) bool { return s.ReportOf(node) == nil })
+	answered := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return s.ReportOf(node) == nil })
 	conninfo := sync.OnceValues(func() (pg.Conninfo, error) { return Bounded(ctx, 2*LookWait, s.conninfo) })
 	s.Readiness.Locales = ofEach(answered, func(node string) probe.Result[readiness.Locales] {
-		major := pg.Major(s.ReportOf(node).Version)
-		if node == s.Node {
-			return probe.Of(s.Instance.locales(ctx, major, s.Instance.Instance.Connect))
-		}
 		c, err := conninfo()
 		if err != nil {
 			return probe.Failed[readiness.Locales](err)
 		}
-		return probe.Of(s.Instance.locales(ctx, major, func(ctx context.Context) (*pg.Conn, error) {
-			return s.Instance.Instance.ConnectRemote(ctx, c.At(node))
-		}))
+		return probe.Of(s.Instance.localesAt(ctx, c.At(node), pg.Major(s.ReportOf(node).Version)))
 	})
 }
 
-func (i Instance) locales(ctx context.Context, major int, connect func(context.Context) (*pg.Conn, error)) (readiness.Locales, error) {
-	return ask(ctx, i, func(*pg.Instance) (readiness.Locales, error) {
-		conn, err := connect(ctx)
+func (i Instance) localesAt(ctx context.Context, c pg.Conninfo, major int) (readiness.Locales, error) {
+	return ask(ctx, i, func(of *pg.Instance) (readiness.Locales, error) {
+		conn, err := of.ConnectRemote(ctx, c)
 		if err != nil {
 			return readiness.Locales{}, err
 		}
@@ -115,10 +110,19 @@ func (s *Survey) askNeeds(ctx context.Context) {
 	s.Readiness.Needs = probe.Of(ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) { return readiness.ReadNeeds(ctx, i) }))
 }
 
-// SelfTestOf returns the latest self-test of a node, which is empty if there is none.
+// SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the disk space after a failure.
 func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 	if published, err := s.Readiness.Published.Get(); err == nil {
 		t = published[node]
+	}
+	if i, runs := s.State.On(s.Resource.Name, node); !runs || i.Role == crm.RoleStopped || !i.Managed {
+		low := t.LowSpace
+		if t.SelfTest = (readiness.SelfTest{}); slices.ContainsFunc(s.State.Failures, func(f crm.Failure) bool { return f.Node == node }) {
+			t.LowSpace = low
+		}
+	}
+	if locales, err := s.Readiness.Locales[node].Get(); err == nil {
+		t.Locales = locales
 	}
 	if node == s.Node && s.Readiness.Own != nil {
 		t.SelfTest = *s.Readiness.Own
@@ -136,8 +140,8 @@ func (s *Survey) LibrariesLacking(node string) []string {
 func (s *Survey) CollationVersions(provider readiness.Provider) map[string][]string {
 	nodes := map[string][]string{}
 	for _, node := range s.NodeNames() {
-		if l, err := s.Readiness.Locales[node].Get(); err == nil && l.Versions[provider] != "" {
-			nodes[l.Versions[provider]] = append(nodes[l.Versions[provider]], node)
+		if version := s.SelfTestOf(node).Locales.Versions[provider]; version != "" {
+			nodes[version] = append(nodes[version], node)
 		}
 	}
 	return nodes

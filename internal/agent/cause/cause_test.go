@@ -139,6 +139,10 @@ func TestOldPrimaryOfALateFencing(t *testing.T) {
 	lost.Cause = election.CauseShutdown
 	require.NoError(t, a.Cause.File().Replace(lost))
 	assert.Empty(t, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "a"}), "the cluster was down")
+	for why, want := range map[election.Cause]string{election.CauseMoved: "b", election.CauseRecovered: ""} {
+		require.NoError(t, a.Cause.File().Replace(cause.Finding{From: "b", FoundAt: time.Now(), Cause: why, HasSuccessor: true}))
+		assert.Equal(t, want, a.Cause.OldPrimary(election.Transition{}, &election.Record{Node: "b"}), why)
+	}
 }
 
 // A primary whose demotion failed is in no list of the transition that completes the switchover.

@@ -21,8 +21,10 @@ var lasting = []election.Cause{election.CauseFenced, election.CauseFailed, elect
 // the demotion: the first candidate yielded, fencing succeeded only at a later attempt, or an action failed. The saved finding
 // still has it.
 func (f *Finder) OldPrimary(t election.Transition, record *election.Record) string {
-	// That a primary is promoted again is never inferred or hidden, because it keeps diverged nodes from being repaired.
-	if found, self := f.readFinding(), f.req.Node(); found.From != self && t.OldPrimary != self && f.stillHolds(found, record, t.OldPrimary) {
+	// Whether a primary is promoted again decides on the repair of diverged nodes, so only a lasting cause may tell that.
+	found, self := f.readFinding(), f.req.Node()
+	ofAnother := found.From != self && t.OldPrimary != self
+	if (ofAnother || t.OldPrimary == "" && slices.Contains(lasting, found.Cause)) && f.stillHolds(found, record, t.OldPrimary) {
 		return found.From
 	}
 	return t.OldPrimary

@@ -12,8 +12,10 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
 )
 
@@ -63,7 +65,7 @@ func (t *Tester) Monitor(ctx context.Context, nodes []string) {
 	t.state.Update(func(st *State) { st.SelfTestedAt = t.clock.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if found := t.run(ctx, nodes); found.Libraries != nil || found.LowSpace != nil { // otherwise nothing has answered in time
+	if found, err := t.run(ctx, nodes); !pg.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
 		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
 	}
 }
@@ -76,24 +78,26 @@ func (t *Tester) AfterFailure(ctx context.Context, why error) {
 	ctx, cancel := t.req.FinalContext(ctx)
 	defer cancel()
 	failure := nodereport.Failure{Text: why.Error()}
-	if refusal, is := errors.AsType[*ocf.Error](why); is {
+	var refusal *ocf.Error
+	if errors.As(why, &refusal) {
 		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
 	}
 	t.Republish()
-	t.publish(ctx, nodereport.SelfTest{SelfTest: t.run(ctx, nil), Failure: failure})
+	found, _ := t.run(ctx, nil) // the server is probably down
+	t.publish(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
 }
 
 // Republish makes the next monitor run the test and publish it.
 func (t *Tester) Republish() { t.state.Update(func(st *State) { *st = State{} }) }
 
-func (t *Tester) run(ctx context.Context, nodes []string) readiness.SelfTest {
+func (t *Tester) run(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	found, err := t.db.SelfTest(ctx, nodes)
 	if err != nil {
 		t.log.Debugf("the self-test is incomplete: %v", err)
 	}
-	return found
+	return found, err
 }
 
 func (t *Tester) publish(ctx context.Context, found nodereport.SelfTest) {

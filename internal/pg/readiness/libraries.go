@@ -30,21 +30,11 @@ WHERE CASE WHEN library LIKE '/%' THEN NOT (pg_stat_file(library || suffix, true
 func libraryName(file string) string { return strings.TrimSuffix(path.Base(file), ".so") }
 
 // installedLibraries returns the sorted names of the libraries that the server can load.
-func installedLibraries(ctx context.Context, i *pg.Instance) (names []string, err error) {
-	found, err := query(ctx, i, "", installedSQL, 1)
+func installedLibraries(ctx context.Context, conn *pg.Conn) (names []string, err error) {
+	found, err := conn.Rows(ctx, installedSQL, 1)
 	for _, r := range found {
 		names = append(names, libraryName(r[0]))
 	}
 	slices.Sort(names)
 	return slices.Compact(names), err
-}
-
-// query runs one query in a database of the local server; in the usual one if the name is empty.
-func query(ctx context.Context, i *pg.Instance, database, sql string, columns int) ([][]string, error) {
-	conn, err := i.InDatabase(database).Connect(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer conn.Close()
-	return conn.Rows(ctx, sql, columns)
 }

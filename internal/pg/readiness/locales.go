@@ -19,8 +19,8 @@ const (
 
 // Locales is what a node has of the locales that the databases use.
 type Locales struct {
-	Missing  map[string][]string // the databases that cannot be opened, by locale
-	Versions map[Provider]string // of the collations; that of Libc since PostgreSQL 13
+	Missing  map[string][]string `json:"missing,omitempty"`  // the databases that cannot be opened, by locale
+	Versions map[Provider]string `json:"versions,omitempty"` // of the collations; that of Libc since PostgreSQL 13
 }
 
 // bytewise matches the locales that sort by code point, under every version.

@@ -56,3 +56,13 @@ func (n *Needs) add(database, file string, provider Provider) {
 		n.Providers = append(n.Providers, provider)
 	}
 }
+
+// query runs one query in a database of the local server; in the usual one if the name is empty.
+func query(ctx context.Context, i *pg.Instance, database, sql string, columns int) ([][]string, error) {
+	conn, err := i.InDatabase(database).Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	return conn.Rows(ctx, sql, columns)
+}

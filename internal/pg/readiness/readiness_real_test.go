@@ -96,9 +96,10 @@ func TestRealLoginAsAStandby(t *testing.T) {
 	run("", "SELECT pg_reload_conf()")
 	pgtest.WaitFor(t, "pg_hba.conf refuses", func() bool { return cause() == pg.LoginRule })
 
-	elsewhere, err := i.ReadConninfo(t.Context(), "host=203.0.113.1 port=5491 user=standby") // only 127.0.0.1 is connected to
+	elsewhere, err := i.ReadConninfo(t.Context(), "host=::1 port=5491 user=standby")
 	require.NoError(t, err)
-	refusal, err := i.TryStandbyLogin(t.Context(), elsewhere, "127.0.0.1")
-	require.Error(t, err)
-	assert.Zero(t, refusal, "another rule may admit the virtual IP's network")
+	assert.Zero(t, i.TryStandbyLogin(t.Context(), elsewhere, "127.0.0.1"), "another rule may admit the virtual IP's network")
+	usual, err := i.Conninfo(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, pg.LoginUnanswered, i.TryStandbyLogin(t.Context(), usual, "127.0.0.2").Cause)
 }

@@ -16,11 +16,11 @@ import (
 type SelfTest struct {
 	LowSpace  []pg.Space                 `json:"lowSpace,omitempty"`  // with rounded numbers, so that it seldom changes
 	Libraries []string                   `json:"libraries,omitempty"` // nil if the server has not answered
+	Locales   Locales                    `json:"locales,omitzero"`    // for a command that cannot ask the server
 	Refusals  map[string]pg.LoginRefusal `json:"refusals,omitempty"`  // by the node that would refuse this one as its standby
 }
 
-// Test tests the instance, and its login at other nodes. With an error it returns what it has found. Of a login that stays open only a
-// timeout is an error: a server that is down is reported as that.
+// Test tests the instance, and its login at other nodes. With an error it returns what it has found.
 func Test(ctx context.Context, i *pg.Instance, nodes []string) (t SelfTest, err error) {
 	spaces, spaceErr := i.Space()
 	for _, s := range spaces {
@@ -29,10 +29,37 @@ func Test(ctx context.Context, i *pg.Instance, nodes []string) (t SelfTest, err 
 			t.LowSpace = append(t.LowSpace, s)
 		}
 	}
-	if t.Libraries, err = installedLibraries(ctx, i); err == nil && len(nodes) > 0 {
-		t.Refusals, err = tryLogins(ctx, i, nodes)
-	}
+	err = t.askServers(ctx, i, nodes)
 	return t, errors.Join(spaceErr, err)
+}
+
+func (t *SelfTest) askServers(ctx context.Context, i *pg.Instance, nodes []string) error {
+	major, err := i.Version()
+	if err != nil {
+		return err
+	}
+	conn, err := i.Connect(ctx)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	locales, err := ReadLocales(ctx, conn, major)
+	if err != nil {
+		return err
+	}
+	t.Locales = locales
+	if t.Libraries, err = installedLibraries(ctx, conn); err != nil || len(nodes) == 0 {
+		return err
+	}
+	readConninfo := i.Conninfo
+	if major < pg.ReloadsConninfoMajor { // a corrected one waits for the restart, which must not be refused
+		readConninfo = i.ConfiguredConninfo
+	}
+	conninfo, err := readConninfo(ctx)
+	if err == nil && !conninfo.Empty() {
+		t.Refusals = tryLogins(ctx, i, conninfo, nodes)
+	}
+	return err
 }
 
 // roundDown keeps the five highest bits of a number, which is exact to about 6 %.
@@ -41,15 +68,11 @@ func roundDown(n uint64) uint64 {
 	return n >> dropped << dropped
 }
 
-func tryLogins(ctx context.Context, i *pg.Instance, nodes []string) (map[string]pg.LoginRefusal, error) {
-	conninfo, err := i.Conninfo(ctx)
-	if err != nil || conninfo.Empty() {
-		return nil, err
-	}
-	found, errs := make([]pg.LoginRefusal, len(nodes)), make([]error, len(nodes))
+func tryLogins(ctx context.Context, i *pg.Instance, conninfo pg.Conninfo, nodes []string) map[string]pg.LoginRefusal {
+	found := make([]pg.LoginRefusal, len(nodes))
 	var tried sync.WaitGroup
 	for n, node := range nodes {
-		tried.Go(func() { found[n], errs[n] = i.TryStandbyLogin(ctx, conninfo, node) })
+		tried.Go(func() { found[n] = i.TryStandbyLogin(ctx, conninfo, node) })
 	}
 	tried.Wait()
 	refusals := map[string]pg.LoginRefusal{}
@@ -57,9 +80,6 @@ func tryLogins(ctx context.Context, i *pg.Instance, nodes []string) (map[string]
 		if found[n].Cause != "" {
 			refusals[node] = found[n]
 		}
-		if pg.IsTimeout(errs[n]) {
-			err = errs[n]
-		}
 	}
-	return refusals, err
+	return refusals
 }
