@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -24,12 +25,13 @@ func (p place) note(text string) {
 }
 
 // noteCall logs the call of the program that runs, and leaves its environment in a fact of its name. Why the role changes, a
-// process of the agent's own asks Pacemaker, at whatever moment: that is no call of the action that a script looks at.
+// process of the agent's own asks Pacemaker, at whatever moment: that is no call of the action that a script looks at. Nor is
+// the publication of the self-test, which depends on this machine's disk space.
 func (p place) noteCall() {
 	environment := strings.Join(os.Environ(), "\n") + "\n"
 	_ = os.WriteFile(p.fact("environment-"+filepath.Base(os.Args[0])), []byte(environment), 0o644)
 	caller, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", os.Getppid()))
-	if strings.HasSuffix(string(caller), "\x00find-cause\x00") {
+	if strings.HasSuffix(string(caller), "\x00find-cause\x00") || slices.Contains(os.Args, "self-test-pgsqld") {
 		return
 	}
 	p.note(filepath.Base(os.Args[0]) + " " + strings.Join(quoteAll(os.Args[1:]), " "))
