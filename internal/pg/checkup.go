@@ -11,8 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
@@ -163,27 +161,10 @@ func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, e
 // TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns that
 // server's system identifier. It briefly uses a WAL sender, but no slot.
 func (i *Instance) TryReplication(ctx context.Context, conninfo Conninfo) (string, error) {
-	configs, err := i.configs(ctx, conninfo)
+	c, err := i.replication(ctx, conninfo)
 	if err != nil {
 		return "", err
 	}
-	var errs []error
-	for _, config := range configs {
-		conn, err := pgconn.ConnectConfig(ctx, config)
-		if err != nil {
-			errs = append(errs, &connectError{address: addressOf(config.Host, int(config.Port)), err: err})
-			continue
-		}
-		return identify(ctx, &Conn{conn: conn})
-	}
-	if len(errs) == 0 {
-		return "", errors.New("primary_conninfo names no server")
-	}
-	return "", joined(errs)
-}
-
-// identify returns the system identifier from IDENTIFY_SYSTEM and closes the connection.
-func identify(ctx context.Context, c *Conn) (system string, err error) {
 	defer c.Close()
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 1)
 	return r.text(0), err

@@ -29,8 +29,8 @@ type Conn struct {
 }
 
 // Connect opens a connection to database postgres as the system user, whose credentials the server's peer authentication sees.
-// Nothing in this process's environment has an effect on it (PG* variables, service and password files), and no setting of the
-// role or of the database can make its queries time out.
+// Nothing in this process's environment has an effect on it (PG* variables, service and password files), and neither have the
+// defaults of the server, the role or the database; see conninfo.Session.
 //
 // The process that answers on a Unix socket must belong to the system user and be the postmaster of this data directory, and
 // over TCP be one of its processes; see IsOtherInstance. If Host and Port lead elsewhere, Connect tries the addresses in
@@ -56,10 +56,10 @@ func (i *Instance) connectTo(ctx context.Context, more map[string]string) (*Conn
 	for name, value := range more {
 		config.RuntimeParams[name] = value
 	}
-	conn, err := pgconn.ConnectConfig(ctx, config)
+	conn, err := conninfo.Open(ctx, config)
 	if sqlState(err) == codeNoDatabase && i.cfg.Database == "" { // dropped, or renamed
 		config.Database = templateDatabase
-		conn, err = pgconn.ConnectConfig(ctx, config)
+		conn, err = conninfo.Open(ctx, config)
 	}
 	if err != nil {
 		return nil, &connectError{address: i.address(), err: err}
@@ -89,7 +89,8 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 	}
 	config.Host, config.Port = i.cfg.Host, uint16(i.cfg.Port)
 	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.runner().Name
-	config.RuntimeParams = i.runtimeParams()
+	major, _ := i.Version() // if it is unknown, conninfo.Open asks the server
+	config.RuntimeParams = conninfo.Session{Major: major, Superuser: true}.Settings()
 	config.Fallbacks = nil
 	config.MaxProtocolMessageBodyLen = conninfo.MaxMessage
 	if config.Password, err = i.Client().LocalPassword(i.cfg.Host, i.cfg.Port); err != nil {
@@ -109,25 +110,6 @@ func preferTLS(config *pgconn.Config) {
 	config.DialFunc, config.LookupFunc = dialLocal, lookUpLocal
 	config.TLSConfig = &tls.Config{InsecureSkipVerify: true, ServerName: config.Host} //nolint:gosec // sslmode=prefer
 	config.Fallbacks = []*pgconn.FallbackConfig{{Host: config.Host, Port: config.Port}}
-}
-
-// runtimeParams returns the parameters for the startup message. They override ALTER ROLE, ALTER DATABASE and postgresql.conf; a
-// standby would reject a role's serializable isolation. An unknown parameter would end the connection, so transaction_timeout
-// is sent only to versions known to have it.
-func (i *Instance) runtimeParams() map[string]string {
-	params := map[string]string{
-		"application_name":              conninfo.ApplicationName,
-		"client_encoding":               "UTF8",
-		"client_min_messages":           "error",
-		"default_transaction_isolation": "read committed",
-		"lock_timeout":                  "0",
-		"search_path":                   "pg_catalog",
-		"statement_timeout":             "0",
-	}
-	if major, err := i.Version(); err == nil && major >= 17 {
-		params["transaction_timeout"] = "0"
-	}
-	return params
 }
 
 // overSocket reports whether Host is the directory of a Unix socket.

@@ -107,7 +107,7 @@ func (i *Instance) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Pos
 	err = errors.New("primary_conninfo names no server")
 	for _, config := range configs {
 		var conn *pgconn.PgConn
-		if conn, err = pgconn.ConnectConfig(ctx, config); err == nil {
+		if conn, err = conninfo.Open(ctx, config); err == nil {
 			return recordLength(ctx, &Conn{conn: conn}, begin)
 		}
 		err = &connectError{address: addressOf(config.Host, int(config.Port)), err: err}

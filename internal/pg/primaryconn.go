@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"pgsqlms/internal/pg/conninfo"
 )
 
 // connectPrimary connects to the first reachable server in primary_conninfo, as the WAL receiver would. As with libpq, a server
@@ -67,7 +69,7 @@ func connectOneOf(ctx context.Context, config *pgconn.Config, many int) (*pgconn
 		ctx, cancel = context.WithTimeout(ctx, time.Until(end)/time.Duration(many))
 		defer cancel()
 	}
-	return pgconn.ConnectConfig(ctx, config)
+	return conninfo.Open(ctx, config)
 }
 
 // joined joins errors into one with a single-line message.

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
+	"pgsqlms/internal/pg/conninfo"
 )
 
 // ReloadsConninfoMajor is the first version in which a reload changes primary_conninfo.
@@ -59,7 +59,7 @@ func (i *Instance) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error)
 			return nil, err
 		}
 		config.Database = cmp.Or(i.cfg.Database, config.Database)
-		conn, err := pgconn.ConnectConfig(ctx, config)
+		conn, err := conninfo.Open(ctx, config)
 		if err == nil {
 			return &Conn{conn: conn}, nil
 		}

@@ -35,11 +35,9 @@ GRANT USAGE ON SCHEMA pgsqlms TO ` + ReplicationRole + `;
 GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationRole + `;
 `
 
-// unloggedSQL keeps the session's statements out of the log and of pg_stat_statements. Its commits wait for no standby,
-// since none can stream before the role exists.
-const unloggedSQL = `SET log_statement = none; SET log_min_duration_statement = -1; SET log_min_error_statement = panic;
-SET log_transaction_sample_rate = 0; SET pg_stat_statements.track_utility = off; SET pgaudit.log = none; SET synchronous_commit = local;
-SELECT set_config(name, '-1', false) FROM pg_settings WHERE name = 'log_min_duration_sample'`
+// unloggedSQL keeps a failed statement out of the log, too, and all out of pg_stat_statements. The session's commits wait for no
+// standby, since none can stream before the role exists.
+const unloggedSQL = `SET log_min_error_statement = panic; SET pg_stat_statements.track_utility = off; SET synchronous_commit = local`
 
 // CreateReplicationRole runs ReplicationRoleSQL and, in the same transaction, sets the password unless that is empty.
 func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error {

@@ -13,7 +13,7 @@ const autoConf = "postgresql.auto.conf"
 // postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
 func (i *Instance) SettingOverride(name string) string {
 	options, err := SplitOptions(i.cfg.StartOpts)
-	if err == nil && inOptions(options, name) {
+	if _, set := SettingsInOptions(options)[strings.ToLower(name)]; err == nil && set {
 		return "start_opts"
 	}
 	text, err := i.readFile(autoConf, safefile.MaxLarge)
@@ -23,9 +23,10 @@ func (i *Instance) SettingOverride(name string) string {
 	return i.path(autoConf)
 }
 
-// inOptions reports whether the options set name, as -c name=value, -cname=value or --name=value. A hyphen may stand for an
-// underscore (ParseLongOption in guc.c).
-func inOptions(options []string, name string) bool {
+// SettingsInOptions returns what a server's options set as -c name=value, -cname=value or --name=value, by lower-case name. A hyphen
+// may stand for an underscore (ParseLongOption in guc.c).
+func SettingsInOptions(options []string) map[string]string {
+	all := map[string]string{}
 	for n, option := range options {
 		text, long := strings.CutPrefix(option, "--")
 		if !long && option == "-c" && n+1 < len(options) {
@@ -33,12 +34,11 @@ func inOptions(options []string, name string) bool {
 		} else if !long {
 			text, long = strings.CutPrefix(option, "-c")
 		}
-		found, _, set := strings.Cut(text, "=")
-		if long && set && strings.EqualFold(strings.ReplaceAll(found, "-", "_"), name) {
-			return true
+		if name, value, set := strings.Cut(text, "="); long && set {
+			all[strings.ToLower(strings.ReplaceAll(name, "-", "_"))] = value
 		}
 	}
-	return false
+	return all
 }
 
 // inAutoConf reports whether text has a line "name = 'value'". A hand-written line may lack the equals sign.

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
@@ -46,7 +47,7 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 	var errs []error
 	for _, config := range configs {
 		config.RuntimeParams["client_min_messages"] = "warning" // see BackupTrial
-		conn, err := pgconn.ConnectConfig(ctx, config)
+		conn, err := conninfo.Open(ctx, config)
 		if err == nil {
 			return &Conn{conn: conn}, nil
 		}

@@ -127,7 +127,7 @@ func TestRealStatusWhileCommitsHang(t *testing.T) {
 // A monitor of a healthy instance is quick because it costs one connection and one query.
 func TestRealStatusTakesOneQuery(t *testing.T) {
 	s := newPrimary(t)
-	s.configure("log_connections = on", "log_statement = 'all'")
+	s.configure("log_connections = on", "log_statement_stats = on")
 	s.start()
 	before, err := os.ReadFile(s.file("log"))
 	require.NoError(t, err)
@@ -136,8 +136,8 @@ func TestRealStatusTakesOneQuery(t *testing.T) {
 	require.NoError(t, err)
 	logged := string(after[len(before):])
 	require.Equal(t, 1, strings.Count(logged, "connection authorized: "), logged)
-	require.Equal(t, 1, strings.Count(logged, "LOG:  statement: "), logged)
-	require.NotContains(t, logged, "LOG:  execute ")
+	require.Equal(t, 1, strings.Count(logged, "LOG:  QUERY STATISTICS"), logged)
+	require.NotContains(t, logged, "EXECUTE MESSAGE STATISTICS")
 }
 
 // A standby started while the primary is idle counts as streaming, although its receive position is a segment boundary behind

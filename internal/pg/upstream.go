@@ -300,7 +300,7 @@ func (c *Conn) history(ctx context.Context, t wal.Timeline) (wal.History, error)
 }
 
 // isStandby reports whether the server is a standby, and works over a physical replication connection. Since 14 the server
-// reports in_hot_standby; before that it goes by transaction_read_only, which is on for every standby and few primaries.
+// reports in_hot_standby; before that it goes by transaction_read_only, which in our sessions is on only for a standby.
 func (c *Conn) isStandby(ctx context.Context) (bool, error) {
 	if value := c.conn.ParameterStatus("in_hot_standby"); value != "" {
 		return value == "on", nil

@@ -407,7 +407,7 @@ func TestRealPromoteWhileReplayWaits(t *testing.T) {
 		"paused, before 13": func(s *server) {
 			s.again(anHourLate)
 			s.sql("SELECT pg_wal_replay_pause()")
-			s.configure("log_statement = all")
+			s.configure("log_statement_stats = on")
 			require.NoError(s.t, s.Reload(s.t.Context()))
 			s.plant("PG_VERSION", "12\n")
 		},

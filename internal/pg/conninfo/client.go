@@ -1,5 +1,5 @@
 // Package conninfo holds connection settings: it reads primary_conninfo as the WAL receiver's libpq does, and turns it into
-// settings for pgconn and for PostgreSQL's client programs. The caller opens the connections.
+// settings for pgconn and for PostgreSQL's client programs. It also holds the settings of all our sessions.
 package conninfo
 
 import (
@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"strings"
 	"syscall"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -41,19 +42,18 @@ func (cl Client) asRunner(fn func() error) error { return command.AsUser(cl.Runn
 // connection for replication.
 const walReceiverDatabase = "replication"
 
-// primaryConfigs returns the settings for a replication connection to each server in values, in order. It ignores this
+// primaryConfigs returns the settings for a replication connection to each server in c, in order. It ignores this
 // process's environment, and reads the system user's files as that user. See libpq.Client.Configs for what is not supported.
-func (cl Client) primaryConfigs(ctx context.Context, values libpq.Values) ([]*pgconn.Config, error) {
-	configs, err := cl.libpqClient(ctx).Configs(values.WithPaths(cl.Locate), walReceiverDatabase)
+func (cl Client) primaryConfigs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
+	configs, err := cl.libpqClient(ctx).Configs(c.values.WithPaths(cl.Locate), walReceiverDatabase)
 	if err != nil {
 		return nil, conninfoError{err}
 	}
 	for _, config := range configs {
-		maps.Copy(config.RuntimeParams, map[string]string{
-			"replication": "true", "application_name": ApplicationName, "client_encoding": "UTF8", "client_min_messages": "error",
-		})
+		maps.Copy(config.RuntimeParams, Session{Major: c.major}.Settings())
+		config.RuntimeParams["replication"] = "true"
 		config.MaxProtocolMessageBodyLen = MaxMessage
-		config.DialFunc = cl.primaryDialer(ctx, values["requirepeer"])
+		config.DialFunc = cl.primaryDialer(ctx, c.values["requirepeer"])
 	}
 	return configs, nil
 }
@@ -80,7 +80,7 @@ func (cl Client) primaryDialer(ctx context.Context, requirePeer string) pgconn.D
 // Configs returns the settings for a replication connection to each server that c names. Enforcing target_session_attrs is left
 // to the caller. Its errors wrap ErrConninfo.
 func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
-	configs, err := cl.primaryConfigs(ctx, c.values)
+	configs, err := cl.primaryConfigs(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -97,8 +97,6 @@ func (cl Client) Configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, err
 func (cl Client) ForSQL(ctx context.Context, config *pgconn.Config, c Conninfo) error {
 	config.Database = Database
 	delete(config.RuntimeParams, "replication")
-	config.RuntimeParams["search_path"] = "pg_catalog"
-	config.RuntimeParams["statement_timeout"] = "0"
 	password, err := cl.libpqClient(ctx).Password(c.values.WithPaths(cl.Locate), config)
 	if password != "" {
 		config.Password = password
@@ -116,7 +114,7 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 	if err := c.Withheld(); err != nil {
 		return "", nil, err
 	}
-	configs, err := cl.primaryConfigs(ctx, c.values)
+	configs, err := cl.primaryConfigs(ctx, c)
 	if err != nil {
 		return "", nil, err
 	}
@@ -139,6 +137,7 @@ func (cl Client) ForProgram(ctx context.Context, c Conninfo, database string, ma
 		delete(values, "require_auth")
 	}
 	values["application_name"] = ApplicationName
+	values["options"] = strings.TrimSpace(values["options"] + " " + Session{Major: major}.programOptions()) // the last one counts
 	if values["user"] == "" {
 		values["user"] = cl.Runner.Name
 	}

@@ -14,6 +14,7 @@ import (
 // contents.
 type Conninfo struct {
 	values    libpq.Values
+	major     int    // the version that its servers are expected to have at least; 0 if unknown
 	virtualIP string // set by At: the original single host, an address that moves with the primary
 }
 
@@ -54,7 +55,7 @@ func (c Conninfo) At(host string) Conninfo {
 	if values["require_auth"] == "" {
 		values["require_auth"] = "!password"
 	}
-	at := Conninfo{values: values}
+	at := Conninfo{values: values, major: c.major}
 	if before := c.Host(); !strings.Contains(before, ",") && !strings.HasPrefix(before, "/") {
 		at.virtualIP = before
 	}

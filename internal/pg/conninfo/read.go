@@ -36,7 +36,7 @@ func (cl Client) Read(ctx context.Context, text string, major int) (Conninfo, er
 			values, err = client.Read(text)
 		}
 	}
-	return Conninfo{values: values}, err
+	return Conninfo{values: values, major: major}, err
 }
 
 // libpqClient returns the WAL receiver's libpq environment. It runs in the data directory and without libpq's variables; see

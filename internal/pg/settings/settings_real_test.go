@@ -248,3 +248,15 @@ func TestRealStandbyStartsWithAPendingLowering(t *testing.T) {
 	s.apply(ApplyBeforeStart, nil)
 	require.NoError(t, s.control("start"), "after an unset")
 }
+
+func TestRealSnapshotSeesBehindTheSessionsSettings(t *testing.T) {
+	s := newServer(t)
+	s.apply(Apply, List{"log_min_duration_statement": "1s", "log_statement": "all"})
+	require.NoError(t, machine.Tool("pg_ctl", "start", "-D", s.DataDir, "-l", filepath.Join(s.DataDir, "log"), "-o", "-c log_statement=ddl"))
+	snapshot, err := s.snapshot("NONE")
+	require.NoError(t, err)
+	assert.Equal(t, "1s", snapshot.Describe("log_min_duration_statement"))
+	assert.Equal(t, "ddl", snapshot.Describe("log_statement"))
+	assert.True(t, snapshot.Settings["log_statement"].OnCommandLine)
+	assert.True(t, snapshot.Settings["datestyle"].Is("ISO, MDY"))
+}

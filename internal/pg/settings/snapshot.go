@@ -2,6 +2,7 @@ package settings
 
 import (
 	"context"
+	"encoding/hex"
 	"errors"
 	"slices"
 	"strings"
@@ -74,8 +75,10 @@ func (s Snapshot) Describe(name string) string {
 }
 
 const (
-	roleSQL  = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage')`
-	filesSQL = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
+	roleSQL = `SELECT current_user, pg_catalog.pg_has_role('pg_read_all_settings', 'usage'),
+  pg_catalog.has_function_privilege('pg_catalog.pg_read_binary_file(text, bigint, bigint, boolean)', 'execute')`
+	optionsSQL = `SELECT pg_catalog.encode(pg_catalog.pg_read_binary_file('postmaster.opts', 0, 65536, true), 'hex')`
+	filesSQL   = `SELECT pg_catalog.lower(name), setting FROM pg_catalog.pg_file_settings WHERE name IS NOT NULL ORDER BY seqno`
 
 	// For tcp_keepalives_idle and its like, the column setting describes this session's socket.
 	settingsSQL = `
@@ -92,7 +95,7 @@ var sessionSources = []string{"global", "database", "user", "database user", "cl
 
 // Read queries an instance's configuration.
 func Read(ctx context.Context, conn *pg.Conn) (Snapshot, error) {
-	role, err := conn.Rows(ctx, roleSQL, 2)
+	role, err := conn.Rows(ctx, roleSQL, 3)
 	if err != nil {
 		return Snapshot{}, err
 	}
@@ -105,17 +108,36 @@ func Read(ctx context.Context, conn *pg.Conn) (Snapshot, error) {
 	if err != nil {
 		return Snapshot{}, err
 	}
+	var inOptions List
+	if role[0][2] == "t" {
+		if inOptions, err = readOptions(ctx, conn); err != nil {
+			return Snapshot{}, err
+		}
+	}
 	inFiles := List{}
 	for _, r := range files {
 		inFiles[r[0]] = r[1]
 	}
 	return Snapshot{
-		Role: role[0][0], Settings: readSettings(rows, inFiles, filesErr == nil), FilesErr: filesErr, Rules: probe.Of(readRules(ctx, conn)),
+		Role: role[0][0], Settings: readSettings(rows, inFiles, inOptions, filesErr == nil), FilesErr: filesErr, Rules: probe.Of(readRules(ctx, conn)),
 	}, nil
 }
 
-// readSettings combines the rows of settingsSQL with the values in the files.
-func readSettings(rows [][]string, inFiles List, filesKnown bool) map[string]Setting {
+// readOptions returns the settings on the server's command line. Its file has each argument in double quotes, and escapes nothing
+// (CreateOptsFile in postmaster.c).
+func readOptions(ctx context.Context, conn *pg.Conn) (List, error) {
+	rows, err := conn.Rows(ctx, optionsSQL, 1)
+	if err != nil || len(rows) == 0 {
+		return nil, err
+	}
+	text, err := hex.DecodeString(rows[0][0])
+	_, arguments, _ := strings.Cut(strings.TrimSuffix(string(text), "\"\n"), ` "`)
+	return pg.SettingsInOptions(strings.Split(arguments, `" "`)), err
+}
+
+// readSettings combines the rows of settingsSQL with the values in the files and on the command line, which the session's own
+// settings hide.
+func readSettings(rows [][]string, inFiles, inOptions List, filesKnown bool) map[string]Setting {
 	all := map[string]Setting{}
 	for name, value := range inFiles {
 		if strings.Contains(name, ".") { // pg_settings has it only while its library is loaded
@@ -123,10 +145,16 @@ func readSettings(rows [][]string, inFiles List, filesKnown bool) map[string]Set
 		}
 	}
 	for _, r := range rows {
-		name, value, boot, source := r[0], r[1], r[2], r[6]
+		name, value, boot, kind, source := r[0], r[1], r[2], r[3], r[6]
+		if option, set := inOptions[name]; set && slices.Contains(sessionSources, source) {
+			value, source = option, "command line"
+		}
+		if name == "datestyle" { // its case does not matter, and initdb's differs from the default's
+			kind = "enum"
+		}
 		isHook := name == unlogged.Hook.Setting && unlogged.Hook.Is(value) // which runs the command in the files
 		s := Setting{
-			kind: r[3], unit: r[4], Defined: true, NeedsRestart: r[5] == "postmaster", Pending: r[7] == "t",
+			kind: kind, unit: r[4], Defined: true, NeedsRestart: r[5] == "postmaster", Pending: r[7] == "t",
 			Default: source == "default", OnCommandLine: source == "command line" && !isHook,
 		}
 		s.Running = normalize(value, s.kind, s.unit)

@@ -47,7 +47,7 @@ func (s *source) connect(ctx context.Context, forSQL bool) (*pgconn.PgConn, erro
 			return nil, err
 		}
 	}
-	return pgconn.ConnectConfig(ctx, configs[0])
+	return conninfo.Open(ctx, configs[0])
 }
 
 func (s *source) close(ctx context.Context) {
