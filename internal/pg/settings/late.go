@@ -3,10 +3,7 @@ package settings
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
-	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -47,27 +44,6 @@ func checkLateSteps(ctx context.Context, c pg.Config, dir string, changed []stri
 func valuesWith(ctx context.Context, c pg.Config, dir string, names ...string) (List, error) {
 	c.StartOpts += " -c " + shell.Exact("data_directory="+dir)
 	return pg.New(c).Settings(ctx, names...)
-}
-
-// checkLogDirectory checks that the logging collector can create its file. PostgreSQL creates the directory, but not its parents
-// (SysLogger_Start in syslogger.c).
-func checkLogDirectory(c pg.Config, values List) error {
-	if values["logging_collector"] != "on" {
-		return nil
-	}
-	dir := filepath.Clean(values["log_directory"])
-	if !filepath.IsAbs(dir) {
-		dir = filepath.Join(c.DataDir, dir)
-	}
-	existing := dir
-	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
-		existing = filepath.Dir(dir)
-	}
-	f, err := os.CreateTemp(existing, "pgsql_tmp.pgsqlms-") // base backups and pg_rewind skip this prefix
-	if err != nil {
-		return rejected([]string{fmt.Sprintf("%s cannot create a log file in %q: %v", c.User.Name, dir, errors.Unwrap(err))})
-	}
-	return errors.Join(f.Close(), os.Remove(f.Name()))
 }
 
 // slotDatabase is the offset of the database's OID in a slot's file, which is 0 for a physical slot (ReplicationSlotOnDisk in

@@ -4,8 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-
-	"pgsqlms/internal/secret"
 )
 
 // ofAgent are the settings that the agent manages or relies on, each with what to do instead.
@@ -77,27 +75,6 @@ func refuseValue(name, value, byHand string) *Refusal {
 		return &Refusal{"the value of " + name + " has a character that Pacemaker may not pass on unchanged", "printable ASCII", byHand}
 	}
 	return nil
-}
-
-// secretWords mark a secret in a value, or in the name of an extension's setting.
-var secretWords = []string{"password", "passwd", "passphrase", "secret", "token", "sshpass", "key=", "pass="}
-
-// holdsSecret guesses whether a setting's value has a secret in it. The path of a file is none.
-func holdsSecret(name, value string) bool {
-	if value == "" || strings.HasSuffix(name, "_file") {
-		return secret.In(value)
-	}
-	text := strings.ToLower(value)
-	if strings.Contains(name, ".") {
-		text = name + "=" + text
-	}
-	return name == "ssl_passphrase_command" || secret.In(value) ||
-		slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(text, word) })
-}
-
-// mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any form.
-func mayHoldSecret(name, value string) bool {
-	return value != "" && (strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
 }
 
 // Caution returns a warning about a value that is allowed and endangers commits; empty for any other.

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/serverlog"
 	"pgsqlms/internal/secret"
 )
@@ -73,27 +71,6 @@ func try(ctx context.Context, c pg.Config, file autoConf, changed []string) erro
 		return err
 	}
 	return checkLateSteps(ctx, c, dir, changed)
-}
-
-// fillTrialDir makes a data directory without data. It links to the administrator's files, such as server.crt, because settings
-// name them relative to the data directory.
-func fillTrialDir(dir, dataDir string, file autoConf) error {
-	names, err := safefile.ListNames(dataDir)
-	if err != nil {
-		return err
-	}
-	control, err := safefile.Read(filepath.Join(dataDir, "global", "pg_control"), safefile.MaxSmall)
-	errs := []error{
-		err, os.Mkdir(filepath.Join(dir, "global"), 0o700), os.WriteFile(filepath.Join(dir, "global", "pg_control"), control, 0o600),
-		os.WriteFile(filepath.Join(dir, autoConfName), []byte(file), 0o600),
-	}
-	for _, name := range names {
-		ofServer := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if name != "base" && name != "global" && !slices.ContainsFunc([]string{"pg_", "postmaster.", autoConfName}, ofServer) {
-			errs = append(errs, os.Symlink(filepath.Join(dataDir, name), filepath.Join(dir, name)))
-		}
-	}
-	return errors.Join(errs...)
 }
 
 // judgeTrial reads the output of a trial. A wrong value for a library's setting is only a warning there. memory is the machine's
