@@ -52,6 +52,7 @@ func TestConfigPlan(t *testing.T) {
 		"the agent's": {func(_ *configFacts, o *configOptions) { o.set["synchronous_standby_names"] = "" }, true, "the agent manages"},
 		"a secret":    {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "PGPASSWORD=hunter2 put" }, true, "a secret"},
 		"risky":       {func(_ *configFacts, o *configOptions) { o.set["synchronous_commit"] = "local" }, false, "can lose acknowledged commits"},
+		"in quotes":   {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "'cp %p /x'" }, false, "become part of it"},
 		"few senders": {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "0x2" }, true, "3 or more"},
 		"3 senders":   {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "3" }, false, "max_wal_senders"},
 		"rejected": {func(f *configFacts, _ *configOptions) {

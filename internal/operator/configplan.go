@@ -115,6 +115,10 @@ func (p *configPlanner) checkRules() {
 		} else if caution := settings.Caution(name, p.o.set[name]); caution != "" {
 			p.warn("setting", "", caution, "", "")
 		}
+		if settings.HasPastedQuotes(name, p.o.set[name]) {
+			p.warn("setting", "", "the quotes around the value of "+name+" become part of it", "a value without postgresql.conf's quotes",
+				"quote it only for the shell: pgsqlms config set "+shell.Word(name)+"='VALUE'")
+		}
 	}
 	for _, name := range p.o.unset {
 		if _, set := p.before[name]; !set {

@@ -68,6 +68,8 @@ func refuseValue(name, value, byHand string) *Refusal {
 		return &Refusal{"with wal_level=minimal, " + alone, "replica or logical", "set one of these"}
 	case name == "max_wal_senders" && !AtLeast(value, 1):
 		return &Refusal{"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number"}
+	case name == "allow_alter_system" && plainBool(strings.ToLower(value)) != "on":
+		return &Refusal{"without allow_alter_system, the agent cannot change synchronous_standby_names or a standby's slot", "on", "leave it on"}
 	case holdsSecret(name, value):
 		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log", "a value without a secret",
 			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
@@ -88,6 +90,22 @@ func Caution(name, value string) string {
 		return "with synchronous_commit=remote_write, a power loss on a standby can lose acknowledged commits"
 	}
 	return ""
+}
+
+// nameLists end the names of the settings in which double quotes enclose an identifier or a file name.
+var nameLists = []string{"search_path", "_tablespaces", "_libraries"}
+
+// HasPastedQuotes reports whether a value is one quoted string, as in postgresql.conf or SQL. Its quotes would become part of the
+// setting. A command whose first word is quoted is no such string.
+func HasPastedQuotes(name, value string) bool {
+	value = strings.TrimSpace(value)
+	if !strings.HasPrefix(value, "'") && (!strings.HasPrefix(value, `"`) || endsWithAny(name, nameLists)) {
+		return false
+	}
+	quote := value[:1]
+	_, after, closed := strings.Cut(strings.NewReplacer(`\\`, "", `\`+quote, "", quote+quote, "").Replace(value[1:]), quote)
+	after = strings.TrimLeft(after, " ;")
+	return closed && (after == "" || after[0] == '#')
 }
 
 // ofSession are the settings whose value describes the session that asks.

@@ -1,26 +1,79 @@
 package settings
 
 import (
+	"path"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pgsqlms/internal/secret"
 )
 
-// secretWords mark a secret in a value, or in the name of an extension's setting.
+// secretWords mark a secret in a command, or in an extension's setting.
 var secretWords = []string{"password", "passwd", "passphrase", "secret", "token", "sshpass", "key=", "pass="}
 
-// holdsSecret guesses whether a setting's value has a secret in it. The path of a file is none.
+// placeWords end the name of a setting, an option or a variable that says where a secret is kept.
+var placeWords = []string{"file", "path", "dir", "directory"}
+
+// holdsSecret guesses whether a setting's value has a secret in it. Of PostgreSQL's own settings, only a command or a connection
+// string can use one. The others hold names, paths and numbers.
 func holdsSecret(name, value string) bool {
-	if value == "" || strings.HasSuffix(name, "_file") {
-		return secret.In(value)
+	_, own, ofExtension := strings.Cut(name, ".")
+	switch {
+	case secret.In(value), name == "ssl_passphrase_command" && value != "":
+		return true
+	case value == "", endsWithAny(name, placeWords):
+		return false
+	case ofExtension:
+		return mentionsSecret(own + "=" + value)
 	}
-	text := strings.ToLower(value)
-	if strings.Contains(name, ".") {
-		text = name + "=" + text
+	return strings.HasSuffix(name, "_command") && mentionsSecret(value)
+}
+
+// mentionsSecret reports whether a text has one of secretWords in a place that is not known to be harmless.
+func mentionsSecret(text string) bool {
+	words := strings.FieldsFunc(strings.ReplaceAll(strings.ToLower(text), "=", "= "), func(r rune) bool {
+		return strings.ContainsRune(" \t'\"`;|&?,()<>", r)
+	})
+	for n, next := range append(words, "")[1:] {
+		if hasSecretWord(words[n]) && !isHarmless(words[n], next) {
+			return true
+		}
 	}
-	return name == "ssl_passphrase_command" || secret.In(value) ||
-		slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(text, word) })
+	return false
+}
+
+// isHarmless reports whether a word that mentions a secret neither is one nor precedes one. The word keeps its equals sign.
+func isHarmless(word, next string) bool {
+	name, assigns := strings.CutSuffix(word, "=")
+	switch {
+	case path.Base(word) == "sshpass": // -f names a file, and -e the environment
+		return strings.HasPrefix(next, "-f") || next == "-e"
+	case endsWithAny(name, placeWords), strings.HasPrefix(name, "--no-"), !assigns && isPath(word):
+		return true
+	case strings.HasSuffix(word, "key="): // a key in Base64 may begin with a slash, but has no dot
+		return isPath(next) && strings.Contains(next, ".")
+	case !assigns, endsWithAny(name, secretWords), endsWithAny(word, secretWords):
+		return false
+	}
+	// A rule about secrets, as in min_password_length=12 and PasswordAuthentication=no.
+	_, err := strconv.ParseInt(next, 10, 16)
+	return err == nil || slices.Contains([]string{"on", "off"}, plainBool(next))
+}
+
+// isPath reports whether a word is a path, here or on a host or in a bucket. A web address may have a token in its path.
+func isPath(word string) bool {
+	first, _, found := strings.Cut(word, "/")
+	host, _, _ := strings.Cut(first, ":")
+	return found && host != "http" && host != "https" && !hasSecretWord(host)
+}
+
+func hasSecretWord(text string) bool {
+	return slices.ContainsFunc(secretWords, func(word string) bool { return strings.Contains(text, word) })
+}
+
+func endsWithAny(text string, suffixes []string) bool {
+	return slices.ContainsFunc(suffixes, func(suffix string) bool { return strings.HasSuffix(text, suffix) })
 }
 
 // mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any form.

@@ -44,6 +44,11 @@ func TestRules(t *testing.T) {
 		"ssl_passphrase_command=echo hunter2", "archive_command=put --password hunter2",
 		"wal_level=Minimal", "max_wal_senders=0", "max_wal_senders=00", "max_wal_senders=0x0", "max_wal_senders= 0.5", "max_wal_senders=0x0.1",
 		"unix_socket_group=a", "unix_socket_permissions=0", "db_user_namespace=on", "pre_auth_delay=60", "post_auth_delay=60",
+		"allow_alter_system=off", "allow_alter_system=F", "allow_alter_system=0",
+		"archive_command=/usr/bin/sshpass -p hunter2 scp", "archive_command=rsync --password-file=/a; put --token=hunter2",
+		"archive_command=curl -H 'X-Token: hunter2'", "archive_command=curl https://a/b?token=hunter2", "archive_command=curl https://a/token/hunter2",
+		"archive_command=put --key=/hunter2+a", "archive_command=echo hunter2 | gpg --passphrase-fd 0", "archive_command=RSYNC_PASSWORD=hunter2 rsync",
+		"a.password=1234", "a.secret_id=hunter2", "a.options=token=hunter2", "application_name=password=hunter2",
 	} {
 		name, value, _ := strings.Cut(word, "=")
 		require.NotNil(t, Refuse(name, value), word)
@@ -56,6 +61,10 @@ func TestRules(t *testing.T) {
 	}
 	for _, word := range []string{
 		"password_encryption=scram-sha-256", "ssl_key_file=/run/secrets/a.key", "archive_command=cp %p /a/%f", "max_wal_senders=0xd",
+		"allow_alter_system=True", "shared_preload_libraries=passwordcheck", "search_path=tokens,public", "default_tablespace=secrets",
+		"archive_command=rsync --password-file=/etc/rsync.secret %p n2::tokens/%f", "archive_command=gpg --passphrase-file ~/passphrase -c %p",
+		"archive_command=sshpass -f /run/secrets/ssh scp -o PasswordAuthentication=yes", "restore_command=RESTIC_PASSWORD_FILE=/a get --no-password",
+		"archive_command=put --key=/etc/a.key s3://tokens/%f", "passwordcheck.min_password_length=12", "credcheck.password_ignore_case=on", "archive_command=''",
 	} {
 		name, value, _ := strings.Cut(word, "=")
 		assert.Nil(t, Refuse(name, value), word)
@@ -176,4 +185,15 @@ func TestCaution(t *testing.T) {
 		name, value, _ := strings.Cut(word, "=")
 		assert.Equal(t, warns, Caution(name, value) != "", word)
 	}
+}
+
+func TestPastedQuotes(t *testing.T) {
+	for value, pasted := range map[string]bool{
+		`'cp %p /x'`: true, `"cp %p /x"`: true, `''`: true, ` 'it''s' # a comment`: true, `'it\'s';`: true,
+		``: false, `'`: false, `cp '%p' '/x'`: false, `'/my cp' %p '/x'`: false,
+	} {
+		assert.Equal(t, pasted, HasPastedQuotes("archive_command", value), value)
+	}
+	assert.False(t, HasPastedQuotes("search_path", `"$user"`))
+	assert.True(t, HasPastedQuotes("search_path", `'"$user", public'`))
 }
