@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/command"
@@ -38,7 +39,7 @@ func (e *StartupError) Unwrap() error { return e.Exit }
 // Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
 
-// Unapplied returns the OOM score and the limits of PostgreSQL's own service that the server runs without, each with the cause.
+// Unapplied returns what PostgreSQL's own service would have set up and the server runs without, each with the cause.
 func (l *Launched) Unapplied() []error { return l.unapplied }
 
 // Exited reports whether the server has exited, and how: nil for exit code 0, a StartupError if its log gives a reason. Until
@@ -89,6 +90,7 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 		offset, _ = log.Seek(0, io.SeekEnd) // at worst an earlier start's error is reported
 	}
 	settings, unread := serviceSettings(ctx, i)
+	uncreated := i.makeStatsDirectory(ctx)
 	began := time.Now()
 	process, unapplied, err := settings.Start(ctx, command.Cmd{
 		Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User, Dir: i.cfg.DataDir,
@@ -97,10 +99,15 @@ func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
 	if err != nil {
 		return nil, err
 	}
-	if unread != nil {
-		unapplied = append(unapplied, unread)
-	}
+	unapplied = slices.DeleteFunc(append(unapplied, unread, uncreated), func(err error) bool { return err == nil })
 	return &Launched{process: process, instance: i, offset: offset, began: began, logWait: collectorWait, unapplied: unapplied}, nil
+}
+
+// RunLimited runs a program under the limits that Launch gives the server. Like Launch, it goes on without those that it cannot set.
+func (i *Instance) RunLimited(ctx context.Context, c command.Cmd) (command.Result, error) {
+	settings, _ := serviceSettings(ctx, i)
+	c, _ = settings.Limited(ctx, c)
+	return command.Run(ctx, c)
 }
 
 // serviceSettings returns what PostgreSQL's own service would set for the postmaster.

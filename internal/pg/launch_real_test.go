@@ -260,3 +260,27 @@ func TestRealShutdownModes(t *testing.T) {
 	require.Error(t, s.Shutdown(t.Context(), "smart"))
 	require.Error(t, s.Reload(t.Context()))
 }
+
+func TestRealLaunchCreatesTheStatsDirectory(t *testing.T) {
+	s := newPrimary(t)
+	if here.Major >= statsInMemoryMajor { // stands in for an older one
+		s.plant("PG_VERSION", "14\n")
+		s.cfg.BinDir = s.dir
+		require.NoError(t, os.WriteFile(s.file("postgres"), []byte("#!/bin/sh\necho "+s.file("run/stats")), 0o755))
+	}
+	s.configure("stats_temp_directory = '" + s.file("run/stats") + "'")
+	require.NoError(t, os.Mkdir(s.file("run"), 0o755))
+	launch := func() []error {
+		launched := must(s.Launch(t.Context()))
+		s.wait("it has ended", func() bool {
+			_ = s.Shutdown(t.Context(), Fast) // it may not run yet
+			ended, _ := launched.Exited()
+			return ended
+		})
+		return launched.Unapplied()
+	}
+	require.ErrorIs(t, errors.Join(launch()...), os.ErrPermission, "root does not create it, and the start goes on")
+	s.own(s.file("run"))
+	require.Empty(t, launch())
+	require.DirExists(t, s.file("run/stats"))
+}

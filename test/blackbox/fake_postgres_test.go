@@ -84,7 +84,7 @@ func defaultSettings() map[string]string {
 		"hot_standby": "on", "wal_level": "replica", "primary_conninfo": "", "recovery_target_timeline": "latest",
 		"recovery_target": "", "recovery_target_lsn": "", "recovery_target_name": "", "recovery_target_time": "",
 		"recovery_target_xid": "", "port": "5432", "unix_socket_directories": "/tmp", "data_directory": "",
-		"config_file": "", "max_wal_senders": "10",
+		"config_file": "", "max_wal_senders": "10", "stats_temp_directory": "pg_stat_tmp",
 	}
 }
 

@@ -31,15 +31,7 @@ const trialWait = time.Second
 // Start starts a postmaster with these settings. unapplied names the settings that it runs without; err means that it was not
 // started.
 func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process, unapplied []error, err error) {
-	if len(s.Limits) > 0 {
-		var options []string
-		options, unapplied = s.prlimitOptions()
-		if err := tryPrlimit(ctx, c.User, options); err != nil {
-			unapplied = append(unapplied, fmt.Errorf("the limits of %s: %w", s.Unit, err))
-		} else {
-			c.Path, c.Args = prlimit, slices.Concat(options, []string{"--", c.Path}, c.Args)
-		}
-	}
+	c, unapplied = s.Limited(ctx, c)
 	if s.OOMScore != nil {
 		c.Env = append(slices.Clone(c.Env), childFileVariable+"=/proc/self/oom_score_adj")
 	}
@@ -55,6 +47,19 @@ func (s Settings) Start(ctx context.Context, c command.Cmd) (p *command.Process,
 		unapplied = append(unapplied, fmt.Errorf("OOMScoreAdjust=%d: %w", *s.OOMScore, err))
 	}
 	return p, unapplied, nil
+}
+
+// Limited returns a command that runs c under the limits, and names those that it runs without.
+func (s Settings) Limited(ctx context.Context, c command.Cmd) (limited command.Cmd, unapplied []error) {
+	if len(s.Limits) == 0 {
+		return c, nil
+	}
+	options, unapplied := s.prlimitOptions()
+	if err := tryPrlimit(ctx, c.User, options); err != nil {
+		return c, append(unapplied, fmt.Errorf("the limits of %s: %w", s.Unit, err))
+	}
+	c.Path, c.Args = prlimit, slices.Concat(options, []string{"--", c.Path}, c.Args)
+	return c, unapplied
 }
 
 // prlimitOptions returns the limits as options. prlimit runs as the system user, who cannot raise a hard limit, so this

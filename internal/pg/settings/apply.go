@@ -92,31 +92,34 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 	return file.withNotes(notes), change, nil
 }
 
-// applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. It tries them all together, and
-// then one by one. One may need another, as ssl needs ssl_cert_file, so it goes on while any is accepted.
+// applyAccepted makes the open changes that the trial accepts, and adds the others to reasons. One may need another, as ssl needs
+// ssl_cert_file, so it goes on while any is accepted.
 func applyAccepted(file autoConf, wanted List, open []string, reasons List, try func(autoConf) error) (autoConf, error) {
-	var rejection *RejectedError
-	if len(open) > 1 {
-		if err := try(file.with(wanted, open...)); !errors.As(err, &rejection) {
-			return file.with(wanted, open...), err
-		}
-	}
-	var left []string
-	for _, name := range open {
-		switch err := try(file.with(wanted, name)); {
-		case errors.As(err, &rejection):
-			left, reasons[name] = append(left, name), rejection.Reason
-		case err != nil:
+	for len(open) > 0 {
+		left := List{}
+		var err error
+		if file, err = applyInHalves(file, wanted, open, left, try); err != nil || len(left) == len(open) {
+			maps.Copy(reasons, left)
 			return file, err
-		default:
-			file = file.with(wanted, name)
 		}
+		open = Names(left)
 	}
-	if len(left) == 0 || len(left) == len(open) {
+	return file, nil
+}
+
+// applyInHalves tries the changes together, and after a rejection each half of them. So one wrong value among many costs few trials.
+func applyInHalves(file autoConf, wanted List, open []string, reasons List, try func(autoConf) error) (autoConf, error) {
+	var rejection *RejectedError
+	if err := try(file.with(wanted, open...)); !errors.As(err, &rejection) {
+		return file.with(wanted, open...), err
+	}
+	if len(open) == 1 {
+		reasons[open[0]] = rejection.Reason
 		return file, nil
 	}
-	for _, name := range left {
-		delete(reasons, name)
+	file, err := applyInHalves(file, wanted, open[:len(open)/2], reasons, try)
+	if err != nil {
+		return file, err
 	}
-	return applyAccepted(file, wanted, left, reasons, try)
+	return applyInHalves(file, wanted, open[len(open)/2:], reasons, try)
 }

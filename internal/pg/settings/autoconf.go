@@ -71,7 +71,7 @@ var errChanged = errors.New(autoConfName + " was changed meanwhile")
 // replaceAutoConf replaces the file atomically and durably, as the system user, if it still has the text before.
 func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) error {
 	path := filepath.Join(c.DataDir, autoConfName)
-	next := filepath.Join(c.DataDir, "pgsql_tmp.pgsqlms") // base backups and pg_rewind skip this prefix
+	next := filepath.Join(c.DataDir, tempPrefix+".pgsqlms")
 	unchanged := func() error {
 		switch now, err := safefile.Read(path, safefile.MaxLarge); {
 		case err != nil && !errors.Is(err, fs.ErrNotExist):

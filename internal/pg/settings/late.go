@@ -14,30 +14,49 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// lateSteps stand in for the steps of a start that come after the end of a trial. Each names the settings on which it depends.
+// lateSteps cover what a start does after it has loaded its libraries. Each costs some processes, so it runs only if a changed
+// setting begins with one of its prefixes.
 var lateSteps = []struct {
-	names []string
-	check func(c pg.Config, values List) error
+	prefixes []string
+	check    lateCheck
 }{
-	{[]string{"logging_collector", "log_directory"}, checkLogDirectory},
-	{[]string{"max_replication_slots", "wal_level"}, checkSlots},
+	{logSettings, byValues(trialServer.checkLogFiles, logSettings...)},
+	{slotSettings, byValues(trialServer.checkSlots, slotSettings...)},
+	{[]string{preparedSetting}, byValues(trialServer.checkPrepared, preparedSetting)},
+	{resourcePrefixes, trialServer.checkHugePages},
+	{resourcePrefixes, trialServer.checkResources},
 }
 
-// checkLateSteps checks the steps that the changed settings affect, with the postgresql.auto.conf in dir.
-func checkLateSteps(ctx context.Context, c pg.Config, dir string, changed []string) error {
+type lateCheck func(trialServer, context.Context) error
+
+// checkLateSteps checks the steps that the changed settings affect.
+func (s trialServer) checkLateSteps(ctx context.Context) error {
 	for _, step := range lateSteps {
-		if !slices.ContainsFunc(step.names, func(name string) bool { return slices.Contains(changed, name) }) {
+		affects := func(name string) bool { return beginsWithAny(name, step.prefixes) }
+		if s.changed != nil && !slices.ContainsFunc(s.changed, affects) {
 			continue
 		}
-		values, err := valuesWith(ctx, c, dir, step.names...)
-		if err != nil {
-			return err
-		}
-		if err := command.AsUser(c.User, func() error { return step.check(c, values) }); err != nil {
+		if err := step.check(s, ctx); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+func beginsWithAny(text string, prefixes []string) bool {
+	return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(text, prefix) })
+}
+
+// byValues returns a check that stands in for a step which would write to the running server's files. It gets the values of the
+// named settings, and runs as the system user.
+func byValues(check func(trialServer, List) error, names ...string) lateCheck {
+	return func(s trialServer, ctx context.Context) error {
+		values, err := valuesWith(ctx, s.Config, s.dir, names...)
+		if err != nil {
+			return err
+		}
+		return command.AsUser(s.User, func() error { return check(s, values) })
+	}
 }
 
 // valuesWith returns the values that the instance would have with the postgresql.auto.conf in dir.
@@ -45,6 +64,8 @@ func valuesWith(ctx context.Context, c pg.Config, dir string, names ...string) (
 	c.StartOpts += " -c " + shell.Exact("data_directory="+dir)
 	return pg.New(c).Settings(ctx, names...)
 }
+
+var slotSettings = []string{"max_replication_slots", "wal_level"}
 
 // slotDatabase is the offset of the database's OID in a slot's file, which is 0 for a physical slot (ReplicationSlotOnDisk in
 // slot.c).
@@ -54,13 +75,13 @@ const slotDatabase = 80
 const logicalOnDemandMajor = 19
 
 // checkSlots checks that the server can restore its replication slots (RestoreSlotFromDisk in slot.c).
-func checkSlots(c pg.Config, values List) error {
-	dir := filepath.Join(c.DataDir, "pg_replslot")
+func (s trialServer) checkSlots(values List) error {
+	dir := filepath.Join(s.DataDir, "pg_replslot")
 	names, err := safefile.ListNames(dir)
 	if err != nil {
 		return err
 	}
-	major, _ := pg.New(c).Version()
+	major, _ := pg.New(s.Config).Version()
 	needed := []string{"logical"}
 	if major >= logicalOnDemandMajor {
 		needed = []string{"replica", "logical"}
@@ -80,4 +101,16 @@ func checkSlots(c pg.Config, values List) error {
 		return rejected([]string{fmt.Sprintf("the node's replication slots need max_replication_slots=%d or more", slots)})
 	}
 	return nil
+}
+
+const preparedSetting = "max_prepared_transactions"
+
+// checkPrepared checks that the server can restore the transactions that were prepared before its last checkpoint
+// (restoreTwoPhaseData in twophase.c).
+func (s trialServer) checkPrepared(values List) error {
+	names, err := safefile.ListNames(filepath.Join(s.DataDir, "pg_twophase"))
+	if err == nil && !AtLeast(values[preparedSetting], len(names)) {
+		return rejected([]string{fmt.Sprintf("the prepared transactions need %s=%d or more", preparedSetting, len(names))})
+	}
+	return err
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -183,7 +184,7 @@ func TestRealSnapshotWithLeastRights(t *testing.T) {
 // Each verdict is compared with a real start.
 func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 	s := newServer(t)
-	base := List{"wal_level": "logical"}
+	base := List{"wal_level": "logical", "max_prepared_transactions": "2"}
 	s.apply(Apply, base)
 	require.NoError(t, s.control("start"))
 	s.sql("SELECT pg_create_physical_replication_slot('a')::text")
@@ -191,14 +192,17 @@ func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 	require.NoError(t, err)
 	assert.Empty(t, refused, "a physical slot")
 	s.sql("SELECT pg_create_logical_replication_slot('b', 'pgoutput')::text")
+	s.sql("BEGIN; PREPARE TRANSACTION 'a'")
 	require.NoError(t, s.control("stop"))
+	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, "roots.csv"), nil, 0o644))
 	before, err := readAutoConf(s.Config)
 	require.NoError(t, err)
 	underReplica := "needs wal_level=logical"
 	if machine.Major >= logicalOnDemandMajor {
 		underReplica = ""
 	}
-	for words, want := range map[string]string{
+	const logs = "logging_collector=on log_directory=. "
+	cases := map[string]string{
 		"logging_collector=on log_directory=/usr":       "permission denied",
 		"logging_collector=on log_directory=/usr/new":   "permission denied",
 		"logging_collector=on log_directory=new/deeper": "no such file",
@@ -207,7 +211,29 @@ func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 		"max_replication_slots=1":                       "max_replication_slots=2 or more",
 		"max_replication_slots=2":                       "",
 		"wal_level=replica":                             underReplica,
-	} {
+
+		logs + "log_filename=/var/log/postgresql/a.log":                  "no such file",
+		logs + "log_filename=a-%D.log":                                   "no such file",
+		logs + "log_filename=":                                           "is a directory",
+		logs + "log_filename=" + strings.Repeat("%F", 30):                "too long",
+		logs + "log_filename=roots.log":                                  "",
+		logs + "log_filename=roots.log log_destination=csvlog":           "permission denied",
+		logs + "log_filename=pg_stat/%a-%%D.log":                         "",
+		"logging_collector=on log_directory=":                            "permission denied",
+		"logging_collector=on log_directory=fresh log_filename=%Y/a.log": "no such file",
+		"logging_collector=on log_directory=unmade log_filename=":        "is a directory",
+
+		"max_prepared_transactions=0":                             "max_prepared_transactions=1 or more",
+		"max_prepared_transactions=1":                             "",
+		"dynamic_shared_memory_type=mmap shared_memory_type=sysv": "",
+	}
+	if pool, err := hugePagePool(0); err == nil && pool == 0 {
+		cases["huge_pages=on"] = "huge pages"
+	}
+	if machine.Major >= 13 {
+		cases["huge_pages=on shared_memory_type=sysv"] = "shared_memory_type=mmap"
+	}
+	for words, want := range cases {
 		wanted, err := Parse(words)
 		require.NoError(t, err)
 		file := before.with(wanted, Names(wanted)...)
@@ -259,4 +285,49 @@ func TestRealSnapshotSeesBehindTheSessionsSettings(t *testing.T) {
 	assert.Equal(t, "ddl", snapshot.Describe("log_statement"))
 	assert.True(t, snapshot.Settings["log_statement"].OnCommandLine)
 	assert.True(t, snapshot.Settings["datestyle"].Is("ISO, MDY"))
+}
+
+// wrapped returns the configuration in which a line of shell runs before each postgres.
+func (s server) wrapped(line string) pg.Config {
+	c := s.Config
+	c.BinDir = s.DataDir + "-bin"
+	require.NoError(s.t, os.MkdirAll(c.BinDir, 0o755))
+	require.NoError(s.t, os.WriteFile(c.Program("postgres"), []byte("#!/bin/sh\n"+line+"\nexec "+s.Program("postgres")+` "$@"`), 0o755))
+	return c
+}
+
+func TestRealTrialAsksTheKernel(t *testing.T) {
+	if machine.Major < 13 {
+		t.Skip("the trial of PostgreSQL 12 ends before it allocates anything")
+	}
+	s := newServer(t)
+	refused, err := Validate(t.Context(), s.wrapped("ulimit -n 40"), List{"max_connections": "90"})
+	require.NoError(t, err)
+	assert.Contains(t, refused.String(), "insufficient file descriptors")
+	refused, err = Validate(t.Context(), s.Config, List{"dynamic_library_path": "/opt"})
+	require.NoError(t, err)
+	assert.Contains(t, refused.String(), "libpqwalreceiver")
+	refused, err = Validate(t.Context(), s.wrapped("ulimit -n 100"), List{"io_method": "io_uring"})
+	require.NoError(t, err)
+	assert.Contains(t, refused, "io_method")
+}
+
+func TestRealTrialStaysInTheDataDirectoryAndLeavesNothing(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	list := func() []string {
+		top, _ := filepath.Glob(s.DataDir + "/*")
+		return top
+	}
+	require.NoError(t, os.Mkdir(filepath.Join(s.DataDir, trialPrefix+"running"), 0o700))
+	before, killed := list(), filepath.Join(s.DataDir, trialPrefix+"killed")
+	require.NoError(t, os.Mkdir(killed, 0o700))
+	require.NoError(t, os.Chtimes(killed, time.Time{}, time.Now().Add(-2*abandonedAfter)))
+
+	confined := s.wrapped(`case "$*" in *data_directory=` + s.DataDir + `/pgsql_tmp*) ;; *) exit 1 ;; esac`)
+	refused, err := Validate(t.Context(), confined, List{"max_connections": "90", "logging_collector": "on", "log_directory": "new"})
+	require.NoError(t, err)
+	assert.Empty(t, refused)
+	assert.Equal(t, before, list())
+	assert.Equal(t, "100", s.sql("SHOW max_connections"))
 }

@@ -166,7 +166,8 @@ func TestCompareRules(t *testing.T) {
 
 func TestATrialsReasonHasNoEnvironment(t *testing.T) {
 	const output = "DEBUG:  postgres: PostmasterMain: initial environment dump:\n\tKEY=hunter2\nFATAL:  no such file\n"
-	require.EqualError(t, judgeTrial(output, nil, 0), "no such file")
+	_, err := judgeTrial(output, nil)
+	require.EqualError(t, err, "no such file")
 }
 
 func TestARefusedSettingCanBeRemoved(t *testing.T) {

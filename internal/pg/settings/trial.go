@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -26,14 +27,16 @@ func (e *RejectedError) Error() string { return e.Reason }
 // maxReason is the length at which a reason is cut.
 const maxReason = 300
 
-// trialOptions make a postmaster give up after it has checked its settings and loaded its libraries and certificates, and before
-// it allocates anything (PostmasterMain in postmaster.c). It cannot have huge pages with System V memory. PostgreSQL 12 opens its
-// sockets first, and has none. The values that these options override are checked nevertheless.
+// trialOptions keep a trial away from the sockets and the log of the running server. Without a socket, the postmaster gives up before
+// it starts any process (PostmasterMain in postmaster.c). The values that options override are checked nevertheless.
 var trialOptions = []string{
-	"shared_memory_type=sysv", "huge_pages=on", "listen_addresses=", "unix_socket_directories=",
+	"listen_addresses=", "unix_socket_directories=",
 	serverlog.EnglishOnly, "log_destination=stderr", "logging_collector=off", "log_line_prefix=", "log_error_verbosity=default",
-	"log_min_messages=debug3",
 }
+
+// untilMemory make the postmaster give up earlier: it checks its settings, loads its libraries and certificates, and says how much
+// memory it would allocate. It cannot have huge pages with System V memory. PostgreSQL 12 misses its sockets before that.
+var untilMemory = []string{"shared_memory_type=sysv", "huge_pages=on", "log_min_messages=debug3"}
 
 // The messages with which a trial that has passed ends.
 const (
@@ -41,41 +44,59 @@ const (
 	socketMessage = "no socket created for listening"
 )
 
+// trialServer is a server with the instance's configuration, and a data directory of its own.
+type trialServer struct {
+	pg.Config
+	dir     string
+	changed []string // the settings that are tried; nil for all
+	memory  uint64   // the bytes of shared memory that a start needs; 0 if unknown
+}
+
 // try finds out whether the instance would start with that postgresql.auto.conf, in which the named settings have changed. It
 // returns a RejectedError if not. postgres -C would not do: it loads no library, and checks no setting against another.
 func try(ctx context.Context, c pg.Config, file autoConf, changed []string) error {
-	args, err := pg.SplitOptions(c.StartOpts)
-	if err != nil {
-		return err
-	}
-	var dir string
-	defer command.AsUser(c.User, func() error { return os.RemoveAll(dir) }) //nolint:errcheck // a temporary directory
-	err = command.AsUser(c.User, func() (err error) {
-		if dir, err = os.MkdirTemp("/tmp", "pgsqlms-trial-"); err != nil {
+	s := trialServer{Config: c, changed: changed}
+	var top string
+	defer command.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a later trial removes what is left
+	err := command.AsUser(c.User, func() (err error) {
+		if top, err = makeTrialDir(c.DataDir); err != nil {
 			return err
 		}
-		return fillTrialDir(dir, c.DataDir, file)
+		s.dir = filepath.Join(top, tempPrefix)
+		return fillTrialDir(s.dir, c.DataDir, file)
 	})
 	if err != nil {
 		return fmt.Errorf("cannot prepare a trial start: %w", err)
 	}
-	args = append([]string{"-D", c.PGData}, args...)
-	for _, option := range append([]string{"data_directory=" + dir}, trialOptions...) {
-		args = append(args, "-c", option)
-	}
-	out, err := command.Run(ctx, command.Cmd{Path: c.Program("postgres"), Args: args, User: &c.User, Inherited: c.ServerEnvironment()})
-	if err != nil {
-		return fmt.Errorf("trial start: %w", err)
-	}
-	if err := judgeTrial(strings.ReplaceAll(out.Stderr, dir, c.DataDir), changed, physicalMemory()); err != nil {
+	if s.memory, err = s.start(ctx, command.Run, untilMemory); err != nil {
 		return err
 	}
-	return checkLateSteps(ctx, c, dir, changed)
+	if has := physicalMemory(); has > 0 && s.memory > has {
+		return rejected([]string{"it needs " + console.Bytes(s.memory) + " of shared memory, and the node has " + console.Bytes(has)})
+	}
+	return s.checkLateSteps(ctx)
 }
 
-// judgeTrial reads the output of a trial. A wrong value for a library's setting is only a warning there. memory is the machine's
-// in bytes, or 0 if unknown.
-func judgeTrial(output string, changed []string, memory uint64) error {
+// start runs the postmaster until it gives up, and returns the result of judgeTrial.
+func (s trialServer) start(ctx context.Context, run func(context.Context, command.Cmd) (command.Result, error), options []string) (uint64, error) {
+	args, err := pg.SplitOptions(s.StartOpts)
+	if err != nil {
+		return 0, err
+	}
+	args = append([]string{"-D", s.PGData}, args...)
+	for _, option := range slices.Concat([]string{"data_directory=" + s.dir}, trialOptions, options) {
+		args = append(args, "-c", option)
+	}
+	out, err := run(ctx, command.Cmd{Path: s.Program("postgres"), Args: args, User: &s.User, Inherited: s.ServerEnvironment()})
+	if err != nil {
+		return 0, fmt.Errorf("trial start: %w", err)
+	}
+	return judgeTrial(strings.ReplaceAll(out.Stderr, s.dir, s.DataDir), s.changed)
+}
+
+// judgeTrial reads the output of a trial, and returns the bytes of shared memory if it names them. A wrong value for a library's
+// setting is only a warning there.
+func judgeTrial(output string, changed []string) (uint64, error) {
 	var said []string
 	warned := false
 	for line := range strings.Lines(output) {
@@ -84,14 +105,11 @@ func judgeTrial(output string, changed []string, memory uint64) error {
 		switch {
 		case strings.HasPrefix(line, "\t"): // continues a message, such as the debug message with the environment
 		case (allocates || text == socketMessage) && warned:
-			return rejected(said)
+			return 0, rejected(said)
 		case allocates:
-			if bytes, _ := strconv.ParseUint(strings.TrimSuffix(size, ")"), 10, 64); memory > 0 && bytes > memory {
-				return rejected([]string{"it needs " + console.Bytes(bytes) + " of shared memory, and the node has " + console.Bytes(memory)})
-			}
-			return nil
+			return strconv.ParseUint(strings.TrimSuffix(size, ")"), 10, 64)
 		case text == socketMessage:
-			return nil
+			return 0, nil
 		case level == "DEBUG", strings.HasSuffix(text, "contains errors"), text == "database system is shut down":
 		case text == "":
 			said = append(said, level)
@@ -101,9 +119,9 @@ func judgeTrial(output string, changed []string, memory uint64) error {
 		}
 	}
 	if len(said) == 0 {
-		return errors.New("a trial start has ended without a message")
+		return 0, errors.New("a trial start has ended without a message")
 	}
-	return rejected(said)
+	return 0, rejected(said)
 }
 
 func rejected(messages []string) error {

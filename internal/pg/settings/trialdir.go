@@ -1,32 +1,59 @@
 package settings
 
 import (
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/pg/safefile"
 )
 
-// fillTrialDir makes a data directory without data. It links to the administrator's files, such as server.crt, because settings
-// name them relative to the data directory.
-func fillTrialDir(dir, dataDir string, file autoConf) error {
+const (
+	// tempPrefix begins the names that base backups skip. pg_rewind skips them only below the top of the data directory.
+	tempPrefix  = "pgsql_tmp"
+	trialPrefix = tempPrefix + ".pgsqlms-trial-"
+
+	// abandonedAfter is longer than any trial runs.
+	abandonedAfter = time.Hour
+)
+
+// makeTrialDir makes an empty directory for a trial, and removes those of trials that were killed. It is inside the data directory
+// to inherit its SELinux label: a confined PostgreSQL may not use what the agent creates in /tmp.
+func makeTrialDir(dataDir string) (string, error) {
 	names, err := safefile.ListNames(dataDir)
 	if err != nil {
+		return "", err
+	}
+	for _, name := range slices.DeleteFunc(names, func(name string) bool { return !strings.HasPrefix(name, trialPrefix) }) {
+		if info, err := os.Lstat(filepath.Join(dataDir, name)); err == nil && time.Since(info.ModTime()) > abandonedAfter {
+			_ = os.RemoveAll(filepath.Join(dataDir, name)) // it is in nobody's way
+		}
+	}
+	return os.MkdirTemp(dataDir, trialPrefix)
+}
+
+// fillTrialDir makes a data directory without data, whose directories are empty. It links to the administrator's files, such as
+// server.crt, because settings name them relative to the data directory.
+func fillTrialDir(dir, dataDir string, file autoConf) error {
+	entries, err := os.ReadDir(dataDir)
+	if err = errors.Join(err, os.Mkdir(dir, 0o700)); err != nil {
 		return err
 	}
-	control, err := safefile.Read(filepath.Join(dataDir, "global", "pg_control"), safefile.MaxSmall)
-	errs := []error{
-		err, os.Mkdir(filepath.Join(dir, "global"), 0o700), os.WriteFile(filepath.Join(dir, "global", "pg_control"), control, 0o600),
-		os.WriteFile(filepath.Join(dir, autoConfName), []byte(file), 0o600),
-	}
-	for _, name := range names {
-		ofServer := func(prefix string) bool { return strings.HasPrefix(name, prefix) }
-		if name != "base" && name != "global" && !slices.ContainsFunc([]string{"pg_", "postmaster.", autoConfName}, ofServer) {
+	var errs []error
+	for _, entry := range entries {
+		switch name := entry.Name(); {
+		case beginsWithAny(name, []string{"postmaster.", tempPrefix, autoConfName}):
+		case name == "base", name == "global", strings.HasPrefix(name, "pg_") && !entry.Type().IsRegular():
+			errs = append(errs, os.Mkdir(filepath.Join(dir, name), 0o700))
+		default:
 			errs = append(errs, os.Symlink(filepath.Join(dataDir, name), filepath.Join(dir, name)))
 		}
 	}
-	return errors.Join(errs...)
+	control, err := safefile.Read(filepath.Join(dataDir, "global", "pg_control"), safefile.MaxSmall)
+	return cmp.Or(append(errs, err,
+		os.WriteFile(filepath.Join(dir, "global", "pg_control"), control, 0o600), os.WriteFile(filepath.Join(dir, autoConfName), []byte(file), 0o600))...)
 }
