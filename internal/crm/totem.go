@@ -51,3 +51,30 @@ func ParseTotem(text string) (time.Duration, error) {
 	}
 	return time.Duration(ms) * time.Millisecond, nil
 }
+
+// defaultQdeviceSync is VOTEQUORUM_QDEVICE_DEFAULT_SYNC_TIMEOUT.
+const defaultQdeviceSync = 30 * time.Second
+
+// QdeviceSync queries how long Corosync waits for the qdevice's vote after a change of the membership. It is 0 without a qdevice.
+func (c *Cluster) QdeviceSync(ctx context.Context) (time.Duration, error) {
+	out, err := c.run(ctx, "corosync-cmapctl", "-b", "quorum.")
+	if err != nil {
+		return 0, err
+	}
+	return parseQdeviceSync(out)
+}
+
+func parseQdeviceSync(text string) (time.Duration, error) {
+	keys := map[string]string{}
+	for line := range strings.Lines(text) {
+		key, _, _ := strings.Cut(line, " ")
+		keys[key] = line
+	}
+	if keys["quorum.device.model"] == "" {
+		return 0, nil
+	}
+	if line, set := keys["quorum.device.sync_timeout"]; set {
+		return ParseTotem(line)
+	}
+	return defaultQdeviceSync, nil
+}

@@ -227,15 +227,21 @@ func (j *checker) settingsOf(node string) {
 			must(name, !strings.HasPrefix(name, "recovery_target") || s[name] == "", LevelError, "not set: a standby would stop there")
 		}
 	}
-	local := s["synchronous_commit"] == "off" || s["synchronous_commit"] == "local"
-	must("synchronous_commit", s["synchronous_standby_names"] == "" || !local, LevelWarning,
-		"on: with this value, commits wait for no standby, whatever synchronous_standby_names says")
+	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(), "on: otherwise the agent cannot change synchronous_standby_names or a standby's slot")
 	j.archivingAndRights(check, node, c)
 	j.notSmaller(check, node, s)
 	if len(j.all) == before {
 		j.pass(check, node, "wal_level, hot_standby, fsync, max_wal_senders, recovery targets as they should be")
 	}
 	j.clock(node, c)
+}
+
+// needOfAlterSystem returns how bad a forbidden ALTER SYSTEM is. The agent uses it for the parameters sync and slots.
+func (j *checker) needOfAlterSystem() Level {
+	if p := survey.Parameters(j.Resource); p.Sync != "" || p.Slots {
+		return LevelError
+	}
+	return LevelWarning
 }
 
 // archivingAndRights checks two things that a node reports with its settings: whether archiving works, and whether the

@@ -36,7 +36,7 @@ var voterConditions = []Condition{
 // withoutInstance are the checks of the setup that need no instance on this node.
 var withoutInstance = []Code{
 	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations", "colocations",
-	"orders", "synchronous", "query-of-node", "health-socket",
+	"orders", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }
 
 // stateByScore returns a standby's state by its promotion score, which the primary's monitors set from pg_stat_replication. The score

@@ -3,6 +3,7 @@ package operator
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -121,9 +122,32 @@ func (v checkView) text(s console.Style) string {
 		verdict = s.Paint(console.Plural(len(v.unanswered), "check")+" without an answer", console.Yellow)
 	}
 	fmt.Fprintf(&b, "%s, checked on %s, %s: %s, %s, %d unknown\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Clean(console.OrUnknown(v.AskedOn, false)),
-		console.Time(v.Taken), verdict, console.Plural(v.Warnings, "warning"), v.Unknown)
+		console.Time(v.Taken), verdict, console.Plural(v.Warnings, "warning"), v.Unknown-len(v.leftOut()))
 	v.list(&b, s)
 	return b.String()
+}
+
+// leftOut returns the findings that only another node or a person can decide. The text names them in one line, and does not count
+// them as unknown. Without PostgreSQL here, they are too much to be left out.
+func (v checkView) leftOut() diagnosis.Findings {
+	return slices.DeleteFunc(slices.Clone(v.Findings), func(f diagnosis.Finding) bool {
+		return v.verbose || v.noInstance || f.Level != diagnosis.LevelUnknown || slices.Contains(v.unanswered, f)
+	})
+}
+
+// namesOfChecks returns text such as "order; service on n1, n3".
+func namesOfChecks(all diagnosis.Findings) string {
+	nodes := map[string][]string{}
+	for _, f := range all {
+		nodes[f.Check] = append(nodes[f.Check], strings.Fields(f.Node)...)
+	}
+	names := slices.Sorted(maps.Keys(nodes))
+	for n, check := range names {
+		if on := slices.Compact(slices.Sorted(slices.Values(nodes[check]))); len(on) > 0 {
+			names[n] += " on " + strings.Join(on, ", ")
+		}
+	}
+	return strings.Join(names, "; ")
 }
 
 // list writes what needs attention, and counts the rest; with --verbose it writes everything.
@@ -132,13 +156,16 @@ func (v checkView) list(b *strings.Builder, s console.Style) {
 		writeFindings(s, b, v.Findings)
 		return
 	}
+	leftOut := v.leftOut()
 	attention := slices.DeleteFunc(slices.Clone(v.Findings), func(f diagnosis.Finding) bool {
-		// Without PostgreSQL here, what cannot be told is too much to be left out.
-		return f.Level == diagnosis.LevelOK || f.Level == diagnosis.LevelUnknown && !slices.Contains(v.unanswered, f) && !v.noInstance
+		return f.Level == diagnosis.LevelOK || slices.Contains(leftOut, f)
 	})
 	writeFindings(s, b, attention)
 	if len(attention) > 0 {
 		b.WriteString("\n")
+	}
+	if len(leftOut) > 0 {
+		fmt.Fprintf(b, "Not checked from here: %s.\n", console.Clean(namesOfChecks(leftOut)))
 	}
 	if v.Noticed > 0 {
 		fmt.Fprintf(b, "A lost node is noticed after %.1f s (Corosync's token and consensus), and then fenced.\n", v.Noticed)

@@ -21,6 +21,8 @@ type Checkup struct {
 	Places   map[string]string // the file that sets each one, or start_opts; missing for defaults and if the role may not see it
 	Slots    []Slot
 
+	CommitDefaults []SessionDefault // of synchronous_commit
+
 	// Collation is the C library's collation version, if a database uses it; empty otherwise and before PostgreSQL 13. A text
 	// index built with one version gives wrong results with another.
 	Collation string
@@ -81,7 +83,7 @@ WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max
   'wal_log_hints', 'data_checksums', 'wal_keep_size', 'wal_keep_segments', 'wal_segment_size', 'max_slot_wal_keep_size',
   'restore_command', 'primary_slot_name', 'synchronous_standby_names', 'synchronous_commit', 'server_version', 'archive_mode',
   'max_connections', 'max_worker_processes', 'max_prepared_transactions', 'max_locks_per_transaction',
-  'sync_replication_slots', 'hot_standby_feedback', 'synchronized_standby_slots',
+  'sync_replication_slots', 'hot_standby_feedback', 'synchronized_standby_slots', 'allow_alter_system',
   'port', 'ssl', 'shared_preload_libraries', 'archive_command', 'archive_library');
 ` + slotsSQL + `;
 SELECT last_failed_wal FROM pg_catalog.pg_stat_archiver
@@ -97,7 +99,11 @@ func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
 	if err != nil {
 		return Checkup{}, err
 	}
-	return readCheckup(tables, asked, time.Now())
+	p, err := readCheckup(tables, asked, time.Now())
+	if err == nil {
+		p.CommitDefaults, err = c.sessionDefaults(ctx, "synchronous_commit")
+	}
+	return p, err
 }
 
 func readCheckup(tables [][]row, asked, answered time.Time) (Checkup, error) {

@@ -19,8 +19,10 @@ func RoleInSQL(name string) string {
 	if plain && !slices.Contains(strings.Fields(reservedWords), name) {
 		return name
 	}
-	return `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
+	return quotedName(name)
 }
+
+func quotedName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 // Literal returns text as an SQL string constant, which is read alike with standard_conforming_strings on and off.
 func Literal(text string) string {

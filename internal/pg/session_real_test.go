@@ -75,3 +75,16 @@ func TestRealConnectsWithoutSuperuserRights(t *testing.T) {
 	defer conn.Close(t.Context())
 	assert.Equal(t, "read committed", must(ask(t.Context(), &Conn{conn: conn}, "SHOW transaction_isolation")))
 }
+
+func TestRealCheckupFindsCommitDefaults(t *testing.T) {
+	s := withHostileDefaults(t)
+	s.sql(`CREATE ROLE "A b" LOGIN; ALTER ROLE "A b" IN DATABASE template1 SET "Synchronous_Commit" = local; ALTER ROLE app SET synchronous_commit = off;
+		ALTER DATABASE postgres SET synchronous_commit = 0; ALTER ROLE ALL SET synchronous_commit = off`)
+	found := must(s.CheckupAt(t.Context(), s.loginAs(ReplicationRole, here.Major)))
+	require.Equal(t, []SessionDefault{{"A b", "template1", "local"}, {"", "postgres", "0"}, {"", "", "off"}}, found.CommitDefaults)
+	assert.Equal(t, here.Major >= 17, found.Settings["allow_alter_system"] == "on")
+	for _, d := range found.CommitDefaults {
+		s.sql(d.ResetSQL("synchronous_commit"))
+	}
+	assert.Empty(t, must(s.Checkup(t.Context())).CommitDefaults)
+}

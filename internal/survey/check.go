@@ -51,6 +51,7 @@ type CheckFacts struct {
 
 	HealthSocket probe.Result[HealthSocket]
 	Host         Host
+	Watchdog     Watchdog
 }
 
 // Checkup is an instance's report of its settings, slots and clock.
@@ -83,6 +84,7 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 	if s.StateErr == nil && s.Node != "" && Parameters(s.Resource).Sync != "" {
 		asked.Go(func() { f.OwnCopy = probe.Of(cluster.PropertyAt(ctx, s.Node, s.Resource.Name)) })
 	}
+	asked.Go(func() { f.Watchdog = s.askWatchdog(ctx, cluster) })
 	asked.Go(func() { f.HealthSocket = askHealthSocket(ctx) })
 	if s.HasTwoNodes() {
 		asked.Go(func() { f.Quorum = probe.Of(cluster.Quorum(ctx)) })

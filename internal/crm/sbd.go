@@ -1,0 +1,60 @@
+package crm
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+	"time"
+)
+
+// SBD is the configuration of the daemon that feeds this node's watchdog.
+type SBD struct {
+	File    string
+	Timeout time.Duration // of the watchdog, unless HasDisk
+	HasDisk bool          // a shared disk, whose header has the timeout
+	Changed bool          // the file was written after the daemon had started
+}
+
+// ReadSBD reads sbd's file below root, where Debian or the other systems have it. The daemon does not tell its settings.
+func ReadSBD(root string) (SBD, error) {
+	path := root + "/etc/default/sbd"
+	written, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		path = root + "/etc/sysconfig/sbd"
+		written, err = os.Stat(path)
+	}
+	text, readErr := os.ReadFile(path)
+	if err = cmp.Or(err, readErr); err != nil {
+		return SBD{}, err
+	}
+	variables := map[string]string{}
+	for line := range strings.Lines(string(text)) {
+		name, value, _ := strings.Cut(line, "=")
+		variables[strings.TrimSpace(name)] = strings.Trim(value, "\"' \t\r\n")
+	}
+	options := variables["SBD_OPTS"]
+	value := cmp.Or(optionValue(options, "-1"), variables["SBD_WATCHDOG_TIMEOUT"], "5") // main in sbd-inquisitor.c
+	timeout, ok := Duration(value)
+	if !ok {
+		return SBD{}, fmt.Errorf("%s: found the timeout %q, expected a number of seconds", path, value)
+	}
+	started, err := os.Stat(root + "/run/sbd.pid")
+	return SBD{
+		File: path, Timeout: timeout.Truncate(time.Second), HasDisk: variables["SBD_DEVICE"]+optionValue(options, "-d") != "",
+		Changed: err == nil && written.ModTime().After(started.ModTime()),
+	}, nil
+}
+
+// optionValue returns the last value of a short option, or "".
+func optionValue(options, name string) (value string) {
+	words := strings.Fields(options)
+	for n, next := range append(words, "")[1:] {
+		if joined, found := strings.CutPrefix(words[n], name); found {
+			value = cmp.Or(joined, next)
+		}
+	}
+	return value
+}

@@ -1,0 +1,37 @@
+package diagnosis
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+func TestCommitsOutsideTheGuarantee(t *testing.T) {
+	f := healthy(t)
+	c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{commitSetting: "remote_write"}, CommitDefaults: []pg.SessionDefault{
+		{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
+	}}}
+	f.Checkups = map[string]survey.Checkup{"n1": c, "n2": c}
+	assert.Empty(t, f.checked("commit-default"), "an asynchronous cluster promises nothing")
+
+	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	assert.Len(t, f.checked("setting-"+commitSetting), 2)
+	found := f.checked("commit-default")
+	require.Len(t, found, 2)
+	assert.Contains(t, found[0].ToDo, "alter role app reset synchronous_commit")
+	assert.Contains(t, found[1].Found, `database "shop"`)
+}
+
+func TestAlterSystemMustBeAllowed(t *testing.T) {
+	f := healthy(t)
+	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: pg.Checkup{Settings: map[string]string{"allow_alter_system": "off"}}}}
+	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	found := f.checked("setting-allow_alter_system")
+	require.Len(t, found, 1)
+	assert.Equal(t, LevelError, found[0].Level)
+}

@@ -1,0 +1,43 @@
+package diagnosis
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+)
+
+func TestWatchdogTimeouts(t *testing.T) {
+	const s = time.Second
+	for name, c := range map[string]struct {
+		sbd         crm.SBD
+		token, sync time.Duration
+		wait        string
+		want        Code
+	}{
+		"the quick start":        {crm.SBD{Timeout: 5 * s}, 3 * s, 0, "10", ""},
+		"a short wait":           {crm.SBD{Timeout: 5 * s}, 3 * s, 0, "9s", "watchdog-wait-short"},
+		"Pacemaker's wait":       {crm.SBD{Timeout: 5 * s}, 3 * s, 0, "-1", ""},
+		"Pacemaker's short wait": {crm.SBD{Timeout: 4 * s}, 3 * s, 0, "-20", "watchdog-wait-short"},
+		"a long token":           {crm.SBD{Timeout: 5 * s}, 5 * s, 0, "10", "token-outlasts-watchdog"},
+		"a default qdevice":      {crm.SBD{Timeout: 5 * s}, 3 * s, 30 * s, "0", "qdevice-outlasts-watchdog"},
+		"the manual's qdevice":   {crm.SBD{Timeout: 15 * s}, 3 * s, 10 * s, "30", ""},
+		"no wait for a qdevice":  {crm.SBD{Timeout: 10 * s}, 3 * s, 10 * s, "20", "watchdog-wait-short"},
+		"a disk":                 {crm.SBD{HasDisk: true}, 3 * s, 30 * s, "10", "watchdog-on-disk"},
+		"not restarted":          {crm.SBD{Timeout: 5 * s, Changed: true}, 3 * s, 0, "10", "sbd-changed"},
+	} {
+		f := healthy(t)
+		f.CIB.Properties["have-watchdog"], f.CIB.Properties["stonith-watchdog-timeout"] = "true", c.wait
+		f.Detection = probe.Answered(crm.Detection{Token: c.token})
+		f.Watchdog = survey.Watchdog{SBD: probe.Answered(c.sbd), QdeviceSync: probe.Answered(c.sync)}
+		var found Code
+		for _, one := range OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Check == watchdogCheck }) {
+			found += one.Code
+		}
+		assert.Equal(t, c.want, found, name)
+	}
+}
