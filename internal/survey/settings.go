@@ -69,7 +69,7 @@ func (s *Survey) Snapshots(nodes ...string) settings.Snapshots {
 	return all
 }
 
-// validationWait limits the trial starts for one change of the settings. Each takes some 20 ms.
+// validationWait limits the trial starts for one change of the settings. Each takes up to a dozen short runs of postgres.
 const validationWait = SurveyWait
 
 // ValidateSettings returns the reasons, by name, for which this node would refuse wanted settings.

@@ -111,8 +111,8 @@ func Open(ctx context.Context, config *pgconn.Config) (*pgconn.PgConn, error) {
 		}
 		return nil, err
 	}
-	if err := setMissing(ctx, conn, config.RuntimeParams); err != nil {
-		_ = conn.Close(ctx)
+	// An extension may forbid a SET, which is no reason to give up a working session.
+	if err := setMissing(ctx, conn, config.RuntimeParams); err != nil && conn.IsClosed() {
 		return nil, err
 	}
 	return conn, nil
