@@ -4,51 +4,85 @@ import (
 	"context"
 	"encoding/hex"
 	"fmt"
+	"path/filepath"
 	"slices"
 )
-
-// ConfigurationFile is one of a server's configuration files.
-type ConfigurationFile struct {
-	Path    string
-	Content string // may hold a password
-}
 
 const (
 	configurationFilesFunction = "pgsqlms.configuration_files()"
 
-	hasFilesFunctionSQL = `EXISTS (SELECT FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
-WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files')`
+	// filesFunctionBodySQL is NULL if the function does not exist.
+	filesFunctionBodySQL = `(SELECT prosrc FROM pg_catalog.pg_proc p JOIN pg_catalog.pg_namespace n ON n.oid = p.pronamespace
+WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs = 0)`
 
-	// configurationFilesSQL needs a superuser. pg_hba_file_rules has the column file_name since PostgreSQL 16.
-	configurationFilesSQL = `  SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM (
-    SELECT setting FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
-    UNION SELECT sourcefile FROM pg_file_settings
-    UNION SELECT to_jsonb(r) ->> 'file_name' FROM pg_hba_file_rules r) f (path) WHERE path IS NOT NULL`
+	// FilesFunctionSQL creates or updates the function by which ReplicationRole reads the configuration. An update keeps its grants.
+	FilesFunctionSQL = `CREATE OR REPLACE FUNCTION ` + configurationFilesFunction + ` RETURNS TABLE (path text, content bytea)
+  LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp SET jit = off AS $$` + configurationFilesSQL + `$$;
+`
+
+	// configurationFilesSQL needs a superuser. No view names a file that only includes others, or an @file, so the query follows
+	// these references itself. It takes no path from its caller, who must not read other files.
+	// pg_hba_file_rules has the column file_name since PostgreSQL 16.
+	configurationFilesSQL = `
+  WITH RECURSIVE files (path, has_rules) AS (
+    SELECT setting, name <> 'config_file' FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
+    UNION SELECT current_setting('data_directory') || '/postgresql.auto.conf', false
+    UNION SELECT sourcefile, false FROM pg_file_settings
+    UNION SELECT to_jsonb(r) ->> 'file_name', true FROM pg_hba_file_rules r
+    UNION SELECT named.path COLLATE "default", has_rules FROM files,
+      encode(pg_read_binary_file(files.path, 0, 1048577, true), 'escape') AS body,
+      LATERAL (` + referencesSQL + `) AS reference (directive, escaped),
+      convert_from(decode(escaped, 'escape'), getdatabaseencoding()) AS target,
+      LATERAL (` + absoluteSQL + `) AS absolute (path),
+      LATERAL (
+        SELECT absolute.path WHERE directive !~* 'include_dir'
+        UNION ALL SELECT absolute.path || '/' || name
+        FROM pg_ls_dir(CASE WHEN directive ~* 'include_dir' THEN absolute.path END, true, false) AS name
+        WHERE CASE WHEN name ~ '^[^.].*[.]conf$' THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path))
+  SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM files WHERE path IS NOT NULL `
+
+	// referencesSQL finds the directives and @files in body. Among rules it matches comments and all other tokens too, to skip them.
+	referencesSQL = `
+        SELECT m[1], coalesce(replace(m[2], $r$''$r$, $r$'$r$), m[3])
+        FROM regexp_matches(body, $r$^[ \t]*(include(?:_if_exists|_dir)?)(?=[ \t='])[ \t=]*(?:'((?:[^']|'')+)'|([^\s#'=]+))$r$, 'gin') AS m
+        WHERE NOT has_rules
+        UNION ALL SELECT m[1], replace(m[2], '"', '')
+        FROM regexp_matches(regexp_replace(body, $r$\\\\\r?\n$r$, '', 'g'),
+          $r$#.*|(^[ \t]*include(?:_if_exists|_dir)?[ \t]+|@|)((?:"[^"]*"|[^\s,"#])+)$r$, 'gn') AS m
+        WHERE has_rules AND m[1] <> ''`
+
+	// absoluteSQL turns target into an absolute path. Like AbsoluteConfigLocation, it removes ".." without following links.
+	absoluteSQL = `
+        WITH RECURSIVE shortened (path) AS (
+          SELECT CASE WHEN target LIKE '/%' THEN '' ELSE files.path || '/../' END || target || '/'
+          UNION SELECT regexp_replace(path, '/([.]?|(?![.][.]?/)[^/]+/[.][.])/', '/') FROM shortened)
+        SELECT rtrim(path, '/') FROM shortened ORDER BY length(path) LIMIT 1`
 
 	maxConfigurationFile = 1 << 20
 )
 
-// ConfigurationFiles returns the files from which the server reads its settings and access rules. It needs ReplicationRole or
-// a superuser; see IsNoPrivilege.
-func (c *Conn) ConfigurationFiles(ctx context.Context) (files []ConfigurationFile, err error) {
-	r, err := c.single(ctx, "SELECT "+hasFilesFunctionSQL, 1)
+// ConfigurationFiles returns the files from which the server reads its settings and access rules, by path. They may hold passwords.
+// It needs ReplicationRole or a superuser; see IsNoPrivilege.
+func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error) {
+	r, err := c.single(ctx, "SELECT "+filesFunctionBodySQL+", pg_catalog.set_config('jit', 'off', false)", 1) // compiling would take seconds
 	if err != nil {
 		return nil, err
 	}
 	from := "(" + configurationFilesSQL + ")"
-	if r.bool(0) {
+	if !r.null(0) {
 		from = configurationFilesFunction
 	}
-	tables, err := c.query(ctx, "SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+" AS f (path, content) WHERE content IS NOT NULL ORDER BY 1")
+	tables, err := c.query(ctx, "SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+" AS f (path, content) WHERE content IS NOT NULL")
 	if err != nil {
 		return nil, err
 	}
+	files := map[string]string{}
 	for _, r := range tables[0] {
 		content, err := hex.DecodeString(r.text(1))
 		if err != nil || len(content) > maxConfigurationFile {
 			return nil, fmt.Errorf("%s: expected a configuration file of at most %d bytes", r.text(0), maxConfigurationFile)
 		}
-		files = append(files, ConfigurationFile{Path: r.text(0), Content: string(content)})
+		files[filepath.Clean(r.text(0))] = string(content)
 	}
 	return files, nil
 }

@@ -8,6 +8,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -27,10 +28,7 @@ GRANT SELECT ON pg_hba_file_rules, pg_file_settings TO ` + ReplicationRole + `;
 CREATE SCHEMA IF NOT EXISTS pgsqlms;
 ALTER SCHEMA pgsqlms OWNER TO CURRENT_USER;
 DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
-CREATE FUNCTION ` + configurationFilesFunction + ` RETURNS TABLE (path text, content bytea)
-  LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $$
-` + configurationFilesSQL + ` $$;
-REVOKE ALL ON FUNCTION ` + configurationFilesFunction + ` FROM PUBLIC;
+` + FilesFunctionSQL + `REVOKE ALL ON FUNCTION ` + configurationFilesFunction + ` FROM PUBLIC;
 GRANT USAGE ON SCHEMA pgsqlms TO ` + ReplicationRole + `;
 GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationRole + `;
 `
@@ -47,6 +45,11 @@ func (c *Conn) CreateReplicationRole(ctx context.Context, password string) error
 // SetReplicationPassword sets the role's password, and leaves its rights alone.
 func (c *Conn) SetReplicationPassword(ctx context.Context, password string) error {
 	return c.changeReplicationRole(ctx, "", password)
+}
+
+// UpdateFilesFunction runs FilesFunctionSQL.
+func (c *Conn) UpdateFilesFunction(ctx context.Context) error {
+	return c.changeReplicationRole(ctx, FilesFunctionSQL, "")
 }
 
 // changeReplicationRole runs statements, and sets a password. The server gets only the SCRAM secret.
@@ -71,17 +74,21 @@ func (c *Conn) changeReplicationRole(ctx context.Context, sql, password string) 
 type RoleState struct {
 	Exists      bool
 	HasFunction bool // the one by which a joining node reads the configuration
+	OldFunction bool // that function is another release's
 	HasPassword bool // the one that was asked about
 }
 
 // ReplicationRoleState returns the state of that role.
 func (c *Conn) ReplicationRoleState(ctx context.Context, password string) (RoleState, error) {
 	const role = " FROM pg_catalog.pg_authid WHERE rolname = '" + ReplicationRole + "')"
-	r, err := c.single(ctx, "SELECT EXISTS (SELECT"+role+", "+hasFilesFunctionSQL+", (SELECT rolpassword"+role, 3)
+	r, err := c.single(ctx, "SELECT EXISTS (SELECT"+role+", "+filesFunctionBodySQL+", (SELECT rolpassword"+role, 3)
 	if err != nil {
 		return RoleState{}, err
 	}
-	return RoleState{Exists: r.bool(0), HasFunction: r.bool(1), HasPassword: isSecretOf(r.text(2), password)}, nil
+	return RoleState{
+		Exists: r.bool(0), HasFunction: !r.null(1), OldFunction: !r.null(1) && !slices.Equal(strings.Fields(r.text(1)), strings.Fields(configurationFilesSQL)),
+		HasPassword: isSecretOf(r.text(2), password),
+	}, nil
 }
 
 // scramIterations is PostgreSQL's default.

@@ -66,7 +66,7 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	if own, err := p.db.Settings(ctx, "data_directory"); err == nil && filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
 		p.refuseOtherInstance()
 	}
-	for _, name := range []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file"} {
+	for _, name := range tlsFileSettings {
 		if file := s.settings[name]; s.settings["ssl"] == "on" && filepath.IsAbs(file) && !isBelow(file, l.DataDir) && !exists(l.User, file) {
 			p.refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, s.node), "that file on every node", "install this node's own")
 		}
@@ -167,9 +167,11 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 	}
 	p.addConfigurationCopy()
 	p.addBaseBackup()
-	for _, e := range p.ownEdits(p.source.hba) {
+	edits := p.ownEdits(p.source.config.hba())
+	for _, e := range edits {
 		p.addLateEdit(e)
 	}
+	p.compareClone(edits)
 	return nil
 }
 
@@ -184,7 +186,7 @@ func (p *joinPlanner) addBaseBackup() {
 	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, pg.StandbySignalFile)}, User: &l.User}
 	p.Steps = append(p.Steps, Step{
 		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
-		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), reset.shown}, "\n"),
+		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), copyLinkedByHand, reset.shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
@@ -196,7 +198,7 @@ func (p *joinPlanner) addBaseBackup() {
 				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
 					return err
 				}
-				return errors.Join(p.db.SetStandby(ctx), p.apply(reset))
+				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.apply(reset))
 			})
 		},
 	})

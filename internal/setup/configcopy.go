@@ -7,11 +7,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 
-	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/shell"
 )
@@ -25,45 +24,78 @@ const (
 )
 
 // has reports whether this node has one of the primary's files with the same content.
-func (p *joinPlanner) has(f pg.ConfigurationFile) bool {
-	own, err := p.read(edit{path: f.Path})
-	return err == nil && own == f.Content && exists(p.layout.User, f.Path)
+func (p *joinPlanner) has(path string) bool {
+	own, err := p.disk().Read(path)
+	return err == nil && own == p.source.config.files[path]
 }
 
-// checkCopies checks that each of the primary's files can be written here, unless the node has it already.
+// outsideData returns those of the paths that no base backup has.
+func (p *joinPlanner) outsideData(paths []string) []string {
+	return slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return isBelow(path, p.layout.DataDir) })
+}
+
+// checkCopies checks that each of the primary's files and included directories can be written here, unless the node has it already.
 func (p *joinPlanner) checkCopies() {
-	user := p.layout.User.Name
-	for _, f := range p.source.files {
-		isEdited := f.Path == p.layout.ConfigFile || f.Path == p.layout.HBAFile // checkPlaces has their directories
-		if dir := filepath.Dir(f.Path); !isEdited && !p.has(f) && p.mayWrite(dir) != nil {
-			p.refuse("files", fmt.Sprintf("%s is missing here or differs from that of %s, and %s cannot write to %s", f.Path, p.source.node, user, dir),
-				"the same file on every node", "install that file here as it is on "+p.source.node)
+	user, node := p.layout.User.Name, p.source.node
+	for _, path := range p.outsideData(p.source.config.files.paths()) {
+		dir := filepath.Dir(p.disk().resolve(path))
+		switch _, err := p.read(edit{path: path}); {
+		case err != nil:
+			p.refuse("files", err.Error(), "a file that "+user+" can read, or none", "install that file here as it is on "+node)
+		case p.mayWrite(dir) == nil:
+		case path == p.layout.ConfigFile || path == p.layout.HBAFile:
+			p.refuse("files", fmt.Sprintf("join has to change %s, and %s cannot write to %s", path, user, dir), "a directory of "+user, p.unwritableToDo(dir))
+		case !p.has(path):
+			p.refuse("files", fmt.Sprintf("%s is missing here or differs from that of %s, and %s cannot write to %s", path, node, user, dir),
+				"the same file on every node", "install that file here as it is on "+node)
+		}
+	}
+	for _, dir := range p.outsideData(p.source.directories) {
+		if _, err := p.disk().List(dir); err != nil && p.mayWrite(p.disk().resolve(dir)) != nil {
+			p.refuse("files", fmt.Sprintf("the configuration includes the directory %s, which %s can neither read nor create here", dir, user),
+				"the same directory on every node", "provide it here as it is on "+node)
 		}
 	}
 }
 
-// addConfigurationCopy appends the step that copies the configuration files which a base backup lacks.
+// addConfigurationCopy appends the step that copies the configuration outside the data directory.
 func (p *joinPlanner) addConfigurationCopy() {
-	if len(p.source.files) == 0 {
+	paths, dirs := p.outsideData(p.source.config.files.paths()), p.outsideData(p.source.directories)
+	if len(paths) == 0 {
 		return
 	}
-	var paths, script []string
-	for _, f := range p.source.files {
-		paths = append(paths, f.Path)
+	var script []string
+	for _, dir := range dirs {
+		script = append(script, shell.As(p.layout.User.Name, "mkdir", "-p", dir))
+	}
+	for _, path := range paths {
 		script = append(script, fmt.Sprintf("# copy %s from %s with mode %04o, and keep the file of this node as %s",
-			shell.Word(f.Path), p.source.node, copyMode, shell.Word(filepath.Base(f.Path)+keptSuffix)))
+			shell.Word(path), p.source.node, copyMode, shell.Word(filepath.Base(path)+keptSuffix)))
 	}
 	if p.isDebian() {
 		script = append(script, shell.As(p.layout.User.Name, "ln", "-sT", p.layout.DataDir, p.dataLink()))
 	}
 	p.add("copy from "+p.source.node+": "+strings.Join(paths, ", "), strings.Join(script, "\n"), func(context.Context) error {
-		for _, f := range p.source.files {
-			if err := p.copyConfiguration(f); err != nil {
-				return err
-			}
-		}
-		return p.linkData()
+		return errors.Join(p.copyAll(dirs, paths), p.linkData())
 	})
+}
+
+const copyLinkedByHand = "# copy the configuration files and directories that are links in the primary's data directory"
+
+// copyLinked writes what is still missing after a base backup, which leaves out links (sendDir in basebackup.c).
+func (p *joinPlanner) copyLinked() error {
+	return p.copyAll(p.source.directories, slices.DeleteFunc(p.source.config.files.paths(), func(path string) bool { return exists(p.layout.User, path) }))
+}
+
+// copyAll creates directories, and writes files of the primary's.
+func (p *joinPlanner) copyAll(dirs, paths []string) (err error) {
+	for _, dir := range dirs {
+		err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(safefile.Resolve(dir), 0o700) }))
+	}
+	for _, path := range paths {
+		err = errors.Join(err, p.copyConfiguration(path))
+	}
+	return err
 }
 
 func (p *joinPlanner) dataLink() string {
@@ -79,57 +111,32 @@ func (p *joinPlanner) linkData() error {
 	return p.asUser(func() error { return os.Symlink(p.layout.DataDir, p.dataLink()) })
 }
 
-// copyConfiguration writes one of the primary's files, and creates what that includes. The primary has sent every included file
-// that has a setting in it.
-func (p *joinPlanner) copyConfiguration(f pg.ConfigurationFile) error {
-	if err := p.createIncluded(f); err != nil {
-		return err
-	}
-	if p.has(f) {
-		err := p.asUser(func() error { return os.Chmod(f.Path, copyMode) })
+// copyConfiguration writes one of the primary's files.
+func (p *joinPlanner) copyConfiguration(path string) error {
+	if p.has(path) {
+		err := p.asUser(func() error { return os.Chmod(path, copyMode) })
 		if errors.Is(err, fs.ErrPermission) || errors.Is(err, syscall.EROFS) { // the administrator has installed it
 			return nil
 		}
 		return err
 	}
-	old, err := p.read(edit{path: f.Path})
-	if kept := f.Path + keptSuffix; err == nil && old != "" && !exists(p.layout.User, kept) {
+	old, err := p.read(edit{path: path})
+	if kept := path + keptSuffix; err == nil && old != "" && !exists(p.layout.User, kept) {
 		err = p.writeCopy(kept, old)
 	}
 	if err != nil {
 		return err
 	}
-	return p.writeCopy(f.Path, f.Content)
-}
-
-// createIncluded creates the missing files and directories that a file includes.
-func (p *joinPlanner) createIncluded(f pg.ConfigurationFile) (err error) {
-	files, dirs := conftext.Includes(f.Content)
-	inPlace := func(path string) string {
-		if filepath.IsAbs(path) {
-			return path
-		}
-		return filepath.Join(filepath.Dir(f.Path), path)
-	}
-	for _, dir := range dirs {
-		if !isBelow(inPlace(dir), p.layout.DataDir) {
-			err = errors.Join(err, p.asUser(func() error { return os.MkdirAll(inPlace(dir), 0o700) }))
-		}
-	}
-	for _, file := range files {
-		if !isBelow(inPlace(file), p.layout.DataDir) && !exists(p.layout.User, inPlace(file)) {
-			err = errors.Join(err, p.writeCopy(inPlace(file), "\n"))
-		}
-	}
-	return err
+	return p.writeCopy(path, p.source.config.files[path])
 }
 
 // writeCopy writes a file that only the system user can read, whatever the mode of the one that it replaces.
 func (p *joinPlanner) writeCopy(path, content string) error {
 	return p.asUser(func() error {
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
+		target := safefile.Resolve(path)
+		if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
 			return err
 		}
-		return safefile.ReplaceWithMode(safefile.Resolve(path), content, copyMode)
+		return safefile.ReplaceWithMode(target, content, copyMode)
 	})
 }

@@ -154,7 +154,7 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 		i.sql("postgres", "set password_encryption = 'scram-sha-256'; alter role "+pg.ReplicationRole+" password 'by the server'")
 		require.True(t, has("by the server"))
 		files, err := conn.ConfigurationFiles(t.Context())
-		require.Len(t, files, 3)
+		require.Len(t, files, 4)
 		return err
 	}))
 	const read = "; select * from pgsqlms.configuration_files()"

@@ -30,7 +30,8 @@ type joinPlanner struct {
 	planner
 	o JoinOptions
 
-	source source
+	source   source
+	compared comparison
 }
 
 // Join plans what makes this node a standby of the cluster's primary.
@@ -68,9 +69,9 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 		return p.keepMember(ctx)
 	case ours && p.data.standby && !p.o.DiscardData:
 		p.pass(checkData, p.layout.DataDir+" has a standby of this cluster, which is kept")
-		return p.run(ctx, p.checkPort, p.adopt, p.admit)
+		return p.run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	}
-	return p.run(ctx, p.checkDisposable, p.checkPlaces, p.checkPort, p.clone, p.admit)
+	return p.run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
 }
 
 // keepMember plans for a node that has joined.
@@ -114,6 +115,9 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	for _, e := range edits {
 		p.addEdit(e)
 	}
+	if err := p.compareStandby(ctx, edits); err != nil {
+		return err
+	}
 	return p.run(ctx, p.prepareNode, p.takeFromService)
 }
 
@@ -149,7 +153,7 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 // ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. hba is the
 // text that pg_hba.conf has before them.
 func (p *joinPlanner) ownEdits(hba string, more ...conftext.Setting) []edit {
-	on := hbaOccasion{text: hba, primary: p.source.node, primarys: p.source.hba}
+	on := hbaOccasion{text: hba, primary: p.source.node, primarys: p.source.config.hba()}
 	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
 	if p.usesOwnRole() {
 		return append(edits, p.accessEdits(on, p.o.Clients)...)
@@ -175,6 +179,7 @@ func (p *joinPlanner) admit(context.Context) error {
 		}
 	}
 	p.addValidation(p.resource.Params)
+	p.addComparison()
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
 	if p.cib.AwaitsJoin(p.resource, p.Node) {

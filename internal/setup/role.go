@@ -53,6 +53,12 @@ func (p *initPlanner) missingOfRole(role pg.RoleState) (steps []roleStep) {
 	if !role.HasFunction && slices.ContainsFunc(p.others(), func(node string) bool { return p.cib.AwaitsJoin(p.resource, node) }) {
 		steps = append(steps, p.createRole(""))
 	}
+	if role.OldFunction {
+		steps = append(steps, roleStep{
+			text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + pg.FilesFunctionSQL),
+			do: func(ctx context.Context, conn *pg.Conn) error { return conn.UpdateFilesFunction(ctx) },
+		})
+	}
 	if !role.HasPassword && p.o.Password != "" {
 		steps = append(steps, roleStep{
 			text: "give the role " + pg.ReplicationRole + " the password " + p.login.from, byHand: "# " + passwordByHand,

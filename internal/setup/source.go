@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"syscall"
 
 	"pgsqlms/internal/console"
@@ -19,15 +20,18 @@ type source struct {
 	sql, at     pg.Conninfo // how to connect to it for SQL, and for replication
 	report      pg.Report
 	settings    values
-	conninfo    pg.Conninfo            // its own primary_conninfo
-	address     string                 // the host in that, if it moves with the primary
-	files       []pg.ConfigurationFile // those outside the data directory, which a base backup lacks
-	hba         string                 // the text of its pg_hba.conf; empty if that cannot be read
+	conninfo    pg.Conninfo // its own primary_conninfo
+	address     string      // the host in that, if it moves with the primary
+	config      sourceConfig
+	directories []string // that its configuration includes
 	tablespaces []string
 	trial       rejoin.Trial
 }
 
 const checkPrimary = "primary"
+
+// tlsFileSettings name the files without which a server with ssl=on does not start.
+var tlsFileSettings = []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"}
 
 // askPrimary connects to the primary, and asks for all that the join needs.
 func (p *joinPlanner) askPrimary(ctx context.Context) error {
@@ -58,11 +62,7 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
 	p.layout.ConfigFile, p.layout.HBAFile = s.settings["config_file"], s.settings["hba_file"]
-	var paths []string
-	for _, f := range s.files {
-		paths = append(paths, f.Path)
-	}
-	p.checkPaths(paths...)
+	p.checkPaths()
 	p.checkReplication(ctx)
 	return nil
 }
@@ -117,7 +117,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 		return errors.New("it is a standby")
 	}
 	s.settings = values{}
-	for _, name := range []string{"data_directory", "config_file", "hba_file", "listen_addresses", "ssl", "ssl_cert_file", "ssl_key_file", "ssl_ca_file", conninfoSetting} {
+	for _, name := range slices.Concat(rootSettings, tlsFileSettings, []string{"listen_addresses", "ssl", conninfoSetting}) {
 		if s.settings[name], err = conn.CurrentSetting(ctx, name); err != nil {
 			return err
 		}
@@ -130,17 +130,9 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 		return err
 	}
 	dataDir := s.settings["data_directory"]
-	files, err := conn.ConfigurationFiles(ctx)
+	s.config, err = readSourceConfig(ctx, conn, rootsOf(s.settings))
 	if pg.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) && isBelow(s.settings["hba_file"], dataDir) {
-		return nil
-	}
-	for _, f := range files {
-		if f.Path == s.settings["hba_file"] {
-			s.hba = f.Content
-		}
-		if !isBelow(f.Path, dataDir) {
-			s.files = append(s.files, f)
-		}
+		s.config.unread, err = err, nil
 	}
 	return err
 }
@@ -149,6 +141,8 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 func (p *joinPlanner) connectionToDo(err error) string {
 	node := p.source.node
 	switch {
+	case pg.IsNoPrivilege(err) && p.usesOwnRole():
+		return "if that names a file, let " + p.layout.User.Name + " read it on " + node + "; otherwise give the role the rights that pgsqlms init has granted"
 	case pg.IsNoPrivilege(err):
 		return "add --user with a superuser, who may read the configuration files"
 	case pg.IsAuth(err) && p.usesOwnRole():

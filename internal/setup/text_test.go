@@ -11,7 +11,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/systemd"
 )
 
@@ -76,14 +75,19 @@ func TestAFileOfRootsIsNamedUnlessTheNodeHasIt(t *testing.T) {
 		p.layout.User.UID, p.layout.User.GID = 60001, 60001
 	}
 	const path = "/etc/passwd"
-	p.source.files = []pg.ConfigurationFile{{Path: path, Content: contentOf(t, path)}}
+	p.source.config.files = texts{path: contentOf(t, path)}
 	p.checkCopies()
 	require.False(t, p.Refused())
-	p.source.files[0].Content = "work_mem = 77MB\n"
+	p.source.config.files[path] = "work_mem = 77MB\n"
 	p.checkCopies()
 	require.True(t, p.Refused())
 	assert.Contains(t, p.Checks[0].Found, path)
 	assert.NotContains(t, p.Checks[0].ToDo, "/etc")
+
+	p.Checks, p.source = nil, source{directories: []string{"/etc", "/etc/missing.d"}}
+	p.checkCopies()
+	require.Len(t, p.Checks, 1)
+	assert.Contains(t, p.Checks[0].Found, "/etc/missing.d")
 }
 
 func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
@@ -91,9 +95,10 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 	dir := p.Root + "/etc/"
 	write(t, dir+"replaced.conf", "own")
 	write(t, dir+"same.conf", "same")
-	for name, content := range map[string]string{"replaced.conf": "include 'empty.conf'\ninclude_dir 'none.d'", "same.conf": "same", "new.d/new.conf": "new"} {
-		require.NoError(t, p.copyConfiguration(pg.ConfigurationFile{Path: dir + name, Content: content}))
-		assert.Equal(t, content, contentOf(t, dir+name))
+	p.source.config.files = texts{dir + "replaced.conf": "other", dir + "empty.conf": "", dir + "same.conf": "same", dir + "new.d/new.conf": "new"}
+	require.NoError(t, p.copyAll([]string{dir + "none.d"}, p.source.config.files.paths()))
+	for path, content := range p.source.config.files {
+		assert.Equal(t, content, contentOf(t, path))
 	}
 	var found []string
 	require.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
@@ -108,7 +113,7 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 func TestDebiansToolsFindTheDataWithoutTheConfiguration(t *testing.T) {
 	p := &joinPlanner{planner: *newPlanner(t)}
 	dir := p.Root + systemd.DebianConfigs + "/15/main/"
-	p.layout.ConfigFile, p.source.files = dir+configName, []pg.ConfigurationFile{{Path: dir + configName, Content: "a"}}
+	p.layout.ConfigFile, p.source.config.files = dir+configName, texts{dir + configName: "a"}
 	p.addConfigurationCopy()
 	for range 2 {
 		require.NoError(t, p.Steps[0].Do(t.Context(), nil))

@@ -1,5 +1,5 @@
-// Package conftext changes the text of PostgreSQL's configuration files, and keeps every line that it is not asked to change.
-// It does no I/O.
+// Package conftext reads and changes the text of PostgreSQL's configuration files, and keeps every line that it is not asked to change.
+// It does no I/O of its own.
 package conftext
 
 import (

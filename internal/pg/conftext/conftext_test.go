@@ -80,12 +80,6 @@ func TestWithoutRemovesOnlyThoseNames(t *testing.T) {
 	assert.Equal(t, "# wal_level\nwal_level_x = 1\n", Without("# wal_level\nwal_level = 'minimal'\nwal_level_x = 1\n", "wal_level"))
 }
 
-func TestIncludesThatMustExist(t *testing.T) {
-	files, dirs := Includes("include 'a b.conf'\n#include 'no'\ninclude_if_exists 'maybe'\ninclude_dir = 'conf.d'\t# why\nINCLUDE=c.conf # why\n")
-	assert.Equal(t, []string{"a b.conf", "c.conf"}, files)
-	assert.Equal(t, []string{"conf.d"}, dirs)
-}
-
 func TestRejectInsteadChangesOnlyRejections(t *testing.T) {
 	const others = "host replication all n1 trust\nhost replication all n10 reject\n"
 	assert.Equal(t, "host  replication  all  n3  reject\n"+others, RejectInstead("host replication all n1 reject\n"+others, []string{"n1"}, "n3"))

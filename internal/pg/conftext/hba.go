@@ -31,8 +31,13 @@ func Rules(text string) (rules []Rule) {
 	return rules
 }
 
+// joinLines returns a rule's text as one line.
+func joinLines(text string) string {
+	return strings.NewReplacer("\\\r\n", "", "\\\n", "").Replace(text)
+}
+
 func parseRule(text string) Rule {
-	line := strings.TrimSpace(strings.NewReplacer("\\\r\n", "", "\\\n", "").Replace(text))
+	line := strings.TrimSpace(joinLines(text))
 	r := Rule{Text: text, Disabled: strings.HasPrefix(line, "#")}
 	f := fields(strings.TrimLeft(line, "#"))
 	if len(f) > 0 {
@@ -68,6 +73,28 @@ func fields(line string) (all []string) {
 		all = append(all, field)
 	}
 	return all
+}
+
+// tokens splits a field at its commas outside double quotes.
+func tokens(field string) (all []string) {
+	start, quoted := 0, false
+	for n, c := range field {
+		if quoted = quoted != (c == '"'); c == ',' && !quoted {
+			all, start = append(all, field[start:n]), n+1
+		}
+	}
+	return slices.DeleteFunc(append(all, field[start:]), func(token string) bool { return token == "" })
+}
+
+// dequote returns the name that a token spells. Within double quotes, two of them stand for one.
+func dequote(token string) string {
+	parts := strings.Split(token, `"`)
+	for n := 2; n < len(parts)-1; n += 2 {
+		if parts[n] == "" {
+			parts[n] = `"`
+		}
+	}
+	return strings.Join(parts, "")
 }
 
 // Line returns the rule as it stands in the file, or is written to it.

@@ -53,19 +53,6 @@ func WithLineEnd(text string) string {
 	return text + "\n"
 }
 
-// Includes returns the files and directories that a text includes, and without which the server does not start.
-func Includes(text string) (files, directories []string) {
-	for line := range strings.Lines(text) {
-		switch name, value := Split(line); name {
-		case "include":
-			files = append(files, value)
-		case "include_dir":
-			directories = append(directories, value)
-		}
-	}
-	return files, directories
-}
-
 // Split returns the name, in lower case, and the value of a line; both are empty for a comment. As in guc-file.l, the equals
 // sign and the quotation marks are optional.
 func Split(line string) (name, value string) {

@@ -1,0 +1,161 @@
+package conftext
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// Files are the files of one node, by absolute path.
+type Files interface {
+	// Read returns a file's text. The error for a missing file is fs.ErrNotExist.
+	Read(path string) (string, error)
+
+	// List returns the names in a directory, without those of directories.
+	List(dir string) ([]string, error)
+}
+
+// Roots are the paths of the files that a server opens first. An empty one is not read.
+type Roots struct{ Config, AutoConfig, HBA, Ident string }
+
+// Configuration is what a server reads from its files. Values and rules may hold secrets.
+type Configuration struct {
+	Settings    map[string]Assignment // by name in lower case
+	Rules, Maps []Entry               // of pg_hba.conf and pg_ident.conf, in their order
+
+	Files, Directories []string // all that were read
+}
+
+// Assignment is the line that decides a setting.
+type Assignment struct{ Value, File string }
+
+// Entry is a line of pg_hba.conf or pg_ident.conf. Its text has single blanks, no comment, and the names from each @file.
+type Entry struct {
+	Rule
+	Place string // as in /etc/pg_hba.conf:7
+}
+
+// The directives of postgresql.conf, and since PostgreSQL 16 of pg_hba.conf and pg_ident.conf.
+const (
+	include         = "include"
+	includeIfExists = "include_if_exists"
+	includeDir      = "include_dir"
+)
+
+func isDirective(word string) bool {
+	return word == include || word == includeIfExists || word == includeDir
+}
+
+// maxDepth is CONF_FILE_MAX_DEPTH in conffiles.h.
+const maxDepth = 10
+
+// Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the syntax.
+func Load(files Files, roots Roots) (Configuration, error) {
+	l := loader{from: files, Configuration: Configuration{Settings: map[string]Assignment{}}}
+	l.file(roots.Config, true, l.settings)
+	l.file(roots.AutoConfig, false, l.settings)
+	l.file(roots.HBA, true, l.entriesTo(&l.Rules))
+	l.file(roots.Ident, false, l.entriesTo(&l.Maps))
+	return l.Configuration, l.err
+}
+
+// loader holds what has been read so far. It reads nothing after its first error.
+type loader struct {
+	Configuration
+	from  Files
+	depth int
+	err   error
+}
+
+type parser func(path, text string)
+
+func (l *loader) file(path string, required bool, parse parser) {
+	if path == "" || l.err != nil {
+		return
+	}
+	path = filepath.Clean(path)
+	text, err := l.from.Read(path)
+	switch {
+	case errors.Is(err, fs.ErrNotExist) && !required:
+	case errors.Is(err, fs.ErrNotExist):
+		l.err = fmt.Errorf("the file %q is missing", path)
+	case err != nil:
+		l.err = err
+	case l.depth > maxDepth:
+		l.err = fmt.Errorf("the file %q is included through more than %d others", path, maxDepth)
+	default:
+		l.Files = append(l.Files, path)
+		l.depth++
+		parse(path, text)
+		l.depth--
+	}
+}
+
+// follow reads what a directive in the file caller names.
+func (l *loader) follow(directive, path, caller string, parse parser) {
+	if path = filepath.Clean(path); !filepath.IsAbs(path) {
+		path = filepath.Join(filepath.Dir(caller), path)
+	}
+	if directive != includeDir || l.err != nil {
+		l.file(path, directive == include, parse)
+		return
+	}
+	var names []string
+	names, l.err = l.from.List(path)
+	l.Directories = append(l.Directories, path)
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		if strings.HasSuffix(name, ".conf") && name[0] != '.' {
+			l.file(filepath.Join(path, name), true, parse)
+		}
+	}
+}
+
+func (l *loader) settings(path, text string) {
+	for line := range strings.Lines(text) {
+		if name, value := Split(line); isDirective(name) {
+			l.follow(name, value, path, l.settings)
+		} else if name != "" {
+			l.Settings[name] = Assignment{Value: value, File: path}
+		}
+	}
+}
+
+// entriesTo returns the parser that appends the lines of a pg_hba.conf, a pg_ident.conf or an @file to a list.
+func (l *loader) entriesTo(list *[]Entry) parser {
+	return func(path, text string) {
+		number := 1
+		for _, r := range Rules(text) {
+			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(f[0]) {
+				l.follow(f[0], dequote(f[1]), path, l.entriesTo(list))
+			} else if len(f) > 0 {
+				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), Place: fmt.Sprintf("%s:%d", path, number)})
+			}
+			number += 1 + strings.Count(r.Text, "\n")
+		}
+	}
+}
+
+// expand returns the fields of a line in the file caller, with the names from each @file in its place.
+func (l *loader) expand(line []string, caller string) (expanded []string) {
+	for _, field := range line {
+		var names []string
+		for _, token := range tokens(field) {
+			if len(token) < 2 || token[0] != '@' {
+				names = append(names, token)
+				continue
+			}
+			var listed []Entry
+			l.follow(include, dequote(token[1:]), caller, l.entriesTo(&listed))
+			for _, e := range listed {
+				names = append(names, fields(e.Text)...)
+			}
+		}
+		if len(names) > 0 {
+			expanded = append(expanded, strings.Join(names, ","))
+		}
+	}
+	return expanded
+}

@@ -1,0 +1,143 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/settings"
+)
+
+// A joining node's configuration is compared with the primary's twice: the plan compares what its steps will leave, and a step compares
+// what they have left. A difference is named without its values, which may be secrets.
+
+// comparison is what the plan leaves to that step.
+type comparison struct {
+	rules []edit   // that join makes to pg_hba.conf. They are made to the primary's text too, so that they cause no difference
+	shown []string // the differences of which the plan has warned
+}
+
+// compareClone refuses a node whose own files would change the configuration that it gets from the primary.
+func (p *joinPlanner) compareClone(edits []edit) {
+	if found := p.plannedDifferences(p.afterClone(), p.source.config.roots, edits); len(found) > 0 {
+		p.refuse(checkConfiguration, "it would differ from that of "+p.source.node+" in "+strings.Join(found, ", "), "the same settings and rules",
+			"move those files away, or install them on "+p.source.node+" too; if this node is meant to differ, put them back after the join")
+	}
+}
+
+func (p *joinPlanner) afterClone() conftext.Files {
+	return cloned{primarys: p.source.config.files, own: p.disk(), dataDir: p.layout.DataDir}
+}
+
+// compareStandby warns of what differs on a standby that keeps its configuration.
+func (p *joinPlanner) compareStandby(ctx context.Context, edits []edit) error {
+	places, err := p.db.Settings(ctx, rootSettings...)
+	if err != nil {
+		return err
+	}
+	if p.compared.shown = p.plannedDifferences(p.disk(), rootsOf(places), edits); len(p.compared.shown) > 0 {
+		p.warn(checkConfiguration, "this standby keeps its own, which differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
+			"the same settings and rules, since this node can become the primary", "correct this node's files; or add --discard-data for a clone with the primary's")
+	}
+	return nil
+}
+
+// plannedDifferences returns the differences that files will have after edits. It refuses files that cannot be read.
+func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Roots, edits []edit) []string {
+	if p.source.config.files == nil || p.Refused() {
+		return nil
+	}
+	for _, e := range edits {
+		if e.path == p.layout.HBAFile {
+			e.path = p.source.config.roots.HBA
+			p.compared.rules = append(p.compared.rules, e)
+		}
+	}
+	found, err := p.differences(p.source.config, edited{files, edits}, roots)
+	if err != nil {
+		p.refuse(checkConfiguration, console.FirstLine(err), "files with which PostgreSQL starts", "correct that file")
+	}
+	return found
+}
+
+// addComparison appends the step that fails on a difference which the plan has not shown.
+func (p *joinPlanner) addComparison() {
+	if p.source.config.files != nil {
+		p.add("compare the settings and access rules with those of "+p.source.node, "# once the standby runs: pgsqlms check", p.compareResult)
+	}
+}
+
+func (p *joinPlanner) compareResult(ctx context.Context) error {
+	conn, err := p.db.ConnectRemote(ctx, p.source.sql)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	primarys, err := readSourceConfig(ctx, conn, p.source.config.roots) // again, since a clone can take hours
+	if err != nil {
+		return err
+	}
+	places, err := p.db.Settings(ctx, rootSettings...)
+	if err != nil {
+		return err
+	}
+	found, err := p.differences(primarys, p.disk(), rootsOf(places))
+	if found = slices.DeleteFunc(found, func(one string) bool { return slices.Contains(p.compared.shown, one) }); len(found) > 0 {
+		return fmt.Errorf("found differences in %s, expected none", strings.Join(found, ", "))
+	}
+	return err
+}
+
+// differences names what a server with these files has otherwise than the primary's files.
+func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, roots conftext.Roots) ([]string, error) {
+	theirs, err := conftext.Load(edited{primarys.files, p.compared.rules}, primarys.roots)
+	if err != nil {
+		return nil, fmt.Errorf("on %s, %w", p.source.node, err)
+	}
+	own, err := conftext.Load(files, roots)
+	if err != nil {
+		return nil, fmt.Errorf("on %s, %w", p.Node, err)
+	}
+	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules), p.differingLine(own.Maps, theirs.Maps)), nil
+}
+
+// differingSettings names the settings that should be the same on all nodes and are not, each with its file.
+func (p *joinPlanner) differingSettings(own, theirs conftext.Configuration, running settings.Snapshot) (found []string) {
+	for _, name := range (settings.Snapshots{p.Node: snapshotOf(own), p.source.node: snapshotOf(theirs)}).Differing() {
+		here, isSet := own.Settings[name]
+		there, isSetThere := theirs.Settings[name]
+		switch inEffect := running.Settings[name]; {
+		case !isSet:
+			found = append(found, fmt.Sprintf("%s (%s on %s)", name, there.File, p.source.node))
+		case inEffect.Is(here.Value) && (!isSetThere || inEffect.Is(there.Value)): // the default, or another spelling
+		default:
+			found = append(found, fmt.Sprintf("%s (%s)", name, here.File))
+		}
+	}
+	return found
+}
+
+func snapshotOf(c conftext.Configuration) settings.Snapshot {
+	s := settings.Snapshot{Settings: map[string]settings.Setting{}}
+	for name, a := range c.Settings {
+		s.Settings[name] = settings.Setting{Value: a.Value}
+	}
+	return s
+}
+
+// differingLine names the first line at which two lists of rules differ, if there is one.
+func (p *joinPlanner) differingLine(own, theirs []conftext.Entry) []string {
+	for len(own) > 0 && len(theirs) > 0 && own[0].Text == theirs[0].Text {
+		own, theirs = own[1:], theirs[1:]
+	}
+	switch {
+	case len(theirs) > len(own):
+		return []string{"the rule at " + theirs[0].Place + " on " + p.source.node}
+	case len(own) > 0:
+		return []string{"the rule at " + own[0].Place}
+	}
+	return nil
+}

@@ -1,0 +1,142 @@
+//go:build realpg
+
+package setup
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+)
+
+// append adds text to files, whose paths are relative to the data directory.
+func (i *instance) append(files texts) {
+	for name, text := range files {
+		path := filepath.Join(i.layout.DataDir, name)
+		old, _ := i.disk().Read(path)
+		require.NoError(i.t, i.writeCopy(path, old+text+"\n"))
+	}
+}
+
+// askAs has a joining node ask the running instance as its primary.
+func (i *instance) askAs(p *joinPlanner) {
+	to, err := i.db.UsableConninfo(i.t.Context(), "host="+i.Root+" user="+here.User.Name)
+	require.NoError(i.t, err)
+	p.Node, p.Checks, p.source = "n2", nil, source{node: "n1", sql: to, at: to}
+	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *pg.Conn) error { return p.readSource(i.t.Context(), conn) }))
+	require.NoError(i.t, p.checkSourceConfig(i.t.Context()))
+}
+
+func (i *instance) createRole() {
+	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *pg.Conn) error { return conn.CreateReplicationRole(i.t.Context(), "a") }))
+}
+
+func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
+	i := newInstance(t)
+	require.NoError(t, os.Symlink(i.Root+"/far/away", i.layout.DataDir+"/linked.d"))
+	files := texts{
+		configName:        "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists 'none'\ninclude plain\ninclude.a = 'private'",
+		autoConfigName:    "",
+		"plain":           "include'" + i.Root + "/it''s ä'",
+		"../it's ä":       "",
+		"linked.d/a.conf": "include_if_exists './../b'",
+		"b":               "include_dir '../site'",
+		"../site/1.conf":  "work_mem = 1MB",
+		"../site/2.conf":  "Work_Mem 77MB",
+		hbaName:           `host @"a b",@lists/c x@private,"@private","a #, @private",@../admins ::1/128 md5 # @private`,
+		"a b":             "one",
+		"lists/c":         "two, @d # @private",
+		"lists/d":         "three\r\nfour",
+		"../admins":       "alice",
+		"pg_ident.conf":   "map @person postgres",
+		"person":          "bob",
+	}
+	if here.Major >= 16 {
+		files[hbaName] = "include_dir \\\n \"hba.d\"\n" + files[hbaName]
+		files["hba.d/a.conf"], files["e"] = "include ../e\ninclude_if_exists none", ""
+		files["pg_ident.conf"] += "\n  include_if_exists f"
+		files["f"] = "other a b"
+	}
+	i.append(files)
+	i.append(texts{"private": "", "../site/.a.conf": "", "../site/a.conf.bak": "", "../site/dir.conf/a.conf": ""})
+	var want []string
+	for name := range files {
+		want = append(want, filepath.Join(i.layout.DataDir, name))
+	}
+	i.ctl("start")
+	for _, prepare := range []func(){func() {}, i.createRole} {
+		prepare()
+		i.askAs(&i.joinPlanner)
+		require.Empty(t, i.Checks)
+		require.ElementsMatch(t, want, i.source.config.files.paths())
+	}
+	loaded, err := i.source.config.load()
+	require.NoError(t, err)
+	assert.Equal(t, "77MB", loaded.Settings["work_mem"].Value)
+	rules, err := i.source.config.running.Rules.Get()
+	require.NoError(t, err)
+	require.Len(t, loaded.Rules, len(rules))
+	assert.Equal(t, rules[len(rules)-1].Databases, loaded.Rules[len(rules)-1].Databases)
+
+	i.append(texts{"plain": "include 'b'", "b": "include 'plain'"})
+	i.askAs(&i.joinPlanner)
+	require.True(t, i.Refused(), "a cycle")
+}
+
+func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{configName: "include_dir 'conf.d'", "conf.d/a.conf": "work_mem = 1MB"})
+	i.ctl("start")
+	i.createRole()
+	i.sql("postgres", `CREATE OR REPLACE FUNCTION pgsqlms.configuration_files() RETURNS TABLE (path text, content bytea) LANGUAGE sql AS $$
+		SELECT path, pg_read_binary_file(path) FROM (SELECT setting FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
+		UNION SELECT sourcefile FROM pg_file_settings) f (path) $$`)
+	i.askAs(&i.joinPlanner)
+	require.Empty(t, i.Checks)
+
+	i.append(texts{"conf.d/b.conf": "include '../site'", "site": "work_mem = 2MB"})
+	i.askAs(&i.joinPlanner)
+	require.True(t, i.Refused())
+	assert.Contains(t, i.Checks[0].Found, "/site")
+
+	first := initPlanner{planner: i.planner}
+	require.NoError(t, i.withConn(t.Context(), func(conn *pg.Conn) error { return first.completeRole(t.Context(), conn) }))
+	i.askAs(&i.joinPlanner)
+	assert.Empty(t, i.Checks)
+}
+
+func TestRealACloneGetsTheLinkedFiles(t *testing.T) {
+	primary, n := newInstance(t), newInstance(t)
+	require.NoError(t, os.Symlink(primary.Root+"/kept", primary.layout.DataDir+"/linked.conf"))
+	primary.append(texts{configName: "include_if_exists 'linked.conf'", "linked.conf": "work_mem = 77MB"})
+	primary.ctl("start")
+	primary.askAs(&n.joinPlanner)
+	n.source.config.files = texts{n.layout.DataDir + "/linked.conf": n.source.config.files[primary.layout.DataDir+"/linked.conf"]} // as if at the same path
+	n.addBaseBackup()
+	n.addComparison()
+	for _, s := range n.Steps {
+		require.NoError(t, s.Do(t.Context(), func(_, _ uint64) {}))
+	}
+}
+
+func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.T) {
+	primary, n := newInstance(t), newInstance(t)
+	primary.append(texts{configName: "archive_command = 'KEY=made-up true'\nwork_mem = 8192"})
+	n.append(texts{configName: "work_mem = 8MB\nenable_sort = yes\ncluster_name = 'own'"})
+	primary.ctl("start")
+	primary.askAs(&n.joinPlanner)
+	require.NoError(t, n.compareStandby(t.Context(), nil))
+	require.Len(t, n.Checks, 1)
+	assert.Contains(t, n.Checks[0].Found, "archive_command")
+	assert.NotRegexp(t, "made-up|work_mem|enable_sort|cluster_name", n.Checks[0].Found)
+
+	n.addComparison()
+	step := n.Steps[0]
+	require.NoError(t, step.Do(t.Context(), nil))
+	primary.append(texts{configName: "work_mem = 9MB", hbaName: "host all all all reject", "pg_ident.conf": "a b c"})
+	assert.Regexp(t, `work_mem .*pg_hba.conf:\d+ on n1.*pg_ident.conf`, step.Do(t.Context(), nil))
+}
