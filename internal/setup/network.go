@@ -105,24 +105,31 @@ const answerWait = 500 * time.Millisecond
 
 // checkVirtualIP checks that an address is unused and can be added here, and returns it with its prefix length.
 func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
-	p.checkAgent("IPaddr2", "install the package resource-agents")
+	p.checkAgent("IPaddr2", "install the package resource-agents, or resource-agents-base on Ubuntu")
 	placed, err := p.network.place(a)
 	if err == nil && answers(ctx, net.JoinHostPort(a.String(), p.layout.port())) {
 		err = fmt.Errorf("another machine answers at %s", a)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		p.refuse(checkAddress, err.Error(), "an unused address in a network that all nodes are on", "choose another one, or leave out --virtual-ip")
-		return placed
+	case slices.ContainsFunc(neighborsAt(a), neighbor.isUnanswered):
+		p.pass(checkAddress, "nothing answers at "+placed.String())
+	default:
+		p.warn(checkAddress, "it is not known whether a machine with a firewall has "+a.String(), "an unanswered request for it in the neighbor table",
+			"make sure that the address is unused")
 	}
-	p.pass(checkAddress, "nothing answers at "+placed.String())
 	return placed
 }
 
-// answers reports whether a machine accepts or refuses a TCP connection.
+// answers reports whether a machine accepts or refuses a TCP connection, or tells its hardware address for it. A machine whose
+// firewall drops the connection still does the latter.
 func answers(ctx context.Context, address string) bool {
+	to, _ := netip.ParseAddrPort(address)
+	forgetNeighbor(to.Addr())
 	conn, err := (&net.Dialer{Timeout: answerWait}).DialContext(ctx, "tcp", address)
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED)
+	return err == nil || errors.Is(err, syscall.ECONNREFUSED) || slices.ContainsFunc(neighborsAt(to.Addr()), neighbor.hasOwner)
 }
