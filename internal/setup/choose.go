@@ -62,7 +62,7 @@ func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir,
 	if binDir == "" {
 		dirs := slices.DeleteFunc(p.binDirs(), func(dir string) bool { return hasData && majorIn(dir) != 0 && majorIn(dir) != major })
 		if len(dirs) == 0 {
-			p.refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of Debian or of the PGDG",
+			p.refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of the distribution or of the PGDG",
 				"install the server package, or add --bindir DIRECTORY")
 			return
 		}

@@ -47,6 +47,18 @@ func (p *planner) holdPackages(ctx context.Context) error {
 	return nil
 }
 
+// adviseHolds says how to do with an rpm system's tool what holdPackages does. An upgrade of Pacemaker's rpm restarts the service.
+func (p *planner) adviseHolds() {
+	for _, tool := range []struct{ path, todo string }{
+		{"/usr/bin/dnf", "add excludepkgs=postgresql*,pacemaker*,corosync* to /etc/dnf/dnf.conf"},
+		{"/usr/bin/zypper", "zypper addlock 'postgresql*' 'pacemaker*' 'corosync*'"},
+	} {
+		if _, err := os.Stat(p.Root + tool.path); err == nil && !p.isDebian() {
+			p.Next = append(p.Next, "keep routine updates from restarting Pacemaker, which stops PostgreSQL on this node: "+tool.todo)
+		}
+	}
+}
+
 // runningUnit returns the service whose main process is the postmaster; empty if it was started in another way.
 func (p *planner) runningUnit(ctx context.Context) (string, error) {
 	if p.data.postmaster == 0 || !p.hasSystemd() {
@@ -125,7 +137,7 @@ func (p *planner) bootUnits(ctx context.Context) []string {
 	if major, name := p.debianName(p.layout); major != "" {
 		return []string{fmt.Sprintf("postgresql@%s-%s.service", major, name)}
 	}
-	if unit := unitOfPrograms(p.layout.BinDir); p.dataDirOfUnit(ctx, unit) == filepath.Clean(p.layout.DataDir) {
+	if unit, dataDir := p.serviceOf(ctx, p.layout.User, p.layout.BinDir); dataDir == filepath.Clean(p.layout.DataDir) {
 		return []string{unit}
 	}
 	return nil

@@ -149,6 +149,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		p.Steps[n].Down = true
 	}
 	p.addRole()
+	p.adviseHolds()
 	p.adviseJoin(p.others())
 	return nil
 }

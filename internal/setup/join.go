@@ -189,6 +189,7 @@ func (p *joinPlanner) admit(context.Context) error {
 		p.addChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()
+	p.adviseHolds()
 	p.adviseOthers()
 	return nil
 }

@@ -92,7 +92,7 @@ func (l layout) parameters() map[string]string {
 
 // binDirs returns the directories of the installed servers, the newest version first.
 func (m Machine) binDirs() (dirs []string) {
-	for _, pattern := range []string{debianPrograms + "/*/bin", pgdgPrograms + "*/bin", systemPrograms} {
+	for _, pattern := range []string{debianPrograms + "/*/bin", pgdgPrograms + "*/bin", susePrograms + "[0-9]*/bin", systemPrograms} {
 		found, _ := filepath.Glob(m.Root + pattern + "/initdb")
 		for _, program := range found {
 			dirs = append(dirs, filepath.Dir(program))
@@ -104,7 +104,7 @@ func (m Machine) binDirs() (dirs []string) {
 
 // majorIn returns the major version in the path of a directory of programs; zero if it has none.
 func majorIn(binDir string) int {
-	major, _ := strconv.Atoi(strings.TrimPrefix(filepath.Base(filepath.Dir(binDir)), "pgsql-"))
+	major, _ := strconv.Atoi(strings.TrimPrefix(strings.TrimPrefix(filepath.Base(filepath.Dir(binDir)), "pgsql-"), "postgresql"))
 	return major
 }
 
@@ -118,15 +118,20 @@ func (m Machine) usualLayout(ctx context.Context, user command.User, binDir stri
 	if major != "0" {
 		dataDir = filepath.Join(m.Root, pgdgData, major, "data")
 	}
-	return plainLayout(user, binDir, cmp.Or(m.dataDirOfUnit(ctx, unitOfPrograms(binDir)), dataDir))
+	_, ofService := m.serviceOf(ctx, user, binDir)
+	return plainLayout(user, binDir, cmp.Or(ofService, dataDir))
 }
 
-// unitOfPrograms returns the service that the rpm packages with these programs have.
-func unitOfPrograms(binDir string) string {
-	if major := majorIn(binDir); major != 0 {
-		return "postgresql-" + strconv.Itoa(major) + ".service"
+// serviceOf returns the service that the rpm packages with these programs have, and its data directory if that is known.
+func (m Machine) serviceOf(ctx context.Context, user command.User, binDir string) (unit, dataDir string) {
+	unit = "postgresql.service"
+	if m.isSUSE() && !strings.HasPrefix(binDir, m.Root+pgdgPrograms) {
+		return unit, m.suseDataDir(user)
 	}
-	return "postgresql.service"
+	if major := majorIn(binDir); major != 0 {
+		unit = "postgresql-" + strconv.Itoa(major) + ".service"
+	}
+	return unit, m.dataDirOfUnit(ctx, unit)
 }
 
 // dataDirOfUnit returns PGDATA in a service's environment, where an administrator sets another data directory; empty if unknown.
@@ -160,8 +165,16 @@ func (m Machine) instances(ctx context.Context, user command.User) (found []layo
 		found = append(found, debianLayout(user, binDir, cmp.Or(s["data_directory"], filepath.Join(m.Root, debianData, major, filepath.Base(dir))), dir))
 	}
 	for _, binDir := range m.binDirs() {
-		if l := m.usualLayout(ctx, user, binDir); l.StartOpts == "" && exists(user, filepath.Join(l.DataDir, "PG_VERSION")) {
+		l := m.usualLayout(ctx, user, binDir)
+		if l.StartOpts != "" || !exists(user, filepath.Join(l.DataDir, "PG_VERSION")) {
+			continue
+		}
+		// Of several packages with one data directory, the instance is that of the data's version.
+		major, _ := pg.New(l.Config).Version()
+		if n := slices.IndexFunc(found, func(other layout) bool { return other.DataDir == l.DataDir }); n < 0 {
 			found = append(found, l)
+		} else if major == majorIn(binDir) {
+			found[n] = l
 		}
 	}
 	return found

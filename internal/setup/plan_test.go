@@ -222,3 +222,23 @@ func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
 	p.chooseInstance(t.Context(), user, "", "")
 	assert.True(t, p.Refused(), "two instances")
 }
+
+func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
+	p := newPlanner(t)
+	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", suseScript, "/usr/bin/zypper"} {
+		write(t, p.Root+path, "")
+	}
+	user := p.layout.User
+	p.chooseInstance(t.Context(), user, "", "")
+	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql17/bin", user.Home+"/data"), p.layout)
+
+	write(t, p.Root+suseSettings, "#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
+	write(t, user.Home+"/own/PG_VERSION", "15\n")
+	p.chooseInstance(t.Context(), user, "", "")
+	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql15/bin", user.Home+"/own"), p.layout)
+	assert.Equal(t, []string{"postgresql.service"}, p.bootUnits(t.Context()))
+
+	p.adviseHolds()
+	require.Len(t, p.Next, 1)
+	assert.Contains(t, p.Next[0], "zypper addlock")
+}
