@@ -104,6 +104,11 @@ func (c *Conn) SlotNames(ctx context.Context) ([]string, error) {
 	return c.column(ctx, "SELECT slot_name FROM pg_catalog.pg_replication_slots ORDER BY 1")
 }
 
+// RolesWithMD5 returns the roles that can log in, and whose password is stored as an MD5 hash. It needs a superuser.
+func (c *Conn) RolesWithMD5(ctx context.Context) ([]string, error) {
+	return c.column(ctx, "SELECT rolname FROM pg_catalog.pg_authid WHERE rolcanlogin AND rolpassword LIKE 'md5%' ORDER BY 1")
+}
+
 // CurrentSetting returns the value of a setting that is in effect. It may hold a password, as primary_conninfo does.
 func (c *Conn) CurrentSetting(ctx context.Context, name string) (string, error) {
 	r, err := c.single(ctx, "SELECT pg_catalog.current_setting("+Literal(name)+")", 1)

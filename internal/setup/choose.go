@@ -125,13 +125,13 @@ func (p *planner) checkPrograms(ctx context.Context) error {
 
 // readPlaces completes the layout from the instance's configuration. It reports whether that can be read.
 func (p *planner) readPlaces(ctx context.Context) bool {
-	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "unix_socket_directories")
+	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "ssl", "unix_socket_directories")
 	if err != nil {
 		p.refuse(checkInstance, "its configuration cannot be read: "+console.FirstLine(err), "one with which PostgreSQL starts", "correct it")
 		return false
 	}
 	l := &p.layout
-	l.ConfigFile, l.HBAFile = s["config_file"], s["hba_file"]
+	l.ConfigFile, l.HBAFile, p.ssl = s["config_file"], s["hba_file"], s["ssl"]
 	var named []string // a resource's pghost need not be a path
 	if l.Port == 0 {
 		l.Port, _ = strconv.Atoi(s["port"])

@@ -172,6 +172,9 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 		p.addLateEdit(e)
 	}
 	p.compareClone(edits)
+	if p.source.config.files != nil {
+		p.checkRuleOrder(edited{p.afterClone(), edits}, false)
+	}
 	return nil
 }
 

@@ -135,9 +135,9 @@ func (p *joinPlanner) differingLine(own, theirs []conftext.Entry) []string {
 	}
 	switch {
 	case len(theirs) > len(own):
-		return []string{"the rule at " + theirs[0].Place + " on " + p.source.node}
+		return []string{"the rule at " + theirs[0].Place() + " on " + p.source.node}
 	case len(own) > 0:
-		return []string{"the rule at " + own[0].Place}
+		return []string{"the rule at " + own[0].Place()}
 	}
 	return nil
 }

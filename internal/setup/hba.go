@@ -10,6 +10,8 @@ import (
 	"pgsqlms/internal/pg/conftext"
 )
 
+const checkAccess = "access"
+
 // hbaOccasion is what is known of a pg_hba.conf before it is edited.
 type hbaOccasion struct {
 	text              string // what it holds, or will hold once an earlier step has copied it
@@ -39,7 +41,6 @@ func (p *planner) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
 
 // rulesEdit returns the edit of a block, which stays where it is. It adds the findings about what gets no rule.
 func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Place, on hbaOccasion, admit func(hbaFile) (admission, error)) edit {
-	const check = "access"
 	path := p.layout.HBAFile
 	rewrite := func(old string) (admission, string, error) {
 		f, err := splitRules(block, old)
@@ -55,14 +56,14 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 	}
 	planned, _, err := rewrite(on.text)
 	if errors.Is(err, errRulesDiffer) {
-		p.refuse(check, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
+		p.refuse(checkAccess, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
 	}
 	for _, w := range planned.withheld {
 		because := "the rules were changed by hand"
 		if w.because != "" {
 			because = fmt.Sprintf("of the line %q", w.because)
 		}
-		p.warn(check, path+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
+		p.warn(checkAccess, path+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
 			"if they do not, add the rule yourself, and reload PostgreSQL")
 	}
 	if len(planned.removed) > 0 {

@@ -149,6 +149,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		p.Steps[n].Down = true
 	}
 	p.addRole()
+	p.addLoginTrial()
 	p.adviseHolds()
 	p.adviseJoin(p.others())
 	return nil
@@ -203,7 +204,13 @@ func (p *initPlanner) finish(ctx context.Context) error {
 		p.addFirstScore()
 		p.addWaitForPrimary(p.resource.Params, followers)
 	}
-	return p.finishRole(ctx, primary)
+	if err := p.finishRole(ctx, primary); err != nil {
+		return err
+	}
+	if primary == p.Node && (len(p.Steps) > 0 || p.tryLogins(ctx) != nil) || primary == "" && len(p.cib.DatabaseNodes(p.Resource)) == 1 {
+		p.addLoginTrial()
+	}
+	return nil
 }
 
 // compareOptions warns of options that an existing resource does not have, since init leaves that as it is.

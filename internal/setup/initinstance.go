@@ -55,9 +55,10 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 			return err
 		}
 		p.describeExisting(ctx)
+		err = p.checkAlterSystem(ctx)
 	}
-	if p.Refused() {
-		return nil
+	if err != nil || p.Refused() {
+		return err
 	}
 	p.checkPassFile()
 	return p.checkWritable(ctx, slices.Compact([]string{l.DataDir, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile), l.User.Home})...)
@@ -100,6 +101,9 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	}
 	if d.postmaster != 0 {
 		p.askRunning(ctx)
+	}
+	if len(p.o.Clients) > 0 {
+		p.warnOfMD5(ctx)
 	}
 	p.warnOfUnlogged(ctx)
 }
@@ -153,6 +157,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		for _, e := range edits {
 			p.addEdit(e)
 		}
+		p.checkRuleOrder(edited{p.disk(), edits}, true)
 		linked, err := volumes.Directories(l.User, l.PGData, l.DataDir)
 		if err != nil {
 			return err
@@ -169,6 +174,7 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.scram = len(p.o.Clients) > 0
 	address := ""
 	if p.o.VirtualIP.IsValid() {
 		address = p.o.VirtualIP.String()

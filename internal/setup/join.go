@@ -118,7 +118,8 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if err := p.compareStandby(ctx, edits); err != nil {
 		return err
 	}
-	return p.run(ctx, p.prepareNode, p.takeFromService)
+	p.checkRuleOrder(edited{p.disk(), edits}, false)
+	return p.run(ctx, p.checkAlterSystem, p.prepareNode, p.takeFromService)
 }
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.

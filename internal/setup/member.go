@@ -3,6 +3,7 @@ package setup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"net/netip"
 
 	"pgsqlms/internal/command"
@@ -35,6 +36,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	if len(clients) > 0 && p.addEdit(edits[1]) {
 		changed, p.Next = true, append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
 	}
+	p.checkRuleOrder(edited{p.disk(), edits}, false)
 	if changed {
 		reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
 		p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), p.db.Reload)
@@ -42,7 +44,12 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	if _, stored := p.storedLogin(); (password != "" || !stored) && p.addEdit(p.passwordEdit()) {
 		p.checkPassword(ctx, earlier)
 	}
-	return p.prepareHost(ctx, []string{p.layout.DataDir})
+	stages := []stage{p.checkAlterSystem}
+	if len(clients) > 0 {
+		p.warnOfMD5(ctx)
+		stages = append(stages, p.warnOfNewMD5)
+	}
+	return errors.Join(p.run(ctx, stages...), p.prepareHost(ctx, []string{p.layout.DataDir}))
 }
 
 // checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby

@@ -74,6 +74,7 @@ type planner struct {
 	data     data
 	login    login
 	network  network
+	ssl      string // the instance's value of that setting
 
 	setsPassword bool // the plan can give the role its password, as that of init can
 }

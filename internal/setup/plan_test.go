@@ -242,3 +242,10 @@ func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
 	require.Len(t, p.Next, 1)
 	assert.Contains(t, p.Next[0], "zypper addlock")
 }
+
+func TestNewPasswordsSuitTheRulesForTheClients(t *testing.T) {
+	have := defaultValues(13)
+	have[encryptionSetting] = "md5"
+	assert.Equal(t, scram, changes(have, needs{scram: true})[encryptionSetting])
+	assert.NotContains(t, changes(have, needs{}), encryptionSetting)
+}

@@ -133,7 +133,7 @@ func isLoopback(r conftext.Rule) bool {
 // firstLine returns the first rule that matches. It reports whether there is one.
 func firstLine(rules []conftext.Rule, matches func(conftext.Rule) bool) (string, bool) {
 	if n := slices.IndexFunc(rules, matches); n >= 0 {
-		return strings.Join(strings.Fields(rules[n].Line()), " "), true
+		return rules[n].Brief(), true
 	}
 	return "", false
 }

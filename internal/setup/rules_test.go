@@ -129,3 +129,37 @@ func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
 		assert.Equal(t, want, newPlanner(t).clientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].text)
 	}
 }
+
+func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
+	for lines, want := range map[string]diagnosis.Level{
+		"host all all 0.0.0.0/0 reject":                refusal,
+		"host all all 10.0.0.0 255.0.0.0 reject":       refusal,
+		"host all all samenet reject":                  refusal,
+		"host all @everybody all reject":               refusal,
+		"include last":                                 refusal,
+		"host all @missing all md5":                    refusal,
+		"host all me all md5\nhost all all all reject": refusal,
+		"hostssl all all all reject":                   warning,
+		"host all all 10.0.0.128/25 reject":            warning,
+		"host shop all all reject":                     warning,
+		"host all all .example.com reject":             warning,
+		"host all all all ldap ldapbindpasswd=made-up": warning,
+		"host replication all n2 reject\n# BEGIN pgsqlms\nhost replication all all md5\n# END pgsqlms": warning,
+		"hostnossl all all all reject":                          "",
+		"hostssl all all all md5\nhost all all all reject":      "",
+		"host all all ::/0 reject\n#host all all all reject":    "",
+		"host replication all all reject\nlocal all all reject": "",
+	} {
+		p := plannerIn(t, "10.0.0.3")
+		p.ssl = "on"
+		files := texts{p.layout.HBAFile: lines + "\n", p.layout.DataDir + "/last": "host all all all reject", p.layout.DataDir + "/everybody": "all"}
+		edits := p.accessEdits(hbaOccasion{text: lines, first: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
+		p.checkRuleOrder(edited{files, edits}, true)
+		if want == "" {
+			assert.Empty(t, p.Checks, lines)
+		} else if assert.Len(t, p.Checks, 1, lines) {
+			assert.Equal(t, want, p.Checks[0].Level, lines)
+			assert.NotContains(t, p.Checks[0].Found, "made-up")
+		}
+	}
+}

@@ -18,8 +18,9 @@ import (
 )
 
 const (
-	conninfoSetting = "primary_conninfo"
-	autoConfigName  = "postgresql.auto.conf"
+	conninfoSetting   = "primary_conninfo"
+	encryptionSetting = "password_encryption"
+	autoConfigName    = "postgresql.auto.conf"
 
 	// slotLimitMajor is the first version with max_slot_wal_keep_size and wal_keep_size.
 	slotLimitMajor = 13
@@ -39,6 +40,7 @@ func defaultValues(major int) values {
 		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10", "max_replication_slots": "10",
 		"wal_log_hints": "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
 		"logging_collector": "off", "log_destination": "stderr", "synchronous_standby_names": "",
+		encryptionSetting: scram, // before PostgreSQL 14, by the --auth-host that init gives to initdb
 	}
 	if major < slotLimitMajor {
 		v["wal_keep_segments"] = "0"
@@ -59,6 +61,7 @@ type needs struct {
 	checksums bool   // data checksums are or will be on
 	slotLimit uint64 // in bytes; zero without slots
 	logFile   string // where the distribution's service has the server's output written; empty if nowhere
+	scram     bool   // clients get rules with that method
 	again     bool   // an earlier run has written its settings
 }
 
@@ -97,6 +100,7 @@ func missingSettings(have values, n needs) (missing []conftext.Setting) {
 	}
 	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
 	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms", "after a failover, commits wait for a standby to connect")
+	set(n.scram && have[encryptionSetting] != scram, encryptionSetting, scram, "the rules for the clients demand it")
 	const keep = "for a standby that has no slot yet"
 	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)

@@ -61,7 +61,7 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	if dir := s.settings["data_directory"]; filepath.Clean(dir) != filepath.Clean(p.layout.DataDir) {
 		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
-	p.layout.ConfigFile, p.layout.HBAFile = s.settings["config_file"], s.settings["hba_file"]
+	p.layout.ConfigFile, p.layout.HBAFile, p.ssl = s.settings["config_file"], s.settings["hba_file"], s.settings["ssl"]
 	p.checkPaths()
 	p.checkReplication(ctx)
 	return nil

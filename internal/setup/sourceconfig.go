@@ -78,6 +78,9 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 		p.refuse(checkConfiguration, s.config.roots.Config+" on "+s.node+" has no "+conninfoSetting, "the block that init has written", "pgsqlms init, on "+s.node)
 	}
 	all := s.config.running.Settings
+	if allowed, inFile := all[alterSystemSetting], loaded.Settings[alterSystemSetting].Value; allowed.Is("off") || inFile != "" && !allowed.Is(inFile) {
+		p.refuseAlterSystem(s.node)
+	}
 	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
 		p.warn(checkConfiguration, s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),
 			"no pending restart, since join goes by the files", "pgsqlms restart --pending")

@@ -109,7 +109,7 @@ func (c *cluster) refusesInit() {
 func (c *cluster) continuesAfterTheCIBUpdate() {
 	c.run("n1", `sql "drop owned by pgsqlms_replicator; drop role pgsqlms_replicator; drop schema pgsqlms cascade"`)
 	c.refused("n3", "pgsqlms join --yes", "pgsqlms init, on n1")
-	assert.Contains(c.t, c.run("n1", initDebian+" --output json"), `"steps_done": 1,`)
+	assert.Contains(c.t, c.run("n1", initDebian+" --output json"), `"steps_done": 2,`)
 }
 
 func (c *cluster) joinsOnlyIfToldToDiscard(node string) {

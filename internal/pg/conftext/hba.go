@@ -105,6 +105,16 @@ func (r Rule) Line() string {
 	return fmt.Sprintf("%s  %-11s  %-18s  %-8s  %s", r.Type, r.Databases, r.Users, r.Address, strings.Join(append([]string{r.Method}, r.Options...), " "))
 }
 
+// Brief returns the rule for a message, without its options, which may hold a password.
+func (r Rule) Brief() string {
+	f := []string{r.Type, r.Databases, r.Users, r.Address, r.Method}
+	if r.Address == "" {
+		f = fields(strings.TrimLeft(joinLines(r.Text), " \t#"))
+		f = f[:min(len(f), 4)]
+	}
+	return map[bool]string{true: "#"}[r.Disabled] + strings.Join(f, " ")
+}
+
 // At returns a new rule that is the same for another address.
 func (r Rule) At(address string) Rule {
 	r.Text, r.Address = "", address
@@ -136,5 +146,13 @@ func (r Rule) MayName(role string) bool {
 	return slices.ContainsFunc(strings.Split(r.Users, ","), func(user string) bool {
 		name := strings.Trim(user, `"`)
 		return user == "all" || name == role || strings.IndexAny(name, "+@/") == 0
+	})
+}
+
+// MayOpen reports whether the rule names a database, or may do so by the role, a file or a regular expression.
+func (r Rule) MayOpen(database string) bool {
+	return slices.ContainsFunc(tokens(r.Databases), func(token string) bool {
+		name := dequote(token)
+		return slices.Contains([]string{"all", "sameuser", "samerole", "samegroup"}, token) || name == database || strings.IndexAny(name, "@/") == 0
 	})
 }

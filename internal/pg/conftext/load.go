@@ -35,8 +35,12 @@ type Assignment struct{ Value, File string }
 // Entry is a line of pg_hba.conf or pg_ident.conf. Its text has single blanks, no comment, and the names from each @file.
 type Entry struct {
 	Rule
-	Place string // as in /etc/pg_hba.conf:7
+	File   string
+	Number int // of its first line
 }
+
+// Place returns where the line is, as in /etc/pg_hba.conf:7.
+func (e Entry) Place() string { return fmt.Sprintf("%s:%d", e.File, e.Number) }
 
 // The directives of postgresql.conf, and since PostgreSQL 16 of pg_hba.conf and pg_ident.conf.
 const (
@@ -131,7 +135,7 @@ func (l *loader) entriesTo(list *[]Entry) parser {
 			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(f[0]) {
 				l.follow(f[0], dequote(f[1]), path, l.entriesTo(list))
 			} else if len(f) > 0 {
-				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), Place: fmt.Sprintf("%s:%d", path, number)})
+				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})
 			}
 			number += 1 + strings.Count(r.Text, "\n")
 		}

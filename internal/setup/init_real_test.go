@@ -1,0 +1,82 @@
+//go:build realpg
+
+package setup
+
+import (
+	"net"
+	"net/netip"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+)
+
+// lookedAt returns the findings of init about the instance.
+func (i *instance) lookedAt(o InitOptions) *initPlanner {
+	p := &initPlanner{planner: i.planner, o: o}
+	require.NoError(i.t, p.run(i.t.Context(), p.checkPrograms, p.lookAtData, p.lookAtInstance))
+	return p
+}
+
+func TestRealRolesWithAnMD5PasswordAreNamed(t *testing.T) {
+	i := newInstance(t)
+	found := func() string {
+		checks := i.lookedAt(InitOptions{Clients: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24")}}).Checks
+		return checks[len(checks)-1].Found
+	}
+	assert.Contains(t, found(), "not known whether roles")
+	i.ctl("start")
+	i.createRole()
+	assert.NotContains(t, found(), "MD5")
+	i.sql("postgres", "set password_encryption = md5; create role shop login password 'a'")
+	assert.Contains(t, found(), `"shop"`)
+}
+
+func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
+	if here.Major < alterSystemMajor {
+		t.Skip("PostgreSQL has no such setting")
+	}
+	i := newInstance(t)
+	i.ctl("start")
+	require.False(t, i.lookedAt(InitOptions{}).Refused())
+	i.append(texts{configName: "allow_alter_system = no"})
+	assert.True(t, i.lookedAt(InitOptions{}).Refused())
+	for range 2 {
+		i.askAs(&i.joinPlanner)
+		assert.True(t, i.Refused())
+		i.ctl("restart")
+	}
+}
+
+func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
+	i := newInstance(t)
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	require.NoError(t, err)
+	i.layout.Port, i.layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
+	require.NoError(t, listener.Close())
+	i.db, i.login, i.Node = pg.New(i.layout.Config), login{user: pg.ReplicationRole, password: "wrong"}, "n1"
+	require.NoError(t, i.apply(i.passwordEdit()))
+	require.NoError(t, i.writeCopy(i.layout.HBAFile, "local all all peer\n"))
+	i.append(texts{configName: "port = " + i.layout.port() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
+	i.ctl("start")
+	i.createRole()
+	require.ErrorContains(t, i.tryLogins(t.Context()), "listen_addresses")
+
+	i.append(texts{configName: "listen_addresses = '127.0.0.1'"})
+	i.ctl("restart")
+	require.NoError(t, i.tryLogins(t.Context()), "the rules need not admit this node itself")
+
+	i.append(texts{hbaName: nodeRules[1].At("127.0.0.1/32").Line()})
+	i.ctl("restart")
+	require.ErrorContains(t, i.tryLogins(t.Context()), "password authentication failed")
+	i.login.password = "a"
+	require.NoError(t, i.apply(i.passwordEdit()))
+	require.NoError(t, i.tryLogins(t.Context()))
+
+	i.append(texts{hbaName: clientRules[0].At("127.0.0.0/8").Line()})
+	require.ErrorContains(t, i.tryLogins(t.Context()), "the rule for the clients")
+	i.ctl("restart")
+	require.NoError(t, i.tryLogins(t.Context()))
+}

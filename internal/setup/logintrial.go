@@ -1,0 +1,93 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/shell"
+)
+
+// clientDatabase is a database that the rules for the nodes do not name, so that a login to it goes by the rules for the clients.
+const clientDatabase = "template1"
+
+// addLoginTrial appends the step that logs in over TCP. It repeats the attempt, since a reload takes effect a moment later.
+func (p *initPlanner) addLoginTrial() {
+	l := p.layout
+	p.Steps = append(p.Steps, Step{
+		Text: "log in over TCP with the address, role and password that the standbys use", Timeout: 2 * connectWait,
+		ByHand: "# with the host in " + conninfoSetting + ", if that is the virtual IP:\n" +
+			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.port(), "-U", pg.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
+		Until: func(ctx context.Context) (missing, fatal error) { return p.tryLogins(ctx), nil },
+	})
+}
+
+// tryLogins logs in with this node's primary_conninfo, and as a client if this node is among the clients. These are SQL
+// connections, because notFromItself rejects replication. If the rules do not admit this node itself, PostgreSQL only has to answer.
+func (p *planner) tryLogins(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	own, err := p.db.ConfiguredConninfo(ctx)
+	if err != nil {
+		return err
+	}
+	host, role := cmp.Or(p.addressIn(ctx, own), p.Node), cmp.Or(own.Value("user"), p.layout.User.Name)
+	rules, err := p.rulesIn(p.disk())
+	if err != nil {
+		return err
+	}
+	from := p.network.sourcesFor(ctx, host)
+	err = p.logIn(ctx, own.At(host), conninfo.Database)
+	switch {
+	case pg.IsTransient(err):
+		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
+	case err != nil && p.network.admits(rules, from, conninfo.Database, role):
+		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.passFile())
+	case !p.network.admits(rules, from, clientDatabase, role):
+		return nil
+	}
+	if err := p.logIn(ctx, own.At(host), clientDatabase); pg.IsAuth(err) { // other errors concern the database
+		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.layout.HBAFile)
+	}
+	return nil
+}
+
+func (p *planner) logIn(ctx context.Context, at pg.Conninfo, database string) error {
+	config := p.db.Config()
+	config.Database = database
+	conn, err := pg.New(config).ConnectRemote(ctx, at)
+	if err == nil {
+		conn.Close()
+	}
+	return err
+}
+
+// sourcesFor returns the addresses from which this node connects to a host that is on this node.
+func (n network) sourcesFor(ctx context.Context, host string) (from []netip.Addr) {
+	addresses, _ := pg.LookupHost(ctx, host) // the connection reports that error
+	for _, a := range addresses {
+		// The virtual IP is not the source; see conninfo.Conninfo.At.
+		if at := slices.IndexFunc(n.own, func(own netip.Prefix) bool { return own.Contains(a) && own.Addr() != a }); at >= 0 && !slices.Contains(n.nodes(), a) {
+			a = n.own[at].Addr()
+		}
+		from = append(from, a)
+	}
+	return from
+}
+
+// admits reports whether it is certain that the rules ask a role only for its password, from each of the addresses.
+func (n network) admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
+	return !slices.ContainsFunc(from, func(a netip.Addr) bool {
+		for _, e := range rules {
+			if some, all := n.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
+				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) || !slices.Contains([]string{"all", database}, e.Databases)
+			}
+		}
+		return true
+	})
+}

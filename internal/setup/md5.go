@@ -1,0 +1,36 @@
+package setup
+
+import (
+	"context"
+	"fmt"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+)
+
+// warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password that is stored
+// as an MD5 hash, which is the default up to PostgreSQL 13, and stays so through an upgrade.
+func (p *planner) warnOfMD5(ctx context.Context) {
+	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
+	const todo = "afterwards, with password_encryption = " + scram + ", set each such password again: \\password ROLE in psql"
+	var roles []string
+	err := p.withConn(ctx, func(conn *pg.Conn) (err error) {
+		roles, err = conn.RolesWithMD5(ctx)
+		return err
+	})
+	switch {
+	case err != nil:
+		p.warn(check, "it is not known whether roles have an MD5 password: "+console.FirstLine(err), expected, "run the command again once PostgreSQL runs")
+	case len(roles) > 0:
+		p.warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(fmt.Sprintf("%q", roles), longest), expected, todo)
+	}
+}
+
+// warnOfNewMD5 warns a running cluster that stores new passwords as MD5 hashes. A first run of init changes that setting itself.
+func (p *planner) warnOfNewMD5(ctx context.Context) error {
+	s, err := p.db.Settings(ctx, encryptionSetting)
+	if s[encryptionSetting] == "md5" {
+		p.warn("passwords", encryptionSetting+" is md5", scram+", which the rules of --clients demand", "pgsqlms config set password_encryption=scram-sha-256")
+	}
+	return err
+}

@@ -1,0 +1,107 @@
+package setup
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+)
+
+// The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the same clients out.
+
+// rulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
+func (p *planner) rulesIn(files conftext.Files) ([]conftext.Entry, error) {
+	loaded, err := conftext.Load(files, conftext.Roots{HBA: p.layout.HBAFile})
+	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[p.ssl == "on"]}
+	return slices.DeleteFunc(loaded.Rules, func(e conftext.Entry) bool { return !slices.Contains(types, e.Type) }), err
+}
+
+// checkRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that admit nobody.
+func (p *planner) checkRuleOrder(files conftext.Files, first bool) {
+	if p.Refused() {
+		return
+	}
+	rules, err := p.rulesIn(files)
+	if err != nil {
+		p.refuse(checkAccess, console.FirstLine(err), "every file that "+p.layout.HBAFile+" names", "provide that file, or remove the line")
+		return
+	}
+	for _, node := range p.others() {
+		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !p.network.matches(e.Rule, node) })
+		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
+			p.warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
+				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+"\", and reload PostgreSQL")
+		}
+	}
+	text, _ := files.Read(p.layout.HBAFile)
+	block, _ := splitRules(conftext.Clients, text) // the edit of that block reports its errors
+	for _, r := range block.inside {
+		n := slices.IndexFunc(rules, func(e conftext.Entry) bool { return e.Brief() == r.Brief() })
+		if clients, known := r.Network(); known && r.Allows() && n >= 0 {
+			p.checkLinesAbove(without(rules[:n], briefsOf(block.inside)), clients, first)
+		}
+	}
+}
+
+// checkLinesAbove looks at the lines above the rule for a network of clients.
+func (p *planner) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
+	for _, e := range above {
+		some, all := p.network.covers(e.Rule, clients)
+		all = all && isForAll(e.Rule)
+		line := fmt.Sprintf("the line %q in %s", e.Brief(), e.File)
+		switch {
+		case !some || !hindersClients(e.Rule):
+		case all && e.Rejects() && e.Type != "hostssl": // after a rejection with TLS, libpq tries without
+			report := p.warn
+			if first {
+				report = p.refuse
+			}
+			report(checkAccess, line+" shuts out the clients in "+clients.String(), "no such line above their rule",
+				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and leave out --clients")
+		default:
+			p.warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
+				"that they can log in with a password", "if they should, move that line below the block \""+string(conftext.Clients)+"\", and reload PostgreSQL")
+		}
+		if all {
+			return
+		}
+	}
+}
+
+// hindersClients reports whether a rule rejects clients on other machines, or demands more than a password of all its clients.
+func hindersClients(r conftext.Rule) bool {
+	return !isLoopback(r) && r.Databases != "replication" && r.Users != pg.ReplicationRole && (r.Rejects() || isForAll(r) && !takesPassword(r))
+}
+
+// takesPassword reports whether a rule admits a role that has only its password, without having it sent in clear text.
+func takesPassword(r conftext.Rule) bool {
+	return slices.Contains([]string{scram, "md5", "trust"}, r.Method) && len(r.Options) == 0
+}
+
+// covers reports whether a rule's address may match some of a network, and whether it matches all of it.
+func (n network) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
+	own, known := r.Network()
+	ranges := []netip.Prefix{own}
+	switch {
+	case r.Address == "samenet":
+		ranges = n.own
+	case !known:
+		return true, r.Address == "all"
+	}
+	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return isWithin(clients, one) })
+}
+
+func briefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
+	for _, r := range rules {
+		briefs = append(briefs, r.Brief())
+	}
+	return briefs
+}
+
+// without returns the entries that are none of those in briefs.
+func without(entries []conftext.Entry, briefs []string) []conftext.Entry {
+	return slices.DeleteFunc(slices.Clone(entries), func(e conftext.Entry) bool { return slices.Contains(briefs, e.Brief()) })
+}
