@@ -49,8 +49,9 @@ type setupProcedure struct {
 	runner
 	makePlan func(context.Context) (setup.Plan, error)
 
-	steps []setup.Step
-	v     setupView
+	steps    []setup.Step
+	remember func() error
+	v        setupView
 }
 
 func newSetupProcedure(c *call, dryRun bool, makePlan func(context.Context) (setup.Plan, error)) *setupProcedure {
@@ -62,7 +63,7 @@ func (p *setupProcedure) plan(ctx context.Context) (outcome, error) {
 	if err := surveyError(ctx, err); err != nil {
 		return proceed, err
 	}
-	p.steps = plan.Steps
+	p.steps, p.remember = plan.Steps, plan.Remember
 	p.v.show(plan, p.c.now())
 	switch {
 	case plan.Refused():
@@ -167,6 +168,11 @@ func (p *setupProcedure) awaitStep(ctx context.Context, step setup.Step) error {
 }
 
 func (p *setupProcedure) end(o outcome) (ExitCode, error) {
+	if (o == outcomeDone || o == outcomeNothing) && !p.v.DryRun && p.remember != nil {
+		if err := p.remember(); err != nil {
+			o, p.v.Reason = outcomeFailed, err.Error()
+		}
+	}
 	p.v.Outcome = o
 	return printOutcome(p.c, o, &p.v, p.v.endText)
 }

@@ -83,3 +83,15 @@ func TestBadFlagsOfASetupAreUsageErrors(t *testing.T) {
 		assert.Equal(t, ExitUsage, code, "%s: %s", line, &stderr)
 	}
 }
+
+func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
+	for dryRun, want := range map[bool]outcome{true: outcomeNothing, false: outcomeFailed} {
+		c := &call{Process: Process{Stdout: &bytes.Buffer{}}, output: outputJSON, now: time.Now}
+		p := newSetupProcedure(c, dryRun, func(context.Context) (setup.Plan, error) {
+			return setup.Plan{Remember: func() error { return errors.New("the disk is full") }}, nil
+		})
+		_, err := runProcedure(t.Context(), c, consent{dryRun: dryRun}, p)
+		require.NoError(t, err)
+		assert.Equal(t, want, p.v.Outcome)
+	}
+}

@@ -115,6 +115,16 @@ func (c *Conn) CurrentSetting(ctx context.Context, name string) (string, error) 
 	return r.text(0), err
 }
 
+// SettingsOfMainFile returns the values in effect that the server has read from postgresql.conf itself. They may hold passwords.
+func (c *Conn) SettingsOfMainFile(ctx context.Context) (map[string]string, error) {
+	rows, err := c.Rows(ctx, "SELECT name, setting FROM pg_catalog.pg_settings WHERE sourcefile = pg_catalog.current_setting('config_file')", 2)
+	values := map[string]string{}
+	for _, r := range rows {
+		values[r[0]] = r[1]
+	}
+	return values, err
+}
+
 // column returns the first column of a query's rows.
 func (c *Conn) column(ctx context.Context, sql string) ([]string, error) {
 	rows, err := c.Rows(ctx, sql, 1)

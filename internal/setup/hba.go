@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/secret"
 )
 
 const checkAccess = "access"
@@ -17,6 +18,8 @@ type hbaOccasion struct {
 	text              string // what it holds, or will hold once an earlier step has copied it
 	first             bool   // the resource does not exist yet
 	primary, primarys string // for a joining node: the primary's node, and its pg_hba.conf
+
+	lost map[conftext.Block][]string // the lines that a missing block gets back
 }
 
 // ownHBA returns the occasion for the file that this node has now.
@@ -32,10 +35,15 @@ func (p *planner) accessEdits(on hbaOccasion, clients []netip.Prefix) []edit {
 }
 
 func (p *planner) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
-	if len(clients) == 0 {
+	if len(clients) == 0 && len(on.lost[conftext.Clients]) == 0 {
 		return nil
 	}
-	admit := func(f hbaFile) (admission, error) { return admitClients(f, clients, on.first) }
+	admit := func(f hbaFile) (admission, error) {
+		if len(clients) == 0 {
+			return admission{rules: f.inside}, nil
+		}
+		return admitClients(f, clients, on.first)
+	}
 	return []edit{p.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
 }
 
@@ -44,6 +52,10 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 	path := p.layout.HBAFile
 	rewrite := func(old string) (admission, string, error) {
 		f, err := splitRules(block, old)
+		if lost := on.lost[block]; err == nil && !f.Exists && len(lost) > 0 {
+			old = f.Replace(lost, place)
+			f, err = splitRules(block, old)
+		}
 		if err != nil {
 			return admission{}, "", err
 		}
@@ -59,18 +71,23 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 		p.refuse(checkAccess, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
 	}
 	for _, w := range planned.withheld {
-		because := "the rules were changed by hand"
-		if w.because != "" {
-			because = fmt.Sprintf("of the line %q", w.because)
-		}
-		p.warn(checkAccess, path+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
-			"if they do not, add the rule yourself, and reload PostgreSQL")
+		p.warnOfWithheld(w)
 	}
 	if len(planned.removed) > 0 {
 		text += ", and remove the rules for " + strings.Join(planned.removed, ", ")
 	}
-	return edit{text: text, path: path, mode: 0o600, shown: showBlock(path, block, place, linesOf(planned.rules)), change: func(old string) (string, error) {
+	shown := secret.Hide(showBlock(path, block, place, linesOf(planned.rules)))
+	return edit{text: text, path: path, mode: 0o600, shown: shown, change: func(old string) (string, error) {
 		_, changed, err := rewrite(old)
 		return changed, err
 	}}
+}
+
+func (p *planner) warnOfWithheld(w withheld) {
+	because := "the rules were changed by hand"
+	if w.because != "" {
+		because = fmt.Sprintf("of the line %q", w.because)
+	}
+	p.warn(checkAccess, p.layout.HBAFile+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
+		"if they do not, add the rule yourself, and reload PostgreSQL")
 }

@@ -150,6 +150,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	}
 	p.addRole()
 	p.addLoginTrial()
+	p.Remember = p.copyBlocks
 	p.adviseHolds()
 	p.adviseJoin(p.others())
 	return nil

@@ -190,6 +190,9 @@ func (p *joinPlanner) admit(context.Context) error {
 		p.addChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()
+	if p.usesOwnRole() {
+		p.Remember = p.copyBlocks
+	}
 	p.adviseHolds()
 	p.adviseOthers()
 	return nil

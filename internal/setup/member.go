@@ -24,22 +24,10 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		}
 		return p.mendUnits(ctx)
 	}
-	earlier, err := p.db.ConfiguredConninfo(ctx)
-	if err != nil {
-		p.refuse(checkInstance, console.FirstLine(err), "a valid "+conninfoSetting, "correct it in "+p.layout.ConfigFile)
-		return nil
-	}
 	p.chooseLogin(password, true)
-	changed := p.addEdit(p.hostsEdit())
-	edits := p.accessEdits(p.ownHBA(), clients)
-	changed = p.addEdit(edits[0]) || changed
-	if len(clients) > 0 && p.addEdit(edits[1]) {
-		changed, p.Next = true, append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
-	}
-	p.checkRuleOrder(edited{p.disk(), edits}, false)
-	if changed {
-		reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
-		p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), p.db.Reload)
+	earlier, err := p.refreshBlocks(ctx, clients)
+	if err != nil || p.Refused() {
+		return err
 	}
 	if _, stored := p.storedLogin(); (password != "" || !stored) && p.addEdit(p.passwordEdit()) {
 		p.checkPassword(ctx, earlier)
@@ -50,6 +38,50 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		stages = append(stages, p.warnOfNewMD5)
 	}
 	return errors.Join(p.run(ctx, stages...), p.prepareHost(ctx, []string{p.layout.DataDir}))
+}
+
+// refreshBlocks appends the steps that restore and update the blocks. It returns the node's primary_conninfo.
+func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg.Conninfo, error) {
+	p.Remember = p.copyBlocks
+	last, before := p.lastBlocks(), len(p.Steps)
+	restored, err := p.lostSettings(ctx, last.Settings)
+	if err != nil {
+		return pg.Conninfo{}, err
+	}
+	own, err := p.db.ConfiguredConninfo(ctx)
+	if text := valueIn(restored, conninfoSetting); text != "" {
+		own, err = p.db.UsableConninfo(ctx, text)
+	}
+	if err != nil {
+		p.refuse(checkInstance, console.FirstLine(err), "a valid "+conninfoSetting, "correct it in "+p.layout.ConfigFile)
+	}
+	if len(restored) > 0 && p.addEdit(p.restoreEdit(restored)) {
+		p.warnOfLoss(p.layout.ConfigFile, last.Settings)
+		p.Next = append(p.Next, "pgsqlms restart --pending, if PostgreSQL was started without the block")
+	}
+	p.addEdit(p.hostsEdit(restored...))
+	on := p.ownHBA()
+	on.lost = p.lostRules(on.text, last)
+	edits := p.accessEdits(on, clients)
+	p.addEdit(edits[0])
+	if len(edits) > 1 && p.addEdit(edits[1]) && len(clients) > 0 {
+		p.Next = append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
+	}
+	p.checkRuleOrder(edited{p.disk(), edits}, false)
+	if len(p.Steps) > before {
+		p.addReload()
+	}
+	return own, nil
+}
+
+func (p *planner) addReload() {
+	reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
+	p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), func(ctx context.Context) error {
+		if processes, err := p.db.Processes(); err != nil || processes.Postmaster == 0 {
+			return err
+		}
+		return p.db.Reload(ctx)
+	})
 }
 
 // checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby

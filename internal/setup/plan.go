@@ -22,6 +22,10 @@ type Plan struct {
 	Steps    []Step   // none if there is nothing to do, or a check has failed
 	Downtime string   // for how long a running PostgreSQL will be down, in words
 	Next     []string // what to do after the steps
+
+	// Remember stores what a later run needs to know of this one. It is called after the last step, or if there is none, but not in
+	// a dry run. It is no step, since it changes nothing that PostgreSQL or Pacemaker reads. It may be nil.
+	Remember func() error
 }
 
 // Refused reports whether a check has failed.

@@ -158,14 +158,13 @@ func (p *planner) hostsFor(address string) string {
 
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
 // All its other keywords stay. So does a line outside the block, which is the administrator's.
-func (p *planner) hostsEdit() edit {
+// restored are the lines of a block that an earlier step restores.
+func (p *planner) hostsEdit(restored ...string) edit {
 	var own libpq.Values
 	text, _ := p.read(edit{path: p.layout.ConfigFile}) // addEdit reports these errors
 	found, _ := conftext.Cluster.Find(text)
-	for _, line := range found.Lines {
-		if name, value := conftext.Split(line); name == conninfoSetting {
-			own, _ = libpq.Parse(value)
-		}
+	if value := valueIn(append(found.Lines, restored...), conninfoSetting); value != "" {
+		own, _ = libpq.Parse(value)
 	}
 	wanted, address := maps.Clone(own), conninfo.New(own).Host()
 	if own != nil {
@@ -184,6 +183,16 @@ func (p *planner) hostsEdit() edit {
 		return found.Replace(conftext.Merge(found.Lines, settings), conftext.Bottom), err
 	}
 	return e
+}
+
+// valueIn returns the value that lines of postgresql.conf give to a setting; empty if none.
+func valueIn(lines []string, setting string) (last string) {
+	for _, line := range lines {
+		if name, value := conftext.Split(line); name == setting {
+			last = value
+		}
+	}
+	return last
 }
 
 // addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any spelling.

@@ -21,7 +21,8 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 		c.run(n.Name, `rm -rf /etc/postgresql/$V /var/lib/postgresql/$V; echo 0123456789abcdefghij >/etc/corosync/authkey
 			install -d -o postgres /srv/space; pg_createcluster --locale C.UTF-8 $V main --start -o wal_level=minimal -o max_wal_senders=0 -- --no-sync`)
 	}
-	c.run("n1", `cd /etc/postgresql/$V/main; mkdir own.d none.d; echo 'max_connections = 150' >own.d/a.conf; touch empty.conf
+	c.run("n1", `cd /etc/postgresql/$V/main; mkdir own.d none.d; echo 'max_connections = 150' >site; echo "include '../site'" >own.d/a.conf
+		touch empty.conf; echo alice >admins; echo 'host all @admins 203.0.113.0/24 md5' >>pg_hba.conf
 		printf "include 'empty.conf'\ninclude_dir 'own.d'\ninclude_dir 'none.d'\n" >>postgresql.conf; chmod 600 postgresql.conf
 		sql "create tablespace space location '/srv/space'"; sql "create table orders tablespace space as select 7 n"
 		sql "alter system set primary_conninfo = 'host=long-gone'"; sql "alter system set log_statement = 'all'"; sql "select pg_reload_conf()"`)
@@ -30,6 +31,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	said := c.run("n1", initDebian)
 	t.Log(said[strings.LastIndex(said, "done in"):])
 	assert.Contains(t, said, "restarted once")
+	assert.Contains(t, said, "log in over TCP")
 	assert.Contains(t, said, "off, and they stay off")
 	assert.Equal(t, "1", c.run("n1", "grep -c 'database system is shut down' /var/log/postgresql/postgresql-$V-main.log"))
 	assert.Equal(t, "on", c.run("n1", `sql "show synchronous_standby_names"; sql "insert into orders values (8)"; sql "show wal_log_hints"`), "commits wait for no standby")
@@ -49,6 +51,18 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	c.tighten()
 	c.joinsAfterAReinstallation("n2")
 	c.keepsWhatWasTightened("n2")
+	c.restoresItsBlocks("n3", initDebian)
+	c.restoresItsBlocks("n2", "pgsqlms join --yes")
+}
+
+// restoresItsBlocks has PostgreSQL read files without the blocks, and runs a command again.
+func (c *cluster) restoresItsBlocks(node, command string) {
+	const files = " /etc/postgresql/$V/main/postgresql.conf /etc/postgresql/$V/main/pg_hba.conf"
+	before := c.run(node, "cat"+files)
+	c.run(node, "sed -i '/^# BEGIN pgsqlms/,/^# END/d'"+files+`; sql "select pg_reload_conf()"; `+command)
+	assert.Equal(c.t, before, c.run(node, "cat"+files))
+	c.await(node, `sql "select status from pg_stat_wal_receiver union select state from pg_stat_replication" | grep streaming`)
+	c.requireIdempotent(node, command)
 }
 
 // tighten narrows the rules that init has written, and adds a keyword to primary_conninfo.
@@ -117,7 +131,7 @@ func (c *cluster) joinsOnlyIfToldToDiscard(node string) {
 	c.refused(node, "pgsqlms join --yes", "an instance with user data")
 	c.run(node, "touch /srv/space/own")
 	c.refused(node, "pgsqlms join --yes --discard-data", "/srv/space is not empty")
-	c.run(node, "rm /srv/space/own; pgsqlms join --yes --discard-data")
+	assert.Contains(c.t, c.run(node, "rm /srv/space/own; pgsqlms join --yes --discard-data"), "compare the settings")
 	assert.Equal(c.t, "streaming", c.run(node, `sql "select status from pg_stat_wal_receiver"`))
 }
 

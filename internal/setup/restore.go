@@ -1,0 +1,142 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/secret"
+)
+
+// A file without its block was overwritten, or the administrator has moved the block's lines elsewhere. Only what was not moved is restored.
+
+// lostSettings returns the lines for a postgresql.conf without the block: those of the copy, and what a first run would add to them.
+func (p *planner) lostSettings(ctx context.Context, last []string) ([]string, error) {
+	text, _ := p.read(edit{path: p.layout.ConfigFile})
+	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
+		return nil, nil //nolint:nilerr // the edit of that file reports its errors
+	}
+	needed, err := p.neededSettings(ctx)
+	outside, loadErr := conftext.Load(p.disk(), conftext.Roots{Config: p.layout.ConfigFile})
+	if err := errors.Join(err, loadErr); err != nil {
+		return nil, err
+	}
+	lines := conftext.Merge(last, slices.DeleteFunc(needed, func(s conftext.Setting) bool { return valueIn(last, s.Name) != "" }))
+	if p.replaces(outside.Settings[conninfoSetting].Value, valueIn(last, conninfoSetting)) {
+		return slices.DeleteFunc(lines, func(line string) bool {
+			name, _ := conftext.Split(line)
+			_, isSet := outside.Settings[name]
+			return isSet || name == ""
+		}), nil
+	}
+	return conftext.Merge(lines, p.tightenedSince(ctx, lines)), nil
+}
+
+// neededSettings returns what a first run would write for the existing resource.
+func (p *planner) neededSettings(ctx context.Context) ([]conftext.Setting, error) {
+	have, err := p.currentValues(ctx)
+	control, controlErr := p.db.Control(ctx)
+	n, needsErr := p.needs(p.resource.Params, control.Checksums)
+	address := ""
+	if followers := p.cib.MandatoryFollowers(p.resource); len(followers) > 0 {
+		address = cmp.Or(p.cib.Addresses(followers)...)
+	}
+	return append(missingSettings(have, n), p.conninfo(address, pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
+}
+
+// replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that is known.
+func (p *planner) replaces(conninfo, earlier string) bool {
+	own, _ := libpq.Parse(conninfo)
+	last, _ := libpq.Parse(earlier)
+	return own["service"] != "" || own["application_name"] == p.Node && (earlier == "" || own["user"] == last["user"])
+}
+
+// tightenedSince returns the settings for access that the administrator has changed in the block since it had these lines. A server
+// knows them until it reads the overwritten file.
+func (p *planner) tightenedSince(ctx context.Context, lines []string) (changed []conftext.Setting) {
+	var running map[string]string
+	_ = p.withConn(ctx, func(conn *pg.Conn) (err error) { // warnOfLoss says that such changes may be missing
+		running, err = conn.SettingsOfMainFile(ctx)
+		return err
+	})
+	if !p.replaces(running[conninfoSetting], valueIn(lines, conninfoSetting)) {
+		return nil
+	}
+	for _, name := range []string{"listen_addresses", conninfoSetting} {
+		if value, last := running[name], valueIn(lines, name); value != "" && last != "" && value != last {
+			changed = append(changed, conftext.Setting{Name: name, Value: value})
+		}
+	}
+	return changed
+}
+
+// restoreEdit returns the edit that gives postgresql.conf a block with these lines.
+func (p *planner) restoreEdit(lines []string) edit {
+	var names, shown []string
+	for _, line := range lines {
+		name, value := conftext.Split(line)
+		hidden := settings.Shown(name, value)
+		if name == conninfoSetting {
+			hidden = secret.Hide(value)
+		}
+		if name != "" {
+			names, shown = append(names, name), append(shown, conftext.Setting{Name: name, Value: hidden}.Line())
+		}
+	}
+	path := p.layout.ConfigFile
+	return edit{
+		text: "restore " + strings.Join(names, ", "), path: path, mode: 0o600, shown: showBlock(path, conftext.Cluster, conftext.Bottom, shown),
+		change: func(old string) (string, error) {
+			found, err := conftext.Cluster.Find(old)
+			return found.Replace(lines, conftext.Bottom), err
+		},
+	}
+}
+
+// lostRules returns the blocks to restore in a pg_hba.conf that lacks the block for the nodes. If only that for the clients is missing,
+// the administrator has deleted it.
+func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]string {
+	found, err := conftext.Cluster.Find(text)
+	outside, loadErr := p.rulesOutsideBlocks()
+	if errors.Join(err, loadErr) != nil || found.Exists { // the edit and checkRuleOrder report these errors
+		return nil
+	}
+	var added hbaFile
+	for _, e := range without(outside, last.OtherRules) {
+		added.above = append(added.above, e.Rule)
+	}
+	lost := map[conftext.Block][]string{}
+	if wasMoved := last.DataDir != "" && len(last.Nodes) == 0; !wasMoved && !slices.ContainsFunc(added.above, p.decidesOnNodes) {
+		lost[conftext.Cluster] = last.Nodes
+		p.warnOfLoss(p.layout.HBAFile, last.Nodes)
+	}
+	for _, r := range conftext.Rules(strings.Join(last.Clients, "\n")) {
+		network, known := r.Network()
+		if line, decided := decidedOutside(added, network); known && r.Allows() && decided {
+			p.warnOfWithheld(withheld{network.String(), line})
+		} else {
+			lost[conftext.Clients] = append(lost[conftext.Clients], r.Line())
+		}
+	}
+	return lost
+}
+
+// decidesOnNodes reports whether a rule admits another node to replication, or rejects it by the name of the role.
+func (p *planner) decidesOnNodes(r conftext.Rule) bool {
+	return isForNodes(r) && (r.Allows() || r.Users != "all") && slices.ContainsFunc(p.others(), func(node string) bool { return p.network.matches(r, node) })
+}
+
+// warnOfLoss says that a file has lost its block, and what comes back. last is the copy of that block.
+func (p *planner) warnOfLoss(path string, last []string) {
+	found, todo := "it is restored as the last init or join has left it", "repeat any later change of yours"
+	if len(last) == 0 {
+		found, todo = "this node has no copy of it", "repeat any change of yours, and any --clients"
+	}
+	p.warn("files", path+" lacks the block \""+string(conftext.Cluster)+"\"; "+found, "that your configuration tool keeps the block", todo)
+}

@@ -1,0 +1,111 @@
+//go:build realpg
+
+package setup
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+)
+
+// newMember returns n1 with its blocks, and the files that it had before them.
+func newMember(t *testing.T) (i *instance, templates texts) {
+	i, like := newInstance(t), plannerIn(t, "10.0.0.3")
+	i.Node, i.cib, i.network, i.login, i.layout.Major = like.Node, like.cib, like.network, like.login, here.Major
+	i.append(texts{hbaName: "host replication all 10.0.0.0/8 md5\nhost all all 10.1.2.0/24 md5"})
+	templates = i.files()
+	needed, err := i.neededSettings(t.Context())
+	require.NoError(t, err)
+	for _, e := range append(i.accessEdits(hbaOccasion{first: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
+		require.NoError(t, i.apply(e))
+	}
+	return i, templates
+}
+
+func (i *instance) files() texts {
+	return texts{i.layout.ConfigFile: contentOf(i.t, i.layout.ConfigFile), i.layout.HBAFile: contentOf(i.t, i.layout.HBAFile)}
+}
+
+// overwrite writes files, with each old text replaced by the new one after it.
+func (i *instance) overwrite(files texts, oldAndNew ...string) {
+	for path, text := range files {
+		require.NoError(i.t, i.writeCopy(path, strings.NewReplacer(oldAndNew...).Replace(text)))
+	}
+}
+
+func (i *instance) runAgain() {
+	i.Steps, i.Checks = nil, nil
+	_, err := i.refreshBlocks(i.t.Context(), nil)
+	require.NoError(i.t, err)
+	require.False(i.t, i.Refused(), i.Checks)
+	for _, s := range i.Steps {
+		require.NoError(i.t, s.Do(i.t.Context(), nil))
+	}
+	require.NoError(i.t, i.copyBlocks())
+}
+
+func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
+	i, templates := newMember(t)
+	i.overwrite(i.files(), "host  replication  pg", "hostssl  replication  pg", "=3000'", "=3000 password=made-up'\nmax_connections = 200")
+	i.runAgain()
+	require.Empty(t, i.Steps)
+	info, err := os.Stat(i.blockCopyFile().path)
+	require.NoError(t, err)
+	assert.EqualValues(t, 0o600, info.Mode())
+	want := i.files()
+
+	i.overwrite(templates)
+	i.runAgain()
+	assert.Equal(t, want, i.files())
+	assert.NotContains(t, fmt.Sprint(i.Steps, i.Checks), "made-up")
+	i.runAgain()
+	assert.Empty(t, i.Steps)
+	assert.Empty(t, i.Checks)
+}
+
+func TestRealSettingsComeBackWithoutACopy(t *testing.T) {
+	i, templates := newMember(t)
+	path := i.layout.ConfigFile
+	want := i.files()
+	i.overwrite(texts{path: templates[path]})
+	i.runAgain()
+	assert.Equal(t, want, i.files())
+}
+
+func TestRealARunningServerKnowsWhatWasTightenedSinceTheCopy(t *testing.T) {
+	i, templates := newMember(t)
+	i.runAgain()
+	i.overwrite(i.files(), "keepalives_idle=10", "sslmode=require")
+	want := i.files()
+	i.ctl("start", "-o", "-h ''")
+	i.overwrite(templates)
+	i.runAgain()
+	assert.Equal(t, want, i.files())
+}
+
+func TestRealLinesThatWereMovedOutOfTheBlocksAreNotOverridden(t *testing.T) {
+	i, _ := newMember(t)
+	i.runAgain()
+	i.overwrite(i.files(), "# BEGIN", "#", "# END", "#", "'*'", "'n1'", "keepalives_idle=10", "sslmode=require", "samenet ", "10.0.0.0/28", "10.1.0.0/16", "10.1.0.0/20")
+	i.runAgain()
+	assert.Empty(t, i.Steps)
+}
+
+func TestRealTheConninfoFromBeforeTheClusterReplacesNoBlock(t *testing.T) {
+	i, templates := newMember(t)
+	i.runAgain()
+	i.overwrite(templates)
+	i.append(texts{configName: conftext.Setting{Name: conninfoSetting, Value: "host=old user=repmgr application_name=n1"}.Line()})
+	i.runAgain()
+	own, err := i.db.ConfiguredConninfo(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, pg.ReplicationRole, own.Value("user"))
+}
