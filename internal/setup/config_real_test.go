@@ -140,3 +140,14 @@ func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.
 	primary.append(texts{configName: "work_mem = 9MB", hbaName: "host all all all reject", "pg_ident.conf": "a b c"})
 	assert.Regexp(t, `work_mem .*pg_hba.conf:\d+ on n1.*pg_ident.conf`, step.Do(t.Context(), nil))
 }
+
+func TestRealRulesWithWhichNoServerStartsAreNotCopied(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{hbaName: "hostssl all all all md5"})
+	i.ctl("start")
+	i.askAs(&i.joinPlanner)
+	require.False(t, i.Refused())
+	i.append(texts{hbaName: "host mistake"})
+	i.askAs(&i.joinPlanner)
+	assert.True(t, i.Refused())
+}

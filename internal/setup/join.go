@@ -56,8 +56,7 @@ func (p *joinPlanner) chooseResource(context.Context) error {
 
 // chooseWay plans by what the node has. It never replaces data of this cluster that may hold WAL which no other node has.
 func (p *joinPlanner) chooseWay(ctx context.Context) error {
-	// An instance that Pacemaker has merely found running, as after a reinstallation, need not be the cluster's.
-	if primary := p.primary(); p.isActive() && (primary == p.Node || primary != "" && p.withStatus(ctx, isNoStreamingStandby) == nil) {
+	if p.isMember(ctx) {
 		return p.keepMember(ctx)
 	}
 	if err := p.run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
@@ -72,6 +71,17 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 		return p.run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	}
 	return p.run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
+}
+
+// isMember reports whether this node is known to have joined, without asking the primary.
+func (p *joinPlanner) isMember(ctx context.Context) bool {
+	primary := p.primary()
+	if primary == "" { // the election may wait for this node, which cannot start until its block is restored
+		_, err := p.db.ConfiguredConninfo(ctx)
+		return err != nil && p.usesOwnRole() && p.isAdmitted() && p.hasClustersData(ctx)
+	}
+	// An instance that Pacemaker has merely found running, as after a reinstallation, need not be the cluster's.
+	return p.isActive() && (primary == p.Node || p.withStatus(ctx, isNoStreamingStandby) == nil)
 }
 
 // keepMember plans for a node that has joined.

@@ -3,6 +3,7 @@ package setup
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
@@ -22,7 +23,7 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 	case err != nil:
 		p.warn(check, "it is not known whether roles have an MD5 password: "+console.FirstLine(err), expected, "run the command again once PostgreSQL runs")
 	case len(roles) > 0:
-		p.warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(fmt.Sprintf("%q", roles), longest), expected, todo)
+		p.warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
 	}
 }
 

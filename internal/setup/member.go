@@ -45,7 +45,7 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 	p.Remember = p.copyBlocks
 	last, before := p.lastBlocks(), len(p.Steps)
 	restored, err := p.lostSettings(ctx, last.Settings)
-	if err != nil {
+	if err != nil || p.Refused() {
 		return pg.Conninfo{}, err
 	}
 	own, err := p.db.ConfiguredConninfo(ctx)

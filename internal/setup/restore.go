@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
@@ -22,6 +23,11 @@ func (p *planner) lostSettings(ctx context.Context, last []string) ([]string, er
 	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
 		return nil, nil //nolint:nilerr // the edit of that file reports its errors
 	}
+	if !p.hasClustersData(ctx) {
+		p.refuse(checkData, p.layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+p.layout.DataDir+" is not known to have the cluster's data",
+			"the instance that has joined", "mount or restore the data; after a reinstallation: pgsqlms join, while another node is the primary")
+		return nil, nil
+	}
 	needed, err := p.neededSettings(ctx)
 	outside, loadErr := conftext.Load(p.disk(), conftext.Roots{Config: p.layout.ConfigFile})
 	if err := errors.Join(err, loadErr); err != nil {
@@ -36,6 +42,17 @@ func (p *planner) lostSettings(ctx context.Context, last []string) ([]string, er
 		}), nil
 	}
 	return conftext.Merge(lines, p.tightenedSince(ctx, lines)), nil
+}
+
+// hasClustersData reports whether the instance is the cluster's, and not a new one in its place, which lacks the block too. If the
+// promotion record does not tell, the timeline does: Pacemaker has promoted the cluster's data at least once.
+func (p *planner) hasClustersData(ctx context.Context) bool {
+	control, err := p.db.Control(ctx)
+	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	if record.System == "" {
+		return err == nil && control.LatestTimeline() > 1
+	}
+	return err == nil && control.SystemIdentifier == record.System
 }
 
 // neededSettings returns what a first run would write for the existing resource.

@@ -12,8 +12,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/wal"
 )
 
 // newMember returns n1 with its blocks, and the files that it had before them.
@@ -21,6 +24,9 @@ func newMember(t *testing.T) (i *instance, templates texts) {
 	i, like := newInstance(t), plannerIn(t, "10.0.0.3")
 	i.Node, i.cib, i.network, i.login, i.layout.Major = like.Node, like.cib, like.network, like.login, here.Major
 	i.append(texts{hbaName: "host replication all 10.0.0.0/8 md5\nhost all all 10.1.2.0/24 md5"})
+	control, err := i.db.Control(t.Context())
+	require.NoError(t, err)
+	i.record(control.SystemIdentifier)
 	templates = i.files()
 	needed, err := i.neededSettings(t.Context())
 	require.NoError(t, err)
@@ -28,6 +34,11 @@ func newMember(t *testing.T) (i *instance, templates texts) {
 		require.NoError(t, i.apply(e))
 	}
 	return i, templates
+}
+
+func (i *instance) record(system string) {
+	record := election.Record{Serial: 1, Node: "n1", History: wal.History{Timeline: 1}, System: system}
+	i.cib.Properties = map[string]string{crm.PropertyName(i.Resource): record.String()}
 }
 
 func (i *instance) files() texts {
@@ -108,4 +119,16 @@ func TestRealTheConninfoFromBeforeTheClusterReplacesNoBlock(t *testing.T) {
 	own, err := i.db.ConfiguredConninfo(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, pg.ReplicationRole, own.Value("user"))
+}
+
+func TestRealANewInstanceInPlaceOfTheClustersGetsNoBlock(t *testing.T) {
+	i, templates := newMember(t)
+	i.overwrite(templates)
+	for _, system := range []string{"1", ""} {
+		i.record(system)
+		i.Checks = nil
+		_, err := i.refreshBlocks(t.Context(), nil)
+		require.NoError(t, err)
+		assert.True(t, i.Refused(), system)
+	}
 }

@@ -74,6 +74,19 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 	}
 	s.directories = loaded.Directories
 	p.checkPaths(slices.Concat(loaded.Files, loaded.Directories)...)
+	p.checkSourceContents(loaded)
+	return nil
+}
+
+// checkSourceContents checks that a node could run with the primary's files, which the primary may not have read yet.
+func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
+	s := p.source
+	// A rule that merely cannot match, as hostssl without ssl, has an error too, but keeps its type.
+	rules, _ := s.config.running.Rules.Get() // without the right to this view, the standby's start tells
+	if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Broken && r.Type == "" }) {
+		p.refuse(checkConfiguration, s.config.roots.HBA+" on "+s.node+" has an error", "rules with which PostgreSQL starts",
+			"there: select * from pg_hba_file_rules where error is not null")
+	}
 	if p.usesOwnRole() && loaded.Settings[conninfoSetting].Value == "" {
 		p.refuse(checkConfiguration, s.config.roots.Config+" on "+s.node+" has no "+conninfoSetting, "the block that init has written", "pgsqlms init, on "+s.node)
 	}
@@ -85,5 +98,4 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 		p.warn(checkConfiguration, s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),
 			"no pending restart, since join goes by the files", "pgsqlms restart --pending")
 	}
-	return nil
 }

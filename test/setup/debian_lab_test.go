@@ -40,6 +40,7 @@ func TestDebianWithADatabaseInUse(t *testing.T) {
 	c.refused("n2", initDebian, "pgsqlms join")
 	c.continuesAfterTheCIBUpdate()
 
+	c.copiesNoOverwrittenFile("n2")
 	c.joinsOnlyIfToldToDiscard("n2")
 	c.joinsAfterAKill("n3")
 	c.requireIdempotent("n2", "pgsqlms join --yes --discard-data")
@@ -126,12 +127,21 @@ func (c *cluster) continuesAfterTheCIBUpdate() {
 	assert.Contains(c.t, c.run("n1", initDebian+" --output json"), `"steps_done": 2,`)
 }
 
+// copiesNoOverwrittenFile has the primary lose its block, which it does not notice.
+func (c *cluster) copiesNoOverwrittenFile(node string) {
+	c.run("n1", "sed -i '/^# BEGIN pgsqlms/,/^# END/d' /etc/postgresql/$V/main/postgresql.conf")
+	c.refused(node, "pgsqlms join --yes", "on n1 has no primary_conninfo")
+	c.run("n1", initDebian)
+}
+
 func (c *cluster) joinsOnlyIfToldToDiscard(node string) {
 	c.run(node, `sql "create table own as select 1"`)
 	c.refused(node, "pgsqlms join --yes", "an instance with user data")
 	c.run(node, "touch /srv/space/own")
 	c.refused(node, "pgsqlms join --yes --discard-data", "/srv/space is not empty")
-	assert.Contains(c.t, c.run(node, "rm /srv/space/own; pgsqlms join --yes --discard-data"), "compare the settings")
+	c.run(node, "rm /srv/space/own; cd /etc/postgresql/$V/main; install -d -o postgres own.d; echo 'fsync = off' >own.d/z.conf")
+	c.refused(node, "pgsqlms join --yes --discard-data", "own.d/z.conf")
+	assert.Contains(c.t, c.run(node, "rm /etc/postgresql/$V/main/own.d/z.conf; pgsqlms join --yes --discard-data"), "compare the settings")
 	assert.Equal(c.t, "streaming", c.run(node, `sql "select status from pg_stat_wal_receiver"`))
 }
 

@@ -44,6 +44,10 @@ func TestPGDGWithoutAnInstance(t *testing.T) {
 	c.moveTo("n3")
 	assert.Equal(t, "1", c.run("n3", `sql "select count(*) from pg_hba_file_rules where address = '10.77.0.200'"`))
 	c.requireIdempotent("n1", "pgsqlms join --yes")
+
+	c.run("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Stopped; crm_resource --wait")
+	c.refused("n1", "pgsqlms join --yes", "no other node is the only primary")
+	assert.Contains(t, c.run("n1", "sed -i '/^# BEGIN pgsqlms/,/^# END/d' /var/lib/pgsql/$V/data/postgresql.conf; pgsqlms join --dry-run"), "restore listen_addresses")
 }
 
 // continuesAfterAFailedStart has Pacemaker's first start of the instance leave it shut down as a standby, and fail.
