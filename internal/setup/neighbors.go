@@ -60,7 +60,7 @@ func forgetNeighbor(a netip.Addr) {
 	if err != nil {
 		return
 	}
-	defer unix.Close(socket) //nolint:errcheck // nothing is buffered
+	defer unix.Close(socket)
 	for _, n := range slices.DeleteFunc(neighborsAt(a), func(n neighbor) bool { return n.state&(unix.NUD_PERMANENT|unix.NUD_NOARP) != 0 }) {
 		head, _ := binary.Append(nil, binary.NativeEndian,
 			unix.NlMsghdr{Len: uint32(unix.SizeofNlMsghdr + len(n.message)), Type: unix.RTM_DELNEIGH, Flags: unix.NLM_F_REQUEST})
