@@ -488,7 +488,7 @@ func TestEachCondition(t *testing.T) {
 // Whoever looks for one of the settings in which the nodes differ finds it by its code.
 func TestEachDifferenceHasItsCode(t *testing.T) {
 	has := func(value string) survey.Checkup {
-		c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{}, Collation: value}}
+		c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{}}}
 		for _, one := range sharedSettings {
 			c.Settings[one.name] = value
 		}

@@ -196,7 +196,7 @@ func (j *checker) twoNodes() {
 		found = idle + ", and no resource has a priority"
 	}
 	j.add("no-fencing-delay", "fencing delay", "", len(delays) > 0, LevelWarning, found, "a delay: without one, each node fences the other at the same moment when the network between them fails",
-		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; crm_attribute -n priority-fencing-delay -v 15s", shell.Word(j.Resource.TopLevelName()))+twoNodesPage)
+		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; pcs property set priority-fencing-delay=15s", shell.Word(j.Resource.TopLevelName()))+twoNodesPage)
 }
 
 // needsTwoNode reports whether the cluster has two nodes, and Corosync reports no setting that lets one continue without

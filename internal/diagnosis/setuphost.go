@@ -3,7 +3,6 @@ package diagnosis
 import (
 	"strings"
 
-	"pgsqlms/internal/shell"
 	"pgsqlms/internal/systemd"
 )
 
@@ -26,8 +25,7 @@ func (j *checker) postmasterUnit() {
 	}
 	// A restart does not suffice for a service. When the old postmaster exits, systemd runs the unit's ExecStop, which stops the
 	// new one if that has started by then, as it has in a demotion.
-	standby := "crm_standby -N " + shell.Word(j.Node)
-	result, todo := "the next upgrade of PostgreSQL's package may stop it, and a switchover from it may fail", standby+" -v on; crm_resource --wait; "+standby+" -D"
+	result, todo := "the next upgrade of PostgreSQL's package may stop it, and a switchover from it may fail", standbyAndWait(j.Node)+"; "+unstandby(j.Node)
 	if strings.HasSuffix(unit, ".scope") || strings.HasPrefix(unit, "user@") {
 		result, todo = "a logout may stop it, and a shutdown stops it without waiting for Pacemaker", restartOn(j.Node)
 	}

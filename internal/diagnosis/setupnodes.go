@@ -1,7 +1,6 @@
 package diagnosis
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -19,7 +18,6 @@ type sharedSetting struct {
 	level Level
 	why   string
 	todo  string // the remedy, if it is not a single setting
-	code  Code   // the finding's code; derived from name if empty
 }
 
 // tooSmall is the reason why the settings in pg.Report.Sizes must be equal.
@@ -47,12 +45,6 @@ var sharedSettings = []sharedSetting{
 	{
 		name: "archiving", of: archiving, level: LevelWarning, why: "the archive has a gap after a failover to a node that does not archive",
 		todo: "set archive_mode and archive_command in postgresql.conf, on each node; then " + restartOn(""),
-	},
-	{
-		name: "the C library's sort order", of: func(c pg.Checkup) string { return c.Collation }, level: LevelError,
-		why:  "an index on text that one version has sorted gives wrong answers under another",
-		todo: "the same release of the operating system on all nodes; until then REINDEX after each failover",
-		code: "nodes-differ-in-sort-order",
 	},
 }
 
@@ -136,7 +128,7 @@ func (j *checker) compare(one sharedSetting) {
 	for _, value := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Compare(values[a], values[b]) }) {
 		all = append(all, whoHas(values[value])+" "+value)
 	}
-	j.add(cmp.Or(one.code, Code("nodes-differ-in-"+one.name)), nodesCheck, "", false, one.level, one.name+": "+strings.Join(all, ", "), "the same on all nodes: "+one.why, todo)
+	j.add(Code("nodes-differ-in-"+one.name), nodesCheck, "", false, one.level, one.name+": "+strings.Join(all, ", "), "the same on all nodes: "+one.why, todo)
 }
 
 // whoHas returns "n1 has", or "n1 and n2 have".

@@ -180,6 +180,8 @@ func (j *checker) connectionToDo(node string, err error) string {
 		return "the certificate of " + node + ", which must be for the node's name, too; and sslrootcert, sslcert and sslkey in primary_conninfo here"
 	case errors.Is(err, pg.ErrConninfo):
 		return "correct primary_conninfo, on " + j.Node
+	case j.SelfTestOf(j.Node).Refusals[node].Cause.OfAllNodes():
+		return j.loginToDo(refusedLogin{LoginRefusal: j.SelfTestOf(j.Node).Refusals[node], from: []string{j.Node}})
 	case pg.IsAuth(err):
 		return "pg_hba.conf on " + node + ", and the password here; then " + psql(j.Resource, node, "select pg_reload_conf()")
 	case pg.IsRefused(err):
@@ -664,7 +666,7 @@ func (j *checker) service() {
 		}
 	}
 	for _, node := range j.others() {
-		j.notAsked("node-unasked", check, node, "its services and its free space can only be checked there", j.checkOn(node))
+		j.notAsked("node-unasked", check, node, "its services can only be checked there", j.checkOn(node))
 	}
 }
 
@@ -672,46 +674,29 @@ func (j *checker) service() {
 func (j *checker) keptData() {
 	all, err := j.OldData.Get()
 	if j.SpaceErr == nil { // SpaceErr would have the same cause
-		j.unanswered("old-data-unasked", "free space", "whether data from before a rejoin is kept", err, "check beside the data directory")
+		j.unanswered("old-data-unasked", spaceCheck, "whether data from before a rejoin is kept", err, "check beside the data directory")
 	}
 	for _, kept := range all {
 		what := "the data from before a rejoin"
 		if kept.OnlyWAL {
 			what = "the WAL that only this node had before a rejoin"
 		}
-		j.warn("old-data", "free space", j.Node, what+" is kept in "+kept.Path, "no data that are not needed any more", "rm -r "+shell.Word(kept.Path))
+		j.warn("old-data", spaceCheck, j.Node, what+" is kept in "+kept.Path, "no data that are not needed any more", "rm -r "+shell.Word(kept.Path))
 	}
 }
 
-// The minimum free space of a file system, in percent.
-const (
-	spaceWarning = 15
-	spaceError   = 5
-)
-
 func (j *checker) freeSpace() {
-	const check = "free space"
 	if j.SpaceErr != nil {
 		todo := "pgsqlms status"
 		if j.Instance.DataDir != "" {
 			todo = "df " + shell.Word(j.Instance.DataDir)
 		}
-		j.unknown("space-unasked", check, j.Node, console.FirstLine(j.SpaceErr), todo)
+		j.unknown("space-unasked", spaceCheck, j.Node, console.FirstLine(j.SpaceErr), todo)
 	}
 	for _, s := range j.Space {
-		percent := uint64(0)
-		if s.Total > 0 {
-			percent = s.Free / (s.Total/100 + 1)
-		}
-		l := LevelWarning
-		if percent < spaceError {
-			l = LevelError
-		}
-		j.add("disk-space", check, j.Node, percent >= spaceWarning, l, fmt.Sprintf("%s of %s free at %s", console.Bytes(s.Free), console.Bytes(s.Total), s.Path),
-			fmt.Sprintf("%d %% or more", spaceWarning),
-			"free disk space, or enlarge the file system: df "+shell.Word(s.Path)+"; in pg_wal remove nothing by hand")
-		if files := s.FreeFiles / (s.Files/100 + 1); s.Files > 0 && files < spaceError {
-			j.fail("inodes", check, j.Node, fmt.Sprintf("%d of %d inodes free at %s", s.FreeFiles, s.Files, s.Path), fmt.Sprintf("%d %% or more", spaceError), "df -i "+shell.Word(s.Path))
+		found := reportOn(j.Node, shortages(s))
+		if j.all = append(j.all, found...); !s.HasLessThan(pg.LowPercent) {
+			j.pass(spaceCheck, j.Node, spaceText(s))
 		}
 	}
 }

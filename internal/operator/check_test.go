@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -219,10 +220,9 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Checkups["n3"].Settings["shared_preload_libraries"] = "auto_explain"
 		}},
 		"another order": {"nodes", diagnosis.LevelError, func(f *survey.CheckFacts) {
-			for node, version := range map[string]string{"n1": "2.36", "n2": "2.36", "n3": "2.28"} {
-				c := f.Checkups[node]
-				c.Collation = version
-				f.Checkups[node] = c
+			f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{}
+			for node, version := range map[string]string{"n1": "2.36", "n3": "2.28"} {
+				f.Readiness.Locales[node] = probe.Answered(readiness.Locales{Versions: map[readiness.Provider]string{readiness.Libc: version}})
 			}
 		}},
 		"address without a role": {"constraints", diagnosis.LevelWarning, func(f *survey.CheckFacts) {

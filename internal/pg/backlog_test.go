@@ -21,6 +21,6 @@ func TestAnUnreadableBacklogIsNotAnEmptyOne(t *testing.T) {
 }
 
 func TestAnUnreadableClockDoesNotAgree(t *testing.T) {
-	_, err := readCheckup([][]row{{answer("noon")}, nil, nil, nil, nil}, time.Now(), time.Now())
+	_, err := readCheckup([][]row{{answer("noon")}, nil, nil, nil}, time.Now(), time.Now())
 	require.ErrorContains(t, err, `"noon"`)
 }

@@ -23,10 +23,6 @@ type Checkup struct {
 
 	CommitDefaults []SessionDefault // of synchronous_commit
 
-	// Collation is the C library's collation version, if a database uses it; empty otherwise and before PostgreSQL 13. A text
-	// index built with one version gives wrong results with another.
-	Collation string
-
 	// Archiving is the segment that last failed to archive, if nothing was archived since. It is empty if archiving works or is
 	// inactive, as on a standby, which keeps the statistics from its time as primary.
 	Archiving string
@@ -88,9 +84,7 @@ WHERE name LIKE 'recovery\_target%' OR name IN ('wal_level', 'hot_standby', 'max
 ` + slotsSQL + `;
 SELECT last_failed_wal FROM pg_catalog.pg_stat_archiver
 WHERE (pg_catalog.current_setting('archive_mode') = 'always' OR pg_catalog.current_setting('archive_mode') = 'on' AND NOT pg_catalog.pg_is_in_recovery())
-  AND last_failed_time > COALESCE(last_archived_time, '-infinity');
-SELECT max(pg_catalog.pg_collation_actual_version(oid)) FROM pg_catalog.pg_collation
-WHERE collprovider = 'c' AND EXISTS (SELECT FROM pg_catalog.pg_database WHERE datcollate !~* '^(c|posix)(\.|$)')`
+  AND last_failed_time > COALESCE(last_archived_time, '-infinity')`
 
 // Checkup queries the server's settings, slots, archiver and clock.
 func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
@@ -107,8 +101,8 @@ func (c *Conn) Checkup(ctx context.Context) (Checkup, error) {
 }
 
 func readCheckup(tables [][]row, asked, answered time.Time) (Checkup, error) {
-	if len(tables) != 5 || len(tables[0]) != 1 {
-		return Checkup{}, fmt.Errorf("the server gave %d results to a checkup, expected 5", len(tables))
+	if len(tables) != 4 || len(tables[0]) != 1 {
+		return Checkup{}, fmt.Errorf("the server gave %d results to a checkup, expected 4", len(tables))
 	}
 	p := Checkup{Settings: map[string]string{}, Places: map[string]string{}, Doubt: answered.Sub(asked) / 2}
 	clock := unixTime(tables[0][0], 0)
@@ -125,9 +119,6 @@ func readCheckup(tables [][]row, asked, answered time.Time) (Checkup, error) {
 	p.Slots = readSlots(tables[2])
 	for _, r := range tables[3] {
 		p.Archiving = r.text(0)
-	}
-	for _, r := range tables[4] {
-		p.Collation = r.text(0)
 	}
 	return p, nil
 }

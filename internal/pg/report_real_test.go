@@ -134,7 +134,6 @@ func TestRealCheckup(t *testing.T) {
 		return c.Places[changed] == primary.data("postgresql.auto.conf")
 	})
 	require.Equal(t, primary.data("postgresql.conf"), c.Places["fsync"])
-	require.Empty(t, c.Collation, "no database sorts by the C library")
 	require.Len(t, c.Slots, 2)
 	require.NotZero(t, c.Slots[0].Retained)
 	if has(13, primary) == 1 {

@@ -3,7 +3,6 @@
 package pg
 
 import (
-	"os/exec"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -29,22 +28,6 @@ func TestRealReplayPausedByASetting(t *testing.T) {
 
 	_, _ = ask(t.Context(), standby.open(), "SELECT pg_wal_replay_resume()") // it may be gone before it has answered
 	standby.waitGone()
-}
-
-// The C library's collation version is reported if a database uses it.
-func TestRealCollation(t *testing.T) {
-	out, err := exec.Command("localedef", "-i", "de_DE", "-f", "UTF-8", "de_DE.UTF-8").CombinedOutput()
-	require.NoError(t, err, string(out))
-	s := newPrimary(t).start()
-	if has(13, s) == 0 {
-		t.Skip("before PostgreSQL 13 nobody tells it")
-	}
-	s.sql("SELECT pg_import_system_collations('pg_catalog')")
-	s.sql("CREATE DATABASE german TEMPLATE template0 LC_COLLATE 'de_DE.UTF-8' LC_CTYPE 'de_DE.UTF-8'")
-	c, err := s.Checkup(t.Context())
-	require.NoError(t, err)
-	require.Regexp(t, `^2\.\d+$`, c.Collation) // the server may bring a C library of its own
-	require.Equal(t, s.sql("SELECT collversion FROM pg_collation WHERE collname = 'de_DE.utf8'"), c.Collation)
 }
 
 // A setting in postgresql.auto.conf, or in start_opts, goes before postgresql.conf.

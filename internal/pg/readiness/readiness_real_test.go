@@ -65,6 +65,9 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, map[string][]string{"xx_XX.UTF-8": {"odd"}}, locales.Missing)
 	assert.NotEmpty(t, locales.Versions[ICU])
+	if machine.Major >= databaseVersionMajor {
+		assert.Regexp(t, `^2\.\d+$`, locales.Versions[Libc])
+	}
 }
 
 // The password file has an entry only for the virtual IP, at which nothing listens.
