@@ -137,7 +137,7 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 		a.Consumers.MonitorStandby(ctx, status)
 	}
 	if err == nil {
-		a.SelfTest.Monitor(ctx, a.loginsToTest(status))
+		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 	}
 	return code, err
 }
@@ -170,18 +170,9 @@ func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitC
 		a.Archive.Monitor(ctx, status.Current.Timeline)
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
-		a.SelfTest.Monitor(ctx, a.loginsToTest(status))
+		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 	}
 	return ocf.RunningPromoted, nil
-}
-
-// loginsToTest returns the other nodes that may be the primary. There are none for a standby that does not stream: a lost node would
-// hold up its monitor during a failover.
-func (a *agent) loginsToTest(status pg.Status) []string {
-	if status.InRecovery && !status.Streams() || a.Conf.RemotePrimary != "" {
-		return nil
-	}
-	return a.Nodes.Last().Successors(a.Req.Node())
 }
 
 // resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a

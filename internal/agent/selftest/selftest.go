@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/topology"
 )
 
 // Cluster is what this package needs of Pacemaker, out of system.Cluster.
@@ -57,14 +58,18 @@ const (
 	timeout = 700 * time.Millisecond
 )
 
-// Monitor runs the test if it is due, with a login at each of the nodes. It starts no process unless the result has changed.
-func (t *Tester) Monitor(ctx context.Context, nodes []string) {
+// Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
+func (t *Tester) Monitor(ctx context.Context, status pg.Status, all topology.Topology) {
 	if !t.req.Recurring() || t.req.Node() == "" || system.Within(t.clock, t.state.Get().SelfTestedAt, interval) {
 		return
 	}
 	t.state.Update(func(st *State) { st.SelfTestedAt = t.clock.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
+	nodes := all.Successors(t.req.Node())
+	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
+		nodes = nil
+	}
 	if found, err := t.run(ctx, nodes); !pg.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
 		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
 	}

@@ -36,7 +36,7 @@ func TestOnlyAChangeIsPublished(t *testing.T) {
 		after := func(d time.Duration) (published string) {
 			time.Sleep(d)
 			delete(cluster.Attributes, attribute)
-			a.SelfTest.Monitor(t.Context(), nil)
+			a.SelfTest.Monitor(t.Context(), pg.Status{}, nil)
 			return cluster.Attributes[attribute]
 		}
 		assert.Contains(t, after(0), "plpgsql")
