@@ -43,7 +43,8 @@ func (p *planner) lastBlocks() (c blockCopy) {
 	return c
 }
 
-// copyBlocks stores the blocks as the files have them.
+// copyBlocks stores the blocks as the files have them. While the block for the nodes is absent, its lines stay in the copy, together
+// with the rules that were outside it.
 func (p *planner) copyBlocks() error {
 	others, err := p.rulesOutsideBlocks()
 	linesIn := func(block conftext.Block, path string) []string {
@@ -57,7 +58,12 @@ func (p *planner) copyBlocks() error {
 		DataDir: l.DataDir, Settings: linesIn(conftext.Cluster, l.ConfigFile),
 		Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile), OtherRules: briefsOf(others),
 	}
-	file.change = func(string) (string, error) {
+	rules, _ := splitRules(conftext.Cluster, p.ownHBA().text)
+	file.change = func(old string) (string, error) {
+		var last blockCopy
+		if json.Unmarshal([]byte(old), &last) == nil && last.DataDir == c.DataDir && len(last.Nodes) > 0 && !rules.Exists {
+			c.Nodes, c.OtherRules = last.Nodes, last.OtherRules
+		}
 		text, wrong := json.MarshalIndent(c, "", "  ")
 		return string(text) + "\n", errors.Join(err, wrong)
 	}

@@ -44,7 +44,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg.Conninfo, error) {
 	p.Remember = p.copyBlocks
 	last, before := p.lastBlocks(), len(p.Steps)
-	restored, err := p.lostSettings(ctx, last.Settings)
+	restored, err := p.lostSettings(ctx, last)
 	if err != nil || p.Refused() {
 		return pg.Conninfo{}, err
 	}

@@ -11,14 +11,15 @@ import (
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/secret"
 )
 
 // A file without its block was overwritten, or the administrator has moved the block's lines elsewhere. Only what was not moved is restored.
 
-// lostSettings returns the lines for a postgresql.conf without the block: those of the copy, and what a first run would add to them.
-func (p *planner) lostSettings(ctx context.Context, last []string) ([]string, error) {
+// lostSettings returns the lines for a postgresql.conf without the block: those of the copy, and the needed ones that it lacks.
+func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string, error) {
 	text, _ := p.read(edit{path: p.layout.ConfigFile})
 	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
 		return nil, nil //nolint:nilerr // the edit of that file reports its errors
@@ -28,7 +29,8 @@ func (p *planner) lostSettings(ctx context.Context, last []string) ([]string, er
 			"the instance that has joined", "mount or restore the data; after a reinstallation: pgsqlms join, while another node is the primary")
 		return nil, nil
 	}
-	needed, err := p.neededSettings(ctx)
+	last := copied.Settings
+	needed, err := p.neededSettings(ctx, copied.DataDir != "")
 	outside, loadErr := conftext.Load(p.disk(), conftext.Roots{Config: p.layout.ConfigFile})
 	if err := errors.Join(err, loadErr); err != nil {
 		return nil, err
@@ -55,8 +57,9 @@ func (p *planner) hasClustersData(ctx context.Context) bool {
 	return err == nil && control.SystemIdentifier == record.System
 }
 
-// neededSettings returns what a first run would write for the existing resource.
-func (p *planner) neededSettings(ctx context.Context) ([]conftext.Setting, error) {
+// neededSettings returns what a first run would write for the existing resource. Beside a copy, that is only what replication
+// requires: the administrator may have deleted the other lines.
+func (p *planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.Setting, error) {
 	have, err := p.currentValues(ctx)
 	control, controlErr := p.db.Control(ctx)
 	n, needsErr := p.needs(p.resource.Params, control.Checksums)
@@ -64,12 +67,16 @@ func (p *planner) neededSettings(ctx context.Context) ([]conftext.Setting, error
 	if followers := p.cib.MandatoryFollowers(p.resource); len(followers) > 0 {
 		address = cmp.Or(p.cib.Addresses(followers)...)
 	}
-	return append(missingSettings(have, n), p.conninfo(address, pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
+	missing := missingSettings
+	if hasCopy {
+		missing, n.again = requiredSettings, true
+	}
+	return append(missing(have, n), p.conninfo(address, pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
 }
 
 // replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that is known.
-func (p *planner) replaces(conninfo, earlier string) bool {
-	own, _ := libpq.Parse(conninfo)
+func (p *planner) replaces(text, earlier string) bool {
+	own, _ := libpq.Parse(text)
 	last, _ := libpq.Parse(earlier)
 	return own["service"] != "" || own["application_name"] == p.Node && (earlier == "" || own["user"] == last["user"])
 }
@@ -125,11 +132,18 @@ func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]st
 		return nil
 	}
 	var added hbaFile
-	for _, e := range without(outside, last.OtherRules) {
+	appeared := without(outside, last.OtherRules)
+	for _, e := range appeared {
 		added.above = append(added.above, e.Rule)
 	}
 	lost := map[conftext.Block][]string{}
-	if wasMoved := last.DataDir != "" && len(last.Nodes) == 0; !wasMoved && !slices.ContainsFunc(added.above, p.decidesOnNodes) {
+	moved := func(e conftext.Entry) bool { return p.decidesOnNodes(e.Rule, outside) }
+	switch known := len(last.Nodes) > 0; {
+	case slices.ContainsFunc(appeared, moved), !known && slices.ContainsFunc(outside, moved):
+	case !known && slices.ContainsFunc(outside, func(e conftext.Entry) bool { return isForNodes(e.Rule) && !isLoopback(e.Rule) }):
+		p.warn(checkAccess, p.layout.HBAFile+" has its own rules for replication, and neither the block \""+string(conftext.Cluster)+"\" nor a copy of it",
+			"rules that admit "+pg.ReplicationRole+" from the other nodes, to replication and to the database postgres", "add the missing rules, and reload PostgreSQL")
+	default:
 		lost[conftext.Cluster] = last.Nodes
 		p.warnOfLoss(p.layout.HBAFile, last.Nodes)
 	}
@@ -144,9 +158,23 @@ func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]st
 	return lost
 }
 
-// decidesOnNodes reports whether a rule admits another node to replication, or rejects it by the name of the role.
-func (p *planner) decidesOnNodes(r conftext.Rule) bool {
-	return isForNodes(r) && (r.Allows() || r.Users != "all") && slices.ContainsFunc(p.others(), func(node string) bool { return p.network.matches(r, node) })
+// decidesOnNodes reports whether a rule for another node's replication takes the block's place. It does if it names the role, or
+// rejects a group. Any other may be a template's, and counts only if the file also admits the role to the database postgres.
+func (p *planner) decidesOnNodes(r conftext.Rule, all []conftext.Entry) bool {
+	return isForNodes(r) && slices.ContainsFunc(p.others(), func(node string) bool {
+		return p.network.matches(r, node) && (namesOwnRole(r) || r.Rejects() && r.Users != "all" || r.Allows() && p.mayQuery(all, node, r.Users))
+	})
+}
+
+func namesOwnRole(r conftext.Rule) bool {
+	return slices.Contains(strings.Split(strings.ReplaceAll(r.Users, `"`, ""), ","), pg.ReplicationRole)
+}
+
+// mayQuery reports whether a rule admits the role from a node to the database postgres. users is a field that stands for the role.
+func (p *planner) mayQuery(rules []conftext.Entry, node, users string) bool {
+	return slices.ContainsFunc(rules, func(e conftext.Entry) bool {
+		return e.Allows() && e.MayOpen(conninfo.Database) && (e.Users == "all" || e.Users == users || namesOwnRole(e.Rule)) && p.network.matches(e.Rule, node)
+	})
 }
 
 // warnOfLoss says that a file has lost its block, and what comes back. last is the copy of that block.

@@ -28,7 +28,7 @@ func newMember(t *testing.T) (i *instance, templates texts) {
 	require.NoError(t, err)
 	i.record(control.SystemIdentifier)
 	templates = i.files()
-	needed, err := i.neededSettings(t.Context())
+	needed, err := i.neededSettings(t.Context(), false)
 	require.NoError(t, err)
 	for _, e := range append(i.accessEdits(hbaOccasion{first: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
 		require.NoError(t, i.apply(e))
@@ -130,5 +130,43 @@ func TestRealANewInstanceInPlaceOfTheClustersGetsNoBlock(t *testing.T) {
 		_, err := i.refreshBlocks(t.Context(), nil)
 		require.NoError(t, err)
 		assert.True(t, i.Refused(), system)
+	}
+}
+
+func TestRealARestoreAddsOnlyWhatReplicationRequiresToTheCopy(t *testing.T) {
+	i, templates := newMember(t)
+	path := i.layout.ConfigFile
+	i.overwrite(texts{path: conftext.Without(i.files()[path], "listen_addresses", "wal_keep_size", "wal_keep_segments")})
+	i.runAgain()
+	i.overwrite(texts{path: conftext.Without(templates[path], "wal_keep_size", "wal_keep_segments")})
+	i.append(texts{configName: "hot_standby = off\ninclude_dir 'conf.d'", "conf.d/a.conf": "listen_addresses = 'n1'"})
+	i.runAgain()
+	have, err := i.currentValues(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, "n1", have["listen_addresses"])
+	assert.Equal(t, "on", have["hot_standby"])
+	assert.Zero(t, have.number("wal_keep_size")+have.number("wal_keep_segments"))
+}
+
+func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
+	const replication = "host replication all 10.0.0.0/24 md5\n"
+	i, _ := newMember(t)
+	i.runAgain()
+	want := i.lastBlocks().Nodes
+	i.overwrite(texts{i.layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
+	for range 2 {
+		i.runAgain()
+		assert.NotContains(t, i.ownHBA().text, pg.ReplicationRole, "these rules replace the block")
+		assert.Equal(t, want, i.lastBlocks().Nodes)
+	}
+	i.overwrite(texts{i.layout.HBAFile: replication})
+	i.runAgain()
+	assert.Contains(t, i.ownHBA().text, conftext.Cluster.Text(want))
+
+	require.NoError(t, os.Remove(i.blockCopyFile().path))
+	i.overwrite(texts{i.layout.HBAFile: replication})
+	for range 2 {
+		i.runAgain()
+		assert.Contains(t, fmt.Sprint(i.Checks), "to the database postgres")
 	}
 }

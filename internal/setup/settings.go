@@ -81,13 +81,18 @@ func (p *planner) needs(params map[string]string, checksums bool) (needs, error)
 	return n, err
 }
 
-// missingSettings returns the settings that a cluster needs and an instance lacks. A value that is good enough stays.
-func missingSettings(have values, n needs) (missing []conftext.Setting) {
-	set := func(lacking bool, name, value, why string) {
-		if _, known := have[name]; known && lacking {
-			missing = append(missing, conftext.Setting{Name: name, Value: value, Why: why})
+// collector returns a function that appends a setting to missing, if the instance knows and lacks it.
+func (v values) collector(missing *[]conftext.Setting) func(lacking bool, name, value, why string) {
+	return func(lacking bool, name, value, why string) {
+		if _, known := v[name]; known && lacking {
+			*missing = append(*missing, conftext.Setting{Name: name, Value: value, Why: why})
 		}
 	}
+}
+
+// requiredSettings returns the settings that replication requires and an instance lacks. A value that is good enough stays.
+func requiredSettings(have values, n needs) (missing []conftext.Setting) {
+	set := have.collector(&missing)
 	listens := strings.Split(strings.ReplaceAll(have["listen_addresses"], " ", ""), ",")
 	narrowed := n.again && have["listen_addresses"] != "localhost"
 	set(!slices.Contains(listens, "*") && !narrowed, "listen_addresses", "*", "pg_hba.conf decides who may connect")
@@ -98,6 +103,13 @@ func missingSettings(have values, n needs) (missing []conftext.Setting) {
 	for _, name := range []string{"max_wal_senders", "max_replication_slots"} {
 		set(have.number(name) < n.nodes+spare, name, strconv.Itoa(max(10, have.number(name)+n.nodes+spare)), "")
 	}
+	return missing
+}
+
+// missingSettings returns the required and the recommended settings that an instance lacks.
+func missingSettings(have values, n needs) []conftext.Setting {
+	missing := requiredSettings(have, n)
+	set := have.collector(&missing)
 	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
 	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms", "after a failover, commits wait for a standby to connect")
 	set(n.scram && have[encryptionSetting] != scram, encryptionSetting, scram, "the rules for the clients demand it")
