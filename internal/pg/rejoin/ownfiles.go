@@ -10,20 +10,15 @@ import (
 	"slices"
 	"syscall"
 
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 )
 
-// dataNames are the top-level entries that PostgreSQL itself keeps in its data directory, from 12 to 18 ("Database File Layout"
-// in its manual, and subdirs of initdb.c).
-var dataNames = []string{
-	"PG_VERSION", "base", "global", "pg_commit_ts", "pg_dynshmem", "pg_logical", "pg_multixact", "pg_notify", "pg_replslot", "pg_serial",
-	"pg_snapshots", "pg_stat", "pg_stat_tmp", "pg_subtrans", "pg_tblspc", "pg_twophase", "pg_wal", "pg_xact",
-	"backup_manifest", "current_logfiles",
-}
-
-// isData reports whether name is one of dataNames. Everything else belongs to the node: its configuration, including
+// isData reports whether PostgreSQL itself keeps that top-level entry. Everything else belongs to the node: its configuration, including
 // directories such as pg_hba.d, its certificates and its logs.
-func isData(name string) bool { return slices.Contains(dataNames, name) }
+func isData(name string) bool {
+	return pg.IsDataSubdirectory(name) || slices.Contains([]string{"PG_VERSION", "backup_manifest", "current_logfiles"}, name)
+}
 
 // isStartupFile reports whether a file tells PostgreSQL or pg_ctl how to start, or how it was started. Such files from another
 // server or an earlier run must not be kept.

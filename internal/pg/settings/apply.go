@@ -28,7 +28,7 @@ func Apply(ctx context.Context, c pg.Config, wanted List) (Change, error) {
 	if err != nil {
 		return Change{}, err
 	}
-	after, change, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, file, names) })
+	after, change, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, inDataDir, file, names) })
 	if err != nil || !change.Written {
 		return change, err
 	}
@@ -44,7 +44,7 @@ func Validate(ctx context.Context, c pg.Config, wanted List) (List, error) {
 	if err != nil {
 		return nil, err
 	}
-	after, _, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, file, names) })
+	after, _, err := revise(before, wanted, func(file autoConf, names []string) error { return try(ctx, c, inTempDir, file, names) })
 	refused, _ := after.notes().Missing(wanted)
 	return refused, err
 }

@@ -23,7 +23,7 @@ var lateSteps = []struct {
 	{logSettings, byValues(trialServer.checkLogFiles, logSettings...)},
 	{slotSettings, byValues(trialServer.checkSlots, slotSettings...)},
 	{[]string{preparedSetting}, byValues(trialServer.checkPrepared, preparedSetting)},
-	{resourcePrefixes, trialServer.checkHugePages},
+	{[]string{""}, trialServer.checkHugePages}, // any setting may enlarge the shared memory, also a library's
 	{resourcePrefixes, trialServer.checkResources},
 }
 

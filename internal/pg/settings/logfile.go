@@ -33,7 +33,7 @@ func (s trialServer) checkLogFiles(values List) error {
 		}
 	}
 	for _, name := range names {
-		if err := mayLogTo(dir, name); err != nil {
+		if err := s.mayLogTo(dir, name); err != nil {
 			return rejected([]string{fmt.Sprintf("%s cannot open the log file (%v): log_filename %q is relative to log_directory %q",
 				s.User.Name, cmp.Or(errors.Unwrap(err), err), name, dir)})
 		}
@@ -41,15 +41,17 @@ func (s trialServer) checkLogFiles(values List) error {
 	return nil
 }
 
-// mayLogTo checks that a file could be opened for appending, and leaves nothing behind. PostgreSQL creates dir, but neither its
+// mayLogTo checks that a file could be opened for appending, and creates nothing there. PostgreSQL creates dir, but neither its
 // parents nor a directory in name.
-func mayLogTo(dir, name string) error {
+func (s trialServer) mayLogTo(dir, name string) error {
 	if _, err := os.Lstat(dir); errors.Is(err, fs.ErrNotExist) {
 		parent, _ := filepath.Split(dir)
-		if dir, err = os.MkdirTemp(parent, trialPrefix); err != nil {
+		if err := unix.Faccessat(unix.AT_FDCWD, parent, unix.W_OK, unix.AT_EACCESS); err != nil {
 			return err
 		}
-		defer os.Remove(dir)
+		if dir, err = os.MkdirTemp(s.dir, trialPrefix); err != nil { // stands in for the new directory
+			return err
+		}
 	}
 	path := dir + "/" + name
 	switch info, err := os.Stat(path); {

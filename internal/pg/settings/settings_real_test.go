@@ -237,7 +237,7 @@ func TestRealTrialCoversTheLogAndTheSlots(t *testing.T) {
 		wanted, err := Parse(words)
 		require.NoError(t, err)
 		file := before.with(wanted, Names(wanted)...)
-		if err := try(t.Context(), s.Config, file, Names(wanted)); want == "" {
+		if err := try(t.Context(), s.Config, inDataDir, file, Names(wanted)); want == "" {
 			assert.NoError(t, err, words)
 		} else {
 			assert.ErrorContains(t, err, want, words)
@@ -325,9 +325,50 @@ func TestRealTrialStaysInTheDataDirectoryAndLeavesNothing(t *testing.T) {
 	require.NoError(t, os.Chtimes(killed, time.Time{}, time.Now().Add(-2*abandonedAfter)))
 
 	confined := s.wrapped(`case "$*" in *data_directory=` + s.DataDir + `/pgsql_tmp*) ;; *) exit 1 ;; esac`)
-	refused, err := Validate(t.Context(), confined, List{"max_connections": "90", "logging_collector": "on", "log_directory": "new"})
+	change, err := Apply(t.Context(), confined, List{"max_connections": "90", "logging_collector": "on", "log_directory": "new"})
 	require.NoError(t, err)
-	assert.Empty(t, refused)
+	assert.Empty(t, change.Refused)
 	assert.Equal(t, before, list())
 	assert.Equal(t, "100", s.sql("SHOW max_connections"))
+}
+
+func TestRealTrialOfACommandWritesNothingToTheDataDirectory(t *testing.T) {
+	s := newServer(t)
+	before := time.Unix(1e9, 0)
+	require.NoError(t, os.Chtimes(s.DataDir, before, before))
+	refused, err := Validate(t.Context(), s.Config, List{"logging_collector": "on", "log_directory": "new"})
+	require.NoError(t, err)
+	assert.Empty(t, refused)
+	require.NoError(t, TryStart(t.Context(), s.Config))
+	info, err := os.Stat(s.DataDir)
+	require.NoError(t, err)
+	assert.Equal(t, before, info.ModTime())
+}
+
+func TestRealTrialChecksHugePagesForAnySetting(t *testing.T) {
+	if pool, err := hugePagePool(0); err != nil || pool > 0 {
+		t.Skip("the machine may have huge pages")
+	}
+	s := newServer(t)
+	require.NoError(t, machine.Configure(filepath.Join(s.DataDir, "postgresql.conf"), "huge_pages = on"))
+	refused, err := Validate(t.Context(), s.Config, List{"track_activity_query_size": "1MB"})
+	require.NoError(t, err)
+	assert.Contains(t, refused.String(), "huge pages")
+}
+
+func TestRealTrialHasTheAdministratorsFilesOfAnyName(t *testing.T) {
+	s, dir := newServer(t), t.TempDir()+"/trial"
+	require.NoError(t, os.Mkdir(s.DataDir+"/pg_certs", 0o755))
+	require.NoError(t, os.WriteFile(s.DataDir+"/pg_certs/a.crt", nil, 0o644))
+	require.NoError(t, os.Symlink("pg_certs/a.crt", s.DataDir+"/pg_server.crt"))
+	require.NoError(t, fillTrialDir(dir, s.DataDir, ""))
+	assert.FileExists(t, dir+"/pg_certs/a.crt")
+	assert.FileExists(t, dir+"/pg_server.crt")
+	own, err := os.ReadDir(machine.Template)
+	require.NoError(t, err)
+	for _, entry := range own {
+		if entry.IsDir() {
+			assert.DirExists(t, filepath.Join(dir, entry.Name()), "a link would let the trial change the server's files")
+		}
+	}
 }

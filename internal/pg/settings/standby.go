@@ -37,7 +37,7 @@ func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, er
 	// A trial that hangs must leave time for the raise.
 	trying, cancel := halfOf(ctx)
 	defer cancel()
-	after, change, trialErr := revise(before, wanted, func(file autoConf, names []string) error { return try(trying, c, file, names) })
+	after, change, trialErr := revise(before, wanted, func(file autoConf, names []string) error { return try(trying, c, inDataDir, file, names) })
 	if trialErr != nil || !change.Written {
 		after = before
 	}

@@ -54,12 +54,12 @@ type trialServer struct {
 
 // try finds out whether the instance would start with that postgresql.auto.conf, in which the named settings have changed. It
 // returns a RejectedError if not. postgres -C would not do: it loads no library, and checks no setting against another.
-func try(ctx context.Context, c pg.Config, file autoConf, changed []string) error {
+func try(ctx context.Context, c pg.Config, place trialPlace, file autoConf, changed []string) error {
 	s := trialServer{Config: c, changed: changed}
 	var top string
-	defer command.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a later trial removes what is left
+	defer command.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a temporary directory
 	err := command.AsUser(c.User, func() (err error) {
-		if top, err = makeTrialDir(c.DataDir); err != nil {
+		if top, err = place(c.DataDir); err != nil {
 			return err
 		}
 		s.dir = filepath.Join(top, tempPrefix)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -21,9 +22,16 @@ const (
 	abandonedAfter = time.Hour
 )
 
-// makeTrialDir makes an empty directory for a trial, and removes those of trials that were killed. It is inside the data directory
-// to inherit its SELinux label: a confined PostgreSQL may not use what the agent creates in /tmp.
-func makeTrialDir(dataDir string) (string, error) {
+// trialPlace makes an empty directory for a trial.
+type trialPlace func(dataDir string) (string, error)
+
+// inTempDir is the place for a command, which may run while the data directory is full or under repair. Root's TMPDIR may be closed
+// to the system user.
+func inTempDir(string) (string, error) { return os.MkdirTemp("/tmp", "pgsqlms-trial-") }
+
+// inDataDir is the place for the agent. It inherits the data directory's SELinux label: a confined PostgreSQL may not use what the
+// agent creates in /tmp. The directories of trials that were killed are removed.
+func inDataDir(dataDir string) (string, error) {
 	names, err := safefile.ListNames(dataDir)
 	if err != nil {
 		return "", err
@@ -47,7 +55,7 @@ func fillTrialDir(dir, dataDir string, file autoConf) error {
 	for _, entry := range entries {
 		switch name := entry.Name(); {
 		case beginsWithAny(name, []string{"postmaster.", tempPrefix, autoConfName}):
-		case name == "base", name == "global", strings.HasPrefix(name, "pg_") && !entry.Type().IsRegular():
+		case pg.IsDataSubdirectory(name):
 			errs = append(errs, os.Mkdir(filepath.Join(dir, name), 0o700))
 		default:
 			errs = append(errs, os.Symlink(filepath.Join(dataDir, name), filepath.Join(dir, name)))

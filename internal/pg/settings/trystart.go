@@ -13,5 +13,5 @@ func TryStart(ctx context.Context, c pg.Config) error {
 	if err != nil {
 		return err
 	}
-	return try(ctx, c, file, nil)
+	return try(ctx, c, inTempDir, file, nil)
 }
