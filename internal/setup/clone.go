@@ -66,11 +66,7 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	if own, err := p.db.Settings(ctx, "data_directory"); err == nil && filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
 		p.refuseOtherInstance()
 	}
-	for _, name := range tlsFileSettings {
-		if file := s.settings[name]; s.settings["ssl"] == "on" && filepath.IsAbs(file) && !isBelow(file, l.DataDir) && !exists(l.User, file) {
-			p.refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, s.node), "that file on every node", "install this node's own")
-		}
-	}
+	p.checkTLSFiles(ctx)
 	if err := p.checkWritable(ctx, slices.Compact(slices.Sorted(slices.Values(dirs)))...); err != nil {
 		return err
 	}
@@ -201,7 +197,7 @@ func (p *joinPlanner) addBaseBackup() {
 				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
 					return err
 				}
-				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.apply(reset))
+				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.apply(reset), p.markUncompared())
 			})
 		},
 	})

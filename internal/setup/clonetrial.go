@@ -53,5 +53,5 @@ func (p *joinPlanner) verifySource(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and nothing was removed: %w", s.node, err)
 	}
-	return nil
+	return p.verifyTLSFiles(ctx)
 }

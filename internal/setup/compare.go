@@ -3,12 +3,15 @@ package setup
 import (
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/recordfile"
 )
 
 // A joining node's configuration is compared with the primary's twice: the plan compares what its steps will leave, and a step compares
@@ -32,14 +35,18 @@ func (p *joinPlanner) afterClone() conftext.Files {
 	return cloned{primarys: p.source.config.files, own: p.disk(), dataDir: p.layout.DataDir}
 }
 
-// compareStandby warns of what differs on a standby that keeps its configuration.
+// compareStandby warns of what differs on a standby that keeps its configuration. It refuses a clone that has yet to pass.
 func (p *joinPlanner) compareStandby(ctx context.Context, edits []edit) error {
 	places, err := p.db.Settings(ctx, rootSettings...)
 	if err != nil {
 		return err
 	}
 	if p.compared.shown = p.plannedDifferences(p.disk(), rootsOf(places), edits); len(p.compared.shown) > 0 {
-		p.warn(checkConfiguration, "this standby keeps its own, which differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
+		report, found := p.warn, "this standby keeps its own, which"
+		if p.isUncomparedClone() {
+			report, found = p.refuse, "that of the clone from an earlier join"
+		}
+		report(checkConfiguration, found+" differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
 			"the same settings and rules, since this node can become the primary", "correct this node's files; or add --discard-data for a clone with the primary's")
 	}
 	return nil
@@ -88,7 +95,32 @@ func (p *joinPlanner) compareResult(ctx context.Context) error {
 	if found = slices.DeleteFunc(found, func(one string) bool { return slices.Contains(p.compared.shown, one) }); len(found) > 0 {
 		return fmt.Errorf("found differences in %s, expected none", strings.Join(found, ", "))
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return safefile.RemoveDurably(p.uncomparedMark().path)
+}
+
+// uncomparedMark returns the edit that notes a clone of the primary. The file stays until that clone has passed the comparison.
+func (p *joinPlanner) uncomparedMark() edit {
+	path := filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".uncompared-clone")
+	return fileEdit("", path, p.source.report.System+" "+p.layout.DataDir+"\n")
+}
+
+// markUncompared writes that file if a comparison follows.
+func (p *joinPlanner) markUncompared() error {
+	if p.source.config.files == nil {
+		return nil
+	}
+	return p.apply(p.uncomparedMark())
+}
+
+// isUncomparedClone reports whether the standby may be a clone by join that has not passed the comparison.
+func (p *joinPlanner) isUncomparedClone() bool {
+	mark := p.uncomparedMark()
+	text, err := p.read(mark)
+	wanted, _ := mark.change(text)
+	return err != nil || text == wanted
 }
 
 // differences names what a server with these files has otherwise than the primary's files.
@@ -104,12 +136,16 @@ func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, r
 	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules), p.differingLine(own.Maps, theirs.Maps)), nil
 }
 
-// differingSettings names the settings that should be the same on all nodes and are not, each with its file.
+// differingSettings names the settings that should be the same on all nodes and are not, each with its file. It leaves out
+// those of the parameter settings, which the agent writes before a start. The nodes' notes tell of a change since the plan.
 func (p *joinPlanner) differingSettings(own, theirs conftext.Configuration, running settings.Snapshot) (found []string) {
+	wanted, _ := settings.Parse(parametersOf(p.resource.Params).Settings) // the agent reports that error
+	managed := settings.Names(wanted, settings.AppliedIn(own), settings.AppliedIn(theirs))
 	for _, name := range (settings.Snapshots{p.Node: snapshotOf(own), p.source.node: snapshotOf(theirs)}).Differing() {
 		here, isSet := own.Settings[name]
 		there, isSetThere := theirs.Settings[name]
 		switch inEffect := running.Settings[name]; {
+		case slices.Contains(managed, name):
 		case !isSet:
 			found = append(found, fmt.Sprintf("%s (%s on %s)", name, there.File, p.source.node))
 		case inEffect.Is(here.Value) && (!isSetThere || inEffect.Is(there.Value)): // the default, or another spelling

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
 )
 
 // append adds text to files, whose paths are relative to the data directory.
@@ -150,4 +151,53 @@ func TestRealRulesWithWhichNoServerStartsAreNotCopied(t *testing.T) {
 	i.append(texts{hbaName: "host mistake"})
 	i.askAs(&i.joinPlanner)
 	assert.True(t, i.Refused())
+}
+
+func TestRealACloneIsRefusedUntilItHasPassedTheComparison(t *testing.T) {
+	primary, n := newInstance(t), newInstance(t)
+	primary.ctl("start")
+	primary.askAs(&n.joinPlanner)
+	n.layout.Major = here.Major
+	n.addBaseBackup()
+	require.NoError(t, n.Steps[0].Do(t.Context(), func(_, _ uint64) {}))
+	refusesAgain := func() bool {
+		primary.askAs(&n.joinPlanner)
+		require.NoError(t, n.run(t.Context(), n.lookAtData, n.adopt))
+		return n.Refused()
+	}
+	primary.append(texts{configName: "work_mem = 9MB"})
+	require.ErrorContains(t, n.compareResult(t.Context()), "work_mem")
+	assert.True(t, refusesAgain())
+
+	n.append(texts{configName: "work_mem = 9MB"})
+	require.False(t, refusesAgain(), n.Checks)
+	require.NoError(t, n.compareResult(t.Context()))
+	n.append(texts{configName: "work_mem = 10MB"})
+	assert.False(t, refusesAgain(), "it has passed")
+}
+
+func TestRealSettingsForAllNodesAreNotCompared(t *testing.T) {
+	primary, n := newInstance(t), newInstance(t)
+	primary.ctl("start")
+	primary.askAs(&n.joinPlanner)
+	n.overwrite(texts{n.layout.ConfigFile: contentOf(t, primary.layout.ConfigFile)})
+	n.resource.Params = map[string]string{metadata.Settings: "work_mem=9MB"}
+	primary.append(texts{autoConfigName: "work_mem = 9MB\nenable_sort = off\npgsqlms.settings = 'enable_sort=off'"})
+	n.append(texts{autoConfigName: "geqo = off\npgsqlms.settings = 'geqo=off'"})
+	assert.NoError(t, n.compareResult(t.Context()))
+}
+
+func TestRealLinkedCertificatesAreNamedBeforeAnyChange(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{"../tls/a.crt": "a", "regular.crt": "a"})
+	require.NoError(t, os.Symlink("../tls/a.crt", i.layout.DataDir+"/server.crt"))
+	require.NoError(t, os.Symlink("../tls", i.layout.DataDir+"/certs"))
+	i.ctl("start")
+	for file, linked := range map[string]bool{"server.crt": true, i.layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false} {
+		i.askAs(&i.joinPlanner)
+		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.layout.User.Home = "on", file, i.Root
+		require.NoError(t, i.checkPlaces(t.Context()))
+		assert.Equal(t, linked, i.Refused(), "%s: %v", file, i.Checks)
+		assert.Equal(t, linked, i.verifySource(t.Context()) != nil, file)
+	}
 }

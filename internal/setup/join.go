@@ -134,6 +134,9 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
 func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, error) {
+	if p.isUncomparedClone() { // it has the primary's configuration
+		return nil, nil
+	}
 	have, err := p.currentValues(ctx)
 	theirs := p.source.report.Sizes
 	own, sizesErr := p.db.Settings(ctx, slices.Collect(maps.Keys(theirs))...)

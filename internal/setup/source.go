@@ -30,9 +30,6 @@ type source struct {
 
 const checkPrimary = "primary"
 
-// tlsFileSettings name the files without which a server with ssl=on does not start.
-var tlsFileSettings = []string{"ssl_cert_file", "ssl_key_file", "ssl_ca_file", "ssl_crl_file"}
-
 // askPrimary connects to the primary, and asks for all that the join needs.
 func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	s := &p.source

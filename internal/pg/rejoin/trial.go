@@ -108,6 +108,11 @@ func kindByWarnings(file string, warnings []string) emptyKind {
 	return emptyRegular
 }
 
+// IsLeftOut reports whether the warnings of a base backup name a path in the data directory, or a directory above it.
+func IsLeftOut(file string, warnings []string) bool {
+	return kindByWarnings(file, warnings) != emptyRegular
+}
+
 // quotationMarks enclose a path in the server's messages, in any of its languages.
 const quotationMarks = "\"'«»“”„‘’「」 \u00a0"
 

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/shell"
 )
 
@@ -25,6 +26,11 @@ type Notes struct {
 
 // NotesOf returns the notes that a running instance has loaded.
 func NotesOf(r *pg.Report) Notes { return parseNotes(r.SettingsApplied, r.SettingsRefused) }
+
+// AppliedIn returns the settings that the agent has written to a node's files.
+func AppliedIn(c conftext.Configuration) List {
+	return parseNotes(c.Settings[appliedNote].Value, "").Applied
+}
 
 // parseNotes reads the two notes. One that somebody has damaged counts as empty, so it is written again.
 func parseNotes(applied, refused string) (n Notes) {
