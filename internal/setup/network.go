@@ -107,12 +107,16 @@ const answerWait = 500 * time.Millisecond
 func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
 	p.checkAgent("IPaddr2", "install the package resource-agents, or resource-agents-base on Ubuntu")
 	placed, err := p.network.place(a)
-	if err == nil && answers(ctx, net.JoinHostPort(a.String(), p.layout.port())) {
-		err = fmt.Errorf("another machine answers at %s", a)
+	var proxy netip.Addr
+	if err == nil {
+		proxy, err = probeAddress(ctx, a, p.layout.port())
 	}
 	switch {
 	case err != nil:
 		p.refuse(checkAddress, err.Error(), "an unused address in a network that all nodes are on", "choose another one, or leave out --virtual-ip")
+	case proxy.IsValid():
+		p.warn(checkAddress, "the gateway "+proxy.String()+" answers for "+a.String()+", as with proxy ARP, so it is not known whether a machine has that address",
+			"no answer", "make sure that the address is unused")
 	case slices.ContainsFunc(neighborsAt(a), neighbor.isUnanswered):
 		p.pass(checkAddress, "nothing answers at "+placed.String())
 	default:
@@ -122,14 +126,29 @@ func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix
 	return placed
 }
 
-// answers reports whether a machine accepts or refuses a TCP connection, or tells its hardware address for it. A machine whose
-// firewall drops the connection still does the latter.
-func answers(ctx context.Context, address string) bool {
-	to, _ := netip.ParseAddrPort(address)
-	forgetNeighbor(to.Addr())
-	conn, err := (&net.Dialer{Timeout: answerWait}).DialContext(ctx, "tcp", address)
+// probeAddress returns an error if a machine accepts or refuses a TCP connection, or tells its hardware address for it. A machine whose
+// firewall drops the connection still does the latter. A gateway may do so for any address, and is returned instead of an error.
+func probeAddress(ctx context.Context, a netip.Addr, port string) (proxy netip.Addr, _ error) {
+	used, all := fmt.Errorf("another machine answers at %s", a), gateways()
+	forgetNeighbor(a)
+	for gateway, link := range all { // they answer while the connection waits
+		askForNeighbor(gateway, link)
+	}
+	conn, err := (&net.Dialer{Timeout: answerWait}).DialContext(ctx, "tcp", net.JoinHostPort(a.String(), port))
 	if err == nil {
 		conn.Close()
 	}
-	return err == nil || errors.Is(err, syscall.ECONNREFUSED) || slices.ContainsFunc(neighborsAt(to.Addr()), neighbor.hasOwner)
+	owner, found := ownerOf(a)
+	switch _, isGateway := all[a]; {
+	case err == nil, errors.Is(err, syscall.ECONNREFUSED), found && isGateway:
+		return proxy, used
+	case !found:
+		return proxy, nil
+	}
+	for _, gateway := range slices.SortedFunc(maps.Keys(all), netip.Addr.Compare) {
+		if hardware, known := ownerOf(gateway); known && hardware == owner {
+			return gateway, nil
+		}
+	}
+	return proxy, used
 }

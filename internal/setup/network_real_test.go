@@ -49,7 +49,7 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 			"address add dev e0 "+c.own+c.flags)
 		ipIn(t, other, "link set e0 up", "address add dev e0 "+c.other+c.flags, c.family+" rule add ipproto tcp blackhole")
 		for _, namespace := range []*os.File{node, other} {
-			pgtest.WaitFor(t, "the link", func() bool { return strings.Contains(ipIn(t, namespace, "address show e0"), "fe80:") })
+			pgtest.WaitFor(t, "the link", func() bool { return strings.Contains(ipIn(t, namespace, "address show e0 -tentative"), "fe80:") })
 		}
 		finding := func(commands ...string) diagnosis.Level {
 			ipIn(t, node, commands...)
@@ -59,6 +59,12 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 			return p.Checks[len(p.Checks)-1].Level
 		}
 		assert.Equal(t, refusal, finding(), c.other)
+		address := netip.MustParsePrefix(c.other).Addr()
+		gateway := address.Next().String()
+		assert.Equal(t, refusal, finding("route add default via "+gateway), "%s has another owner than the gateway", c.other)
+		ipIn(t, other, "address add dev e0 "+gateway+c.flags)
+		assert.Equal(t, warning, finding("neighbor flush dev e0 nud all"), "the gateway answers for %s", c.other)
+		assert.Equal(t, refusal, finding("route replace default via "+address.String()), "%s is the gateway", c.other)
 		ipIn(t, other, "address delete dev e0 "+c.other)
 		assert.Equal(t, diagnosis.LevelOK, finding(), "%s was given up", c.other)
 		assert.Equal(t, warning, finding("link set e0 arp off"), "%s cannot be asked for", c.other)
