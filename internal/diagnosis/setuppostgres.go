@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -229,7 +230,7 @@ func (j *checker) settingsOf(node string) {
 			must(name, !strings.HasPrefix(name, "recovery_target") || s[name] == "", LevelError, "not set: a standby would stop there")
 		}
 	}
-	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(), "on: otherwise the agent cannot change synchronous_standby_names or a standby's slot")
+	must("allow_alter_system", s["allow_alter_system"] == "on", j.needOfAlterSystem(), "on: otherwise "+settings.WithoutAlterSystem)
 	j.archivingAndRights(check, node, c)
 	j.notSmaller(check, node, s)
 	if len(j.all) == before {

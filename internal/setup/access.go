@@ -102,7 +102,7 @@ func (p *planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
 	keywords := like.Shared()
 	keywords["port"], keywords["user"], keywords["password"] = p.layout.port(), p.login.user, p.login.password
 	maps.DeleteFunc(keywords, func(_, value string) bool { return value == "" })
-	return conninfo.New(keywords).At(node)
+	return conninfo.New(keywords).ForMajor(p.layout.Major).At(node)
 }
 
 func (p *planner) passFile() string { return filepath.Join(p.layout.User.Home, ".pgpass") }

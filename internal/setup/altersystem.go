@@ -1,6 +1,10 @@
 package setup
 
-import "context"
+import (
+	"context"
+
+	"pgsqlms/internal/pg/settings"
+)
 
 // alterSystemSetting, which exists since alterSystemMajor, can forbid the statement by which the agent changes its settings.
 const (
@@ -8,19 +12,26 @@ const (
 	alterSystemMajor   = 17
 )
 
-// checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM.
+// checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM. A node that has joined only gets a warning.
 func (p *planner) checkAlterSystem(ctx context.Context) error {
 	if p.layout.Major < alterSystemMajor {
 		return nil
 	}
 	s, err := p.db.Settings(ctx, alterSystemSetting)
 	if s[alterSystemSetting] == "off" {
-		p.refuseAlterSystem(p.Node)
+		report := p.refuse
+		if p.resource.Name != "" && p.isAdmitted() {
+			report = p.warn
+		}
+		p.reportAlterSystem(report, p.Node)
 	}
 	return err
 }
 
-func (p *planner) refuseAlterSystem(node string) {
-	p.refuse(checkConfiguration, alterSystemSetting+" is off on "+node, "on: the agent sets synchronous_standby_names and primary_slot_name with ALTER SYSTEM",
-		"remove that setting from the files of "+node+", and reload PostgreSQL")
+func (p *planner) reportAlterSystem(report func(check, found, expected, todo string), node string) {
+	todo := "remove that setting from the files of " + node + ", and reload PostgreSQL"
+	if p.resource.Name != "" {
+		todo = "if it is set for all nodes: pgsqlms config unset allow_alter_system; otherwise " + todo
+	}
+	report(checkConfiguration, alterSystemSetting+" is off on "+node, "on: otherwise "+settings.WithoutAlterSystem, todo)
 }

@@ -5,6 +5,7 @@ package setup
 import (
 	"net"
 	"net/netip"
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -79,4 +80,23 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	require.ErrorContains(t, i.tryLogins(t.Context()), "the rule for the clients")
 	i.ctl("restart")
 	require.NoError(t, i.tryLogins(t.Context()))
+
+	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+pg.ReplicationRole+":a\n"))
+	require.Error(t, i.tryLogins(t.Context()), "the standbys need a password for the virtual IP")
+	i.Node, i.cib.NodeNames = "127.0.0.1", []string{"127.0.0.1", "n2"}
+	require.NoError(t, i.tryLogins(t.Context()), "no node needs a password for itself")
+}
+
+func TestRealAMemberWithoutAlterSystemGetsAWarning(t *testing.T) {
+	i := newInstance(t)
+	i.layout.BinDir, i.layout.Major = i.Root, alterSystemMajor
+	require.NoError(t, os.WriteFile(i.layout.Program("postgres"), []byte("#!/bin/sh\necho off\n"), 0o755))
+	i.db = pg.New(i.layout.Config)
+	for _, resource := range []string{"", i.Resource} {
+		i.Checks, i.resource.Name = nil, resource
+		require.NoError(t, i.checkAlterSystem(t.Context()))
+		require.Len(t, i.Checks, 1)
+		assert.Equal(t, resource == "", i.Refused())
+	}
+	assert.Contains(t, i.Checks[0].ToDo, "config unset")
 }

@@ -42,7 +42,11 @@ func (p *planner) tryLogins(ctx context.Context) error {
 		return err
 	}
 	from := p.network.sourcesFor(ctx, host)
-	err = p.logIn(ctx, own.At(host), conninfo.Database)
+	standby, client := own.At(host), p.withStoredPassword(own).At(host)
+	if host == p.Node {
+		standby = client
+	}
+	err = p.logIn(ctx, standby, conninfo.Database)
 	switch {
 	case pg.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
@@ -51,10 +55,19 @@ func (p *planner) tryLogins(ctx context.Context) error {
 	case !p.network.admits(rules, from, clientDatabase, role):
 		return nil
 	}
-	if err := p.logIn(ctx, own.At(host), clientDatabase); pg.IsAuth(err) { // other errors concern the database
+	if err := p.logIn(ctx, client, clientDatabase); pg.IsAuth(err) { // other errors concern the database
 		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.layout.HBAFile)
 	}
 	return nil
+}
+
+// withStoredPassword adds the role's password to a primary_conninfo that leaves it to .pgpass. That file needs no line for this
+// node itself, nor for clientDatabase.
+func (p *planner) withStoredPassword(own pg.Conninfo) pg.Conninfo {
+	if own.Value("user") != p.login.user || own.Value("password") != "" || own.Value("passfile") != "" {
+		return own
+	}
+	return own.WithPassword(p.login.password)
 }
 
 func (p *planner) logIn(ctx context.Context, at pg.Conninfo, database string) error {

@@ -67,7 +67,7 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 	if err != nil {
 		todo := "correct that on " + s.node
 		if p.usesOwnRole() {
-			todo += "; if the file exists there, run pgsqlms init there, which updates the function that sends the files"
+			todo += "; if the file exists there, install this version of pgsqlms there and run pgsqlms init, which updates the function that sends the files"
 		}
 		p.refuse(checkConfiguration, "in what "+s.node+" has sent, "+console.FirstLine(err), "every file that its configuration names", todo)
 		return nil
@@ -92,7 +92,7 @@ func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 	}
 	all := s.config.running.Settings
 	if allowed, inFile := all[alterSystemSetting], loaded.Settings[alterSystemSetting].Value; allowed.Is("off") || inFile != "" && !allowed.Is(inFile) {
-		p.refuseAlterSystem(s.node)
+		p.reportAlterSystem(p.refuse, s.node)
 	}
 	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
 		p.warn(checkConfiguration, s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),

@@ -101,6 +101,19 @@ func (e conninfoError) Error() string {
 // New returns a Conninfo with these keywords and values.
 func New(values libpq.Values) Conninfo { return Conninfo{values: values} }
 
+// ForMajor returns the same settings for servers of that major version.
+func (c Conninfo) ForMajor(major int) Conninfo {
+	c.major = major
+	return c
+}
+
+// WithPassword returns the same settings with another password. c must not be empty.
+func (c Conninfo) WithPassword(password string) Conninfo {
+	c.values = maps.Clone(c.values)
+	c.values["password"] = password
+	return c
+}
+
 // Value returns the value of a keyword, which may be a secret.
 func (c Conninfo) Value(keyword string) string { return c.values[keyword] }
 

@@ -34,6 +34,9 @@ var lockOut = []string{"db_user_namespace", "pre_auth_delay", "post_auth_delay"}
 // directives look like settings in a configuration file, and are none.
 var directives = []string{"include", "include_if_exists", "include_dir"}
 
+// WithoutAlterSystem is the result of allow_alter_system=off.
+const WithoutAlterSystem = "the agent cannot change synchronous_standby_names or a standby's slot"
+
 // Refusal says why a setting cannot be set for all nodes. It never quotes the value.
 type Refusal struct{ Found, Expected, ToDo string }
 
@@ -69,7 +72,7 @@ func refuseValue(name, value, byHand string) *Refusal {
 	case name == "max_wal_senders" && !AtLeast(value, 1):
 		return &Refusal{"max_wal_senders is not a number above 0: " + alone, "at least the number of nodes", "set a higher number"}
 	case name == "allow_alter_system" && plainBool(strings.ToLower(value)) != "on":
-		return &Refusal{"without allow_alter_system, the agent cannot change synchronous_standby_names or a standby's slot", "on", "leave it on"}
+		return &Refusal{"without allow_alter_system, " + WithoutAlterSystem, "on", "leave it on"}
 	case holdsSecret(name, value):
 		return &Refusal{name + " seems to hold a secret, which would be in the CIB and in Pacemaker's log", "a value without a secret",
 			"keep the secret in a file that only PostgreSQL's user can read; or " + byHand}
