@@ -15,6 +15,9 @@ var secretWords = []string{"password", "passwd", "passphrase", "secret", "token"
 // placeWords end the name of a setting, an option or a variable that says where a secret is kept.
 var placeWords = []string{"file", "path", "dir", "directory"}
 
+// loginWords end the name of something that may be a secret, and is taken for one if its value has one of secretWords.
+var loginWords = []string{"pw", "pwd", "auth", "credential", "credentials"}
+
 // holdsSecret guesses whether a setting's value has a secret in it. Of PostgreSQL's own settings, only a command or a connection
 // string can use one. The others hold names, paths and numbers.
 func holdsSecret(name, value string) bool {
@@ -25,22 +28,51 @@ func holdsSecret(name, value string) bool {
 	case value == "", endsWithAny(name, placeWords):
 		return false
 	case ofExtension:
-		return mentionsSecret(own + "=" + value)
+		return mentionsSecret(withoutName(own + "=" + strings.ReplaceAll(value, ", ", ",")))
 	}
-	return strings.HasSuffix(name, "_command") && mentionsSecret(value)
+	words := strings.Fields(value)
+	for n := range words {
+		words[n] = withoutName(words[n])
+	}
+	return strings.HasSuffix(name, "_command") && mentionsSecret(strings.Join(words, " "))
+}
+
+// withoutName replaces the value of an assignment such as --stanza=tokens. If a value is only a name or a list of names, the left
+// side tells whether it is a secret.
+func withoutName(assignment string) string {
+	left, value, _ := strings.Cut(strings.ToLower(strings.TrimSuffix(assignment, ";")), "=")
+	if last := len(value) - 1; last > 0 && value[0] == value[last] && strings.ContainsAny(value[:1], `'"`) {
+		value = value[1:last]
+	}
+	if !hasSecretWord(value) || endsWithAny(left, loginWords) || strings.Trim(left+value, "abcdefghijklmnopqrstuvwxyz0123456789_-.,") != "" {
+		return assignment
+	}
+	return left + "=name"
 }
 
 // mentionsSecret reports whether a text has one of secretWords in a place that is not known to be harmless.
 func mentionsSecret(text string) bool {
-	words := strings.FieldsFunc(strings.ReplaceAll(strings.ToLower(text), "=", "= "), func(r rune) bool {
+	words := strings.FieldsFunc(strings.NewReplacer("=", "= ", "<(", " /dev/fd/ ").Replace(strings.ToLower(text)), func(r rune) bool {
 		return strings.ContainsRune(" \t'\"`;|&?,()<>", r)
 	})
 	for n, next := range append(words, "")[1:] {
-		if hasSecretWord(words[n]) && !isHarmless(words[n], next) {
+		if hasSecretWord(words[n]) && (!isHarmless(words[n], next) || readsPipe(words[n], words[n+1:])) {
 			return true
 		}
 	}
 	return false
+}
+
+// readsPipe reports whether an option, with the words after it, takes its secret from a file descriptor. The command itself may
+// write it there.
+func readsPipe(option string, after []string) bool {
+	name, source := strings.TrimSuffix(option, "="), strings.Join(after, " ")+" "
+	if path.Base(name) == "sshpass" {
+		source = strings.TrimLeft(strings.TrimPrefix(source, "-f"), " ")
+	} else if isPath(name) {
+		return false
+	}
+	return strings.HasSuffix(name, "fd") || beginsWithAny(source, []string{"- ", "/dev/stdin", "/dev/fd/", "/proc/self/fd/"})
 }
 
 // isHarmless reports whether a word that mentions a secret neither is one nor precedes one. The word keeps its equals sign.

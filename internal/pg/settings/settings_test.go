@@ -49,6 +49,10 @@ func TestRules(t *testing.T) {
 		"archive_command=curl -H 'X-Token: hunter2'", "archive_command=curl https://a/b?token=hunter2", "archive_command=curl https://a/token/hunter2",
 		"archive_command=put --key=/hunter2+a", "archive_command=echo hunter2 | gpg --passphrase-fd 0", "archive_command=RSYNC_PASSWORD=hunter2 rsync",
 		"a.password=1234", "a.secret_id=hunter2", "a.options=token=hunter2", "application_name=password=hunter2",
+		"archive_command=echo hunter2 | gpg --passphrase-fd=0", "archive_command=echo hunter2 | rsync --password-file=-",
+		"archive_command=echo hunter2 | gpg --passphrase-file /dev/stdin", "archive_command=rsync --password-file=<(echo hunter2)",
+		"archive_command=echo hunter2 | sshpass -f /dev/stdin scp", "archive_command=rsync --rsh='sshpass -p hunter2 ssh'",
+		"a.header=Token hunter2", "a.auth=secret_hunter2", "archive_command=put --password=secret_hunter2",
 	} {
 		name, value, _ := strings.Cut(word, "=")
 		require.NotNil(t, Refuse(name, value), word)
@@ -65,6 +69,8 @@ func TestRules(t *testing.T) {
 		"archive_command=rsync --password-file=/etc/rsync.secret %p n2::tokens/%f", "archive_command=gpg --passphrase-file ~/passphrase -c %p",
 		"archive_command=sshpass -f /run/secrets/ssh scp -o PasswordAuthentication=yes", "restore_command=RESTIC_PASSWORD_FILE=/a get --no-password",
 		"archive_command=put --key=/etc/a.key s3://tokens/%f", "passwordcheck.min_password_length=12", "credcheck.password_ignore_case=on", "archive_command=''",
+		"cron.database_name=tokens", "pgaudit.role=token_auditor", "a.databases=shop, tokens", "archive_command=pgbackrest --stanza=tokens archive-push %p",
+		"archive_command=pgbackrest --stanza='token-db' archive-push %p",
 	} {
 		name, value, _ := strings.Cut(word, "=")
 		assert.Nil(t, Refuse(name, value), word)
