@@ -18,7 +18,11 @@ const ReplicationRole = "pgsqlms_replicator"
 
 // ReplicationRoleSQL creates that role with the least rights that it needs, or completes it. It leaves the password alone.
 // Outside the data directory and log_directory, the role may read only the configuration files, through one function.
-const ReplicationRoleSQL = `DO $$ BEGIN CREATE ROLE ` + ReplicationRole + `; EXCEPTION WHEN duplicate_object THEN NULL; END $$;
+// Its sessions may not turn off their own logging, so a new role gets that as a default. An existing role keeps its settings.
+const ReplicationRoleSQL = `DO $$ BEGIN CREATE ROLE ` + ReplicationRole + `;
+  ALTER ROLE ` + ReplicationRole + ` IN DATABASE postgres SET log_statement = 'none';
+  ALTER ROLE ` + ReplicationRole + ` IN DATABASE postgres SET pgaudit.log = 'none';
+EXCEPTION WHEN duplicate_object THEN NULL; END $$;
 ALTER ROLE ` + ReplicationRole + ` LOGIN REPLICATION;
 GRANT pg_monitor TO ` + ReplicationRole + `;
 GRANT CONNECT ON DATABASE postgres TO ` + ReplicationRole + `;

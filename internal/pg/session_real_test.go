@@ -45,7 +45,7 @@ func TestRealAllSessionsHaveTheSameSettings(t *testing.T) {
 			c, err := s.ConnectRemote(t.Context(), s.loginAs(role, expected))
 			require.NoError(t, err)
 			assert.Equal(t, want, must(ask(t.Context(), c, query)), "%s, who expects version %d", role, expected)
-			assert.Equal(t, role == "postgres", must(ask(t.Context(), c, "SHOW pgaudit.log")) == "none", role)
+			assert.Equal(t, "none", must(ask(t.Context(), c, "SHOW pgaudit.log")), role)
 			c.Close()
 		}
 		c, err := s.replication(t.Context(), s.loginAs(role, here.Major))

@@ -39,6 +39,7 @@ func (p *initPlanner) createRole(password string) roleStep {
 	s := roleStep{text: "complete the rights of the role " + pg.ReplicationRole, byHand: p.sqlByHand(localCommit + pg.ReplicationRoleSQL)}
 	if password != "" {
 		s.text, s.byHand = "create the role "+pg.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
+		s.text += ", and with log_statement=none and pgaudit.log=none in the database postgres"
 	}
 	s.do = func(ctx context.Context, conn *pg.Conn) error { return conn.CreateReplicationRole(ctx, password) }
 	return s

@@ -1,0 +1,35 @@
+//go:build realpg
+
+package setup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
+)
+
+func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
+	i := newInstance(t)
+	i.login.user, i.layout.Major = pg.ReplicationRole, here.Major
+	i.overwrite(texts{i.layout.HBAFile: "local all all trust\n"})
+	i.append(texts{configName: "log_statement = all\npgaudit.log = 'read'"})
+	i.ctl("start")
+	for _, want := range [][]string{{"none", "none"}, {"all", "read"}} {
+		i.createRole()
+		conn, err := i.db.ConnectRemote(t.Context(), i.loginAt(i.Root, pg.Conninfo{}))
+		require.NoError(t, err)
+		rows, err := conn.Rows(t.Context(), "SELECT current_setting('log_statement'), current_setting('pgaudit.log')", 2)
+		require.NoError(t, err)
+		assert.Equal(t, want, rows[0])
+		snapshot, err := settings.Read(t.Context(), conn)
+		require.NoError(t, err)
+		assert.Equal(t, "all", snapshot.Describe("log_statement"), "the server's value")
+		conn.Close()
+		i.sql("postgres", "ALTER ROLE "+pg.ReplicationRole+" IN DATABASE postgres RESET ALL")
+	}
+	assert.NotContains(t, contentOf(t, i.Root+"/log"), "SET idle_session_timeout", "the startup message has it")
+}
