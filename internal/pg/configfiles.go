@@ -64,7 +64,7 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
 // ConfigurationFiles returns the files from which the server reads its settings and access rules, by path. They may hold passwords.
 // It needs ReplicationRole or a superuser; see IsNoPrivilege.
 func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error) {
-	r, err := c.single(ctx, "SELECT "+filesFunctionBodySQL+", pg_catalog.set_config('jit', 'off', false)", 1) // compiling would take seconds
+	r, err := c.single(ctx, "SELECT "+filesFunctionBodySQL, 1)
 	if err != nil {
 		return nil, err
 	}

@@ -81,14 +81,19 @@ func takesPassword(r conftext.Rule) bool {
 	return slices.Contains([]string{scram, "md5", "trust"}, r.Method) && len(r.Options) == 0
 }
 
+// rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host name are not.
+func (n network) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
+	if r.Address == "samenet" {
+		return n.own, true
+	}
+	own, known := r.Network()
+	return []netip.Prefix{own}, known
+}
+
 // covers reports whether a rule's address may match some of a network, and whether it matches all of it.
 func (n network) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
-	own, known := r.Network()
-	ranges := []netip.Prefix{own}
-	switch {
-	case r.Address == "samenet":
-		ranges = n.own
-	case !known:
+	ranges, known := n.rangesOf(r)
+	if !known {
 		return true, r.Address == "all"
 	}
 	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return isWithin(clients, one) })

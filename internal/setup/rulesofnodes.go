@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -72,11 +73,8 @@ func (p *planner) isNewTo(on hbaOccasion, node string) bool {
 // matches reports whether a rule's address covers another node. A suffix of host names is taken to do so.
 func (n network) matches(r conftext.Rule, node string) bool {
 	name := strings.ToLower(strings.Trim(r.Address, `"`))
-	if network, is := r.Network(); is {
-		return slices.ContainsFunc(n.of[node], network.Contains)
-	}
-	if name == "samenet" {
-		return slices.ContainsFunc(n.of[node], n.isNear)
+	if ranges, known := n.rangesOf(r); known {
+		return slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return slices.ContainsFunc(n.of[node], one.Contains) })
 	}
 	return name == "all" || strings.HasPrefix(name, ".") || strings.HasPrefix(name+".", strings.ToLower(node)+".")
 }
