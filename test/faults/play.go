@@ -267,7 +267,8 @@ func (p *Play) served(ctx context.Context) error {
 	if err := p.awaitConfirmer(ctx); err != nil {
 		return err
 	}
-	bound := cmp.Or(p.Allow.Back, max(p.Allow.Serve, 10*time.Second)) + abandoned(p.fencings()) + 30*time.Second
+	// Longer than I6 allows, so that a late cluster is told from one that needs a person, and its rows are counted.
+	bound := cmp.Or(p.Allow.Back, max(p.Allow.Serve, 10*time.Second)) + abandonedFencing + 30*time.Second
 	if _, err := p.awaitAck(ctx, p.injected, bound); err != nil {
 		if ctx.Err() != nil {
 			return ctx.Err()
