@@ -52,6 +52,8 @@ var (
 
 // links are tried in this order, and form no cycle.
 var links = []link{
+	{[]Code{NoPrimary, ElectionWaits}, []Code{"fencing-trouble"}, holdsUpPacemaker, brief},
+	{[]Code{"stopped", NoFenceDevice, "fence-device-down"}, []Code{"fencing-trouble"}, holdsUpPacemaker, hidden},
 	{[]Code{NoPrimary}, nil, blocksFailover, brief},
 	{[]Code{NoPrimary}, slices.Concat(nodeAway, instanceDown), noInstanceRuns, brief},
 	{append([]Code{"nobody-to-stream-from", "primary-alone", "promotion-unfinished"}, lowScore...), []Code{ElectionWaits, NoneWithinLimit}, nil, hidden},
@@ -104,6 +106,12 @@ func onlyFullNodeFailed(d *Diagnosis, _, cause Case) bool {
 
 func mayLackLogin(d *Diagnosis, result, cause Case) bool {
 	return cause.About == "" && (result.Code != agentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
+}
+
+// holdsUpPacemaker reports whether a fencing is pending although its node is back: the node that carried it out has not answered.
+func holdsUpPacemaker(d *Diagnosis, result, cause Case) bool {
+	node, _ := d.State.Node(cause.About)
+	return node.Online && !node.Unclean && withoutFailure(d, result, cause) && hasFenceDevices(d, result, cause)
 }
 
 func saidByEarlierNode(_ *Diagnosis, result, cause Case) bool {

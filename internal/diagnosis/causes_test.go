@@ -51,6 +51,11 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.member("n1", func(n *crm.Node) { n.Standby = true })
 			f.tells(("waits for n1; " + long)[:crm.MaxStatus])
 		}, "word ...", "pcs node unstandby n1"},
+		"a fencing whose result was lost": {func(f *cluster) {
+			f.stopped()
+			f.demoted()
+			f.State.Fencings = []crm.Fencing{{Target: "n3", Action: "reboot", Status: "pending"}}
+		}, "its fencing (reboot) is pending", "pcs stonith history show n3"},
 		"a lost slot": {func(f *cluster) {
 			f.idle()
 			f.reports(nodereport.Status{Text: "does not stream: " + long, Code: nodereport.WALRemoved, Message: long})

@@ -17,7 +17,7 @@ func (f *cluster) checked(code Code) []Case {
 func TestInstanceInAnotherUnit(t *testing.T) {
 	for unit, want := range map[string]string{
 		"": "", "pacemaker.service": "", "pacemaker_remote.service": "",
-		"postgresql@15-main.service": "upgrade.*pcs node standby n2", "postgresql-15.service": "upgrade.*crm_standby -N n2 -v on",
+		"postgresql@15-main.service": "upgrade.*pcs node standby n2", "postgresql-15.service": "upgrade.*pcs node standby n2",
 		"session-4.scope": "logout.*pgsqlms restart n2", "user@26.service": "logout.*pgsqlms restart n2",
 	} {
 		f := healthy(t)
