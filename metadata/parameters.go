@@ -134,6 +134,8 @@ var parameters = []Parameter{
 				"A standby is promoted at once if it is proved to hold every acknowledged commit."},
 			{AfterCrashFailover, "with asynchronous replication",
 				"A standby is promoted at once. Commits that no standby has received are lost."},
+			{AfterCrashFailover, "if only a backend has crashed, and the postmaster runs on",
+				"As with auto, a standby is promoted only with more than 500 MB to replay."},
 		},
 	},
 	{

@@ -50,7 +50,7 @@ const (
 
 // exitMeanings describe the exit codes in --help and the manual page.
 var exitMeanings = []metadata.CommandExit{
-	{Code: int(ExitWell), Meaning: "all is well, or it is done"},
+	{Code: int(ExitWell), Meaning: "no problem was found, though there may be notices or warnings; or it is done"},
 	{Code: int(ExitWrong), Meaning: "something is wrong, and the output says what"},
 	{Code: int(ExitUsage), Meaning: "the command line is not understood, and nothing was done"},
 	{Code: int(ExitUnknown), Meaning: "the command could not find out, or could not act, and the output or standard error says why"},
