@@ -70,6 +70,8 @@ func (d *Diagnosis) stopped(v *Node) []Case {
 		return nil
 	case failed:
 		return d.failedToRun(failure)
+	case v.member.Shutdown:
+		return report(notRunning+": the node is shutting down", "", "wait for its reboot; if it stays away: "+startNodes(v.Name))
 	case !d.Live():
 		return report(notRunning, "", pacemakerToDo(d.StateErr))
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -56,6 +57,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.demoted()
 			f.State.Fencings = []crm.Fencing{{Target: "n3", Action: "reboot", Status: "pending"}}
 		}, "its fencing (reboot) is pending", "pcs stonith history show n3"},
+		"a reboot": {func(f *cluster) { f.stopped(); f.member("n3", func(n *crm.Node) { n.Shutdown = true }) }, "shutting down", "wait"},
 		"a lost slot": {func(f *cluster) {
 			f.idle()
 			f.reports(nodereport.Status{Text: "does not stream: " + long, Code: nodereport.WALRemoved, Message: long})
@@ -72,7 +74,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 		"a new password": {func(f *cluster) {
 			f.refused("n1", "n2", pg.LoginPassword)
 			f.refused("n3", "n1", pg.LoginPassword)
-		}, "n1, n3 could not log in", "--password-file"},
+		}, "n1, n3 would be unable to log in", "--password-file"},
 	} {
 		f := healthy(t)
 		c.change(f)
@@ -120,5 +122,15 @@ func TestLinksNameConditionsAndFormNoCycle(t *testing.T) {
 	}
 	for result := range causes {
 		follow(result)
+	}
+}
+
+func TestCommitsThatWaitRightAfterAPromotionNeedNoRemedy(t *testing.T) {
+	f := healthy(t)
+	f.Others["n1"] = leads()
+	_, at := f.LastPromotion()
+	for after, todo := range map[time.Duration]string{time.Second: "wait some seconds", time.Minute: "bring standbys back"} {
+		f.Taken = at.Add(after)
+		assert.Contains(t, Of(f.Survey).hangingCommits()[0].ToDo, todo)
 	}
 }

@@ -262,6 +262,9 @@ func (d *Diagnosis) hangingCommits() []Case {
 	case metadata.SyncPrefer:
 		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
 	}
+	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
+		todo = "wait some seconds: the standbys connect to the new primary"
+	}
 	return report(text, "", todo)
 }
 

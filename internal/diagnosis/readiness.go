@@ -77,7 +77,7 @@ func (d *Diagnosis) refusedLogins() (found []Case) {
 		if r.at == "" {
 			where = "as a standby after a switchover, a failover or a restart"
 		}
-		one := report(strings.Join(r.from, ", ")+" could not log in "+where+": "+r.Message, "a login at each node that may be the primary", d.loginToDo(r))[0]
+		one := report(strings.Join(r.from, ", ")+" would be unable to log in "+where+": "+r.Message, "a login at each node that may be the primary", d.loginToDo(r))[0]
 		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
 			one.Blocks = BlocksSwitchover
 		}

@@ -19,7 +19,7 @@ func (j *checker) repairNeeds() {
 	setting := metadata.Repair + "=" + n.Allowed
 	j.repairLayout(setting)
 	if n.Err != nil {
-		j.warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err), "an answer: "+setting+" needs pg_rewind, which asks by SQL", "pgsqlms check; pg_hba.conf on the primary")
+		j.warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err), "an answer: "+setting+" needs pg_rewind, which asks by SQL", "correct the password here, or pg_hba.conf on the primary")
 		return
 	}
 	j.add("repair-role", check, j.Node, n.Source.Allowed, LevelWarning, "the role in primary_conninfo "+map[bool]string{true: "may", false: "may not"}[n.Source.Allowed]+" run pg_rewind",

@@ -74,6 +74,13 @@ func TestExplainIncludesTheWaitForTheWatchdog(t *testing.T) {
 	assert.Contains(t, explainAll(f, "", 1).text(console.Style{Columns: 100}), "fencing (the wait for the watchdog) 20.0 s")
 }
 
+func TestAFencingOfUnknownAgeHasNoDuration(t *testing.T) {
+	f := capturedWithJournal(t, "lost", "n2", "")
+	f.Taken = f.Taken.Add(time.Hour)
+	f.State.Fencings = []crm.Fencing{{Target: "n3", Action: "reboot", Status: "pending"}}
+	assert.Contains(t, explainAll(f, "", 1).text(console.Style{Columns: 100}), "Without a primary\n  since when is not known")
+}
+
 func TestHistoryNamesWhatAPersonDid(t *testing.T) {
 	f := survey.Past{Survey: captured(t, "healthy", "n1")}
 	r, err := election.ParseRecord("serial=9 timeline=7 node=n1 from=5@0/50,4@0/40,3@0/30,2@0/20,1@0/10 sync=n1:0")

@@ -140,7 +140,7 @@ func (p *configPlanner) checkValues() {
 	for _, name := range p.o.names() {
 		if why, found := refused[name]; found {
 			p.fail("value", p.Node, "PostgreSQL would not start with this change of "+name+": "+why, "a value that it accepts",
-				"correct the value; install a library on all nodes first")
+				"correct the value; if it names a library or a directory, provide that on all nodes first")
 			continue
 		}
 		if _, set := p.o.set[name]; !set {

@@ -34,7 +34,7 @@ func (s trialServer) checkLogFiles(values List) error {
 	}
 	for _, name := range names {
 		if err := s.mayLogTo(dir, name); err != nil {
-			return rejected([]string{fmt.Sprintf("%s cannot open the log file (%v): log_filename %q is relative to log_directory %q",
+			return rejected([]string{fmt.Sprintf("%s cannot open the log file (%v): log_filename %q is appended to log_directory %q, so it should be a name without a directory",
 				s.User.Name, cmp.Or(errors.Unwrap(err), err), name, dir)})
 		}
 	}
