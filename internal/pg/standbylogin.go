@@ -33,7 +33,7 @@ const (
 func (c LoginCause) OfAllNodes() bool { return c == LoginPassword || c == LoginRole }
 
 // noLoginTestSQL leaves the connections of TryStandbyLogin out of pg_stat_replication.
-const noLoginTestSQL = `(state = 'startup' AND application_name IN ('` + conninfo.ApplicationName + `', '')) IS NOT TRUE`
+const noLoginTestSQL = `(state = 'startup' AND application_name = '` + conninfo.ApplicationName + `') IS NOT TRUE`
 
 // TryStandbyLogin logs in at a node as this instance's WAL receiver would if that node were the primary.
 //
