@@ -150,7 +150,7 @@ func (c changeView) durationText(width int) string {
 	if len(c.Steps) == 0 {
 		return "  " + console.Time(*c.Begun) + "\n"
 	}
-	if c.Ended == nil && len(c.Spent) == 0 { // Pacemaker does not say when a pending fencing was requested
+	if c.beginUnknown {
 		return "  since when is not known on this node yet\n"
 	}
 	var on []string

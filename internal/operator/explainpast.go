@@ -67,6 +67,7 @@ func (e *explainer) change(c past.Change) changeView {
 	for _, spent := range c.Spent {
 		v.Spent = append(v.Spent, spentView{spent.On, spent.Took.Seconds()})
 	}
+	v.beginUnknown = c.Steps[0].Open && c.Steps[0].StartUnknown
 	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s past.Step) bool { return s.Watchdog > 0 })
 	v.Steps = e.stepViews(c.Steps)
 	v.Scores, v.Why = c.Scores, reasonsForTarget(c)

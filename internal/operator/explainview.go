@@ -61,8 +61,9 @@ type changeView struct {
 	Why     []string       `json:"why_there"`
 	Unknown []remark       `json:"unknown"` // what this node cannot tell, and where it can be told
 
-	byWatchdog bool   // the fencing was the wait for it
-	reason     string // Reason for people
+	beginUnknown bool   // only a pending fencing is known, which Pacemaker shows without a time
+	byWatchdog   bool   // the fencing was the wait for it
+	reason       string // Reason for people
 }
 
 // spentView is the time that one part of a change took.
