@@ -1,17 +1,11 @@
 package pg
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strconv"
-	"syscall"
 	"time"
 
-	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
 
@@ -165,55 +159,4 @@ func (i *Instance) TryReplication(ctx context.Context, conninfo Conninfo) (strin
 	defer c.Close()
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 1)
 	return r.text(0), err
-}
-
-// Space is the size and free space of a file system.
-type Space struct {
-	Path  string `json:"path"`
-	Free  uint64 `json:"free"` // bytes that users other than root can use
-	Total uint64 `json:"total"`
-
-	FreeFiles uint64 `json:"freeFiles"` // inodes
-	Files     uint64 `json:"files"`     // 0 if the file system allocates them on demand
-
-	Device uint64 `json:"-"`
-}
-
-// Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
-// an error it returns what it could determine.
-func (i *Instance) Space() (found []Space, err error) {
-	err = i.asUser(func() error {
-		seen := map[uint64]bool{}
-		look := func(path string, again bool) error {
-			var s syscall.Statfs_t
-			var dir syscall.Stat_t
-			if err := cmp.Or(syscall.Statfs(path, &s), syscall.Stat(path, &dir)); err != nil {
-				return fmt.Errorf("%s: %w", path, err)
-			}
-			if again || !seen[dir.Dev] {
-				block := uint64(max(s.Bsize, 0))
-				found = append(found, Space{
-					Path: safefile.Resolve(path), Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree, Files: s.Files, Device: dir.Dev,
-				})
-			}
-			seen[dir.Dev] = true
-			return nil
-		}
-		for _, name := range []string{"", "pg_wal"} {
-			if err := look(filepath.Join(i.cfg.DataDir, name), true); err != nil {
-				return err
-			}
-		}
-		links := filepath.Join(i.cfg.DataDir, "pg_tblspc")
-		entries, err := os.ReadDir(links)
-		if err != nil {
-			return err
-		}
-		var errs []error
-		for _, e := range entries {
-			errs = append(errs, look(filepath.Join(links, e.Name()), false))
-		}
-		return errors.Join(errs...)
-	})
-	return found, err
 }

@@ -1,5 +1,67 @@
 package pg
 
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"pgsqlms/internal/pg/safefile"
+)
+
+// Space is the size and free space of a file system.
+type Space struct {
+	Path  string `json:"path"`
+	Free  uint64 `json:"free"` // bytes that users other than root can use
+	Total uint64 `json:"total"`
+
+	FreeFiles uint64 `json:"freeFiles"` // inodes
+	Files     uint64 `json:"files"`     // 0 if the file system allocates them on demand
+
+	Device uint64 `json:"-"`
+}
+
+// Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
+// an error it returns what it could determine.
+func (i *Instance) Space() (found []Space, err error) {
+	err = i.asUser(func() error {
+		seen := map[uint64]bool{}
+		look := func(path string, again bool) error {
+			var s syscall.Statfs_t
+			var dir syscall.Stat_t
+			if err := cmp.Or(syscall.Statfs(path, &s), syscall.Stat(path, &dir)); err != nil {
+				return fmt.Errorf("%s: %w", path, err)
+			}
+			if again || !seen[dir.Dev] {
+				block := uint64(max(s.Bsize, 0))
+				found = append(found, Space{
+					Path: safefile.Resolve(path), Free: s.Bavail * block, Total: s.Blocks * block, FreeFiles: s.Ffree, Files: s.Files, Device: dir.Dev,
+				})
+			}
+			seen[dir.Dev] = true
+			return nil
+		}
+		for _, name := range []string{"", "pg_wal"} {
+			if err := look(filepath.Join(i.cfg.DataDir, name), true); err != nil {
+				return err
+			}
+		}
+		links := filepath.Join(i.cfg.DataDir, "pg_tblspc")
+		entries, err := os.ReadDir(links)
+		if err != nil {
+			return err
+		}
+		var errs []error
+		for _, e := range entries {
+			errs = append(errs, look(filepath.Join(links, e.Name()), false))
+		}
+		return errors.Join(errs...)
+	})
+	return found, err
+}
+
 // The free space or inodes of a file system, in percent, below which it is low and nearly full.
 const (
 	LowPercent        = 15
