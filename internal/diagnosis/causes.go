@@ -133,20 +133,19 @@ func explainsAllFailures(d *Diagnosis, _, _ Case) bool {
 func (d *Diagnosis) Causes() (causes []Cause) {
 	all := d.Select(func(one Case) bool { return one.Shown&InStatus != 0 })
 	results := make([]Cause, len(all))
+	var roots []int
 	for n, one := range all {
-		root, shown := d.rootOf(all, n)
-		if root != n {
+		if root, shown := d.rootOf(all, n); root == n {
+			results[n].Case, roots = one, append(roots, n)
+		} else {
 			results[root].add(one, shown)
 		}
 	}
-	for n, one := range all {
-		if root, _ := d.rootOf(all, n); root == n {
-			if slices.ContainsFunc(results[n].Covered, func(result Case) bool { return result.Level == LevelError }) {
-				one.Level = LevelError
-			}
-			results[n].Case = one
-			causes = append(causes, results[n])
+	for _, n := range roots {
+		if slices.ContainsFunc(results[n].Covered, func(result Case) bool { return result.Level == LevelError }) {
+			results[n].Level = LevelError
 		}
+		causes = append(causes, results[n])
 	}
 	slices.SortStableFunc(causes, func(a, b Cause) int { return a.rank() - b.rank() })
 	return causes

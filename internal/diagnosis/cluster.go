@@ -149,7 +149,7 @@ func fencingToDo(f crm.Fencing) string {
 	if f.Status == "failed" {
 		return "repair the fence device; once the node is fenced or back: pcs stonith history cleanup " + shell.Word(f.Target)
 	}
-	return "pcs stonith history show " + shell.Word(f.Target)
+	return fencingHistory(f.Target)
 }
 
 // primaryConditions concern which node is the primary, and what keeps all nodes from being promoted.

@@ -85,9 +85,9 @@ func (d *Diagnosis) lostNode(node string) []Case {
 		return report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
 	}
 	text := "the node is lost and not fenced yet: it may still write, so no other node is promoted"
-	todo := "wait for the fencing: pcs stonith history show " + shell.Word(node)
+	todo := "wait for the fencing: " + fencingHistory(node)
 	if wait, always := d.CIB.WatchdogWaitFor(node); always {
-		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) + "; pcs stonith history show " + shell.Word(node)
+		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) + "; " + fencingHistory(node)
 	}
 	last := crm.Fencing{}
 	for _, f := range d.State.Fencings {

@@ -44,6 +44,8 @@ func unstandby(nodes ...string) string { return "pcs node unstandby " + shell.Li
 
 func startNodes(nodes ...string) string { return "pcs cluster start " + shell.Line(nodes...) }
 
+func fencingHistory(node string) string { return "pcs stonith history show " + shell.Word(node) }
+
 func setProperty(name, value string) string { return "pcs property set " + shell.Word(name+"="+value) }
 
 // Deletion returns the command that deletes a constraint which crm_resource did not create.

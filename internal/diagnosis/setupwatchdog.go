@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/shell"
 )
 
 const watchdogCheck = "watchdog"
@@ -66,5 +65,5 @@ func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
 	j.add("watchdog-wait-short", watchdogCheck, j.Node, wait >= least, LevelError,
 		fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(), sbd.Timeout.Seconds()),
 		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, feedingMargin.Seconds()),
-		shell.Line("pcs", "property", "set", fmt.Sprintf("%s=%g", property, max(least, 2*sbd.Timeout).Seconds())))
+		setProperty(property, fmt.Sprintf("%g", max(least, 2*sbd.Timeout).Seconds())))
 }

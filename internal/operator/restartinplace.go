@@ -92,8 +92,7 @@ func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node
 		if err != nil {
 			return pg.Report{}, err
 		}
-		a := found.Ask(ctx, conninfo.At(node))
-		return a.Report, a.Err
+		return remoteProbe(found, conninfo.At(node))(ctx)
 	}
 	for n := range probes {
 		probes[n] = func(ctx context.Context) (pg.Report, error) {

@@ -13,6 +13,14 @@ import (
 // primaryProbe asks one instance for its report.
 type primaryProbe func(ctx context.Context) (pg.Report, error)
 
+// remoteProbe returns the probe for the instance on another node.
+func remoteProbe(found survey.Survey, at pg.Conninfo) primaryProbe {
+	return func(ctx context.Context) (pg.Report, error) {
+		a := found.Ask(ctx, at)
+		return a.Report, a.Err
+	}
+}
+
 // primaryProbes returns the probes for the old primary and the target; nil for one that cannot be queried over SQL.
 func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
 	if m.found.Instance.Instance == nil { // its parameters are wrong
@@ -24,11 +32,7 @@ func (m *mover) primaryProbes(ctx context.Context) (probes [2]primaryProbe) {
 		case node == m.found.Node:
 			probes[n] = m.found.Instance.Report
 		case err == nil && m.found.Others[node].OK():
-			there := conninfo.At(node)
-			probes[n] = func(ctx context.Context) (pg.Report, error) {
-				a := m.found.Ask(ctx, there)
-				return a.Report, a.Err
-			}
+			probes[n] = remoteProbe(m.found, conninfo.At(node))
 		}
 	}
 	return probes

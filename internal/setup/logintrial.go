@@ -71,9 +71,7 @@ func (p *planner) withStoredPassword(own pg.Conninfo) pg.Conninfo {
 }
 
 func (p *planner) logIn(ctx context.Context, at pg.Conninfo, database string) error {
-	config := p.db.Config()
-	config.Database = database
-	conn, err := pg.New(config).ConnectRemote(ctx, at)
+	conn, err := p.db.InDatabase(database).ConnectRemote(ctx, at)
 	if err == nil {
 		conn.Close()
 	}
