@@ -87,15 +87,13 @@ func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
 	return r.lastSkipped() + wal.Timeline(min(Term(len(r.Next))+t-r.Version().Term(), MaxAncestors))
 }
 
-// SkipToOwnTimeline returns the last number that node has to skip if other nodes may have been promoted without its knowledge.
-// last is the highest one that is known to be in use, and nodes are all of the cluster.
+// SkipToOwnTimeline returns the last number that node skips if it has to skip at least those up to last. nodes are all of the cluster.
 //
-// Every node has its own numbers then, by its place among the sorted names, so two nodes in this situation never begin the same
-// timeline. The number right after last is left to a node that was in no doubt.
+// Every node has its own numbers, by its place among the sorted names. So two nodes that skip any never begin the same timeline, even
+// if neither knows how many the other has skipped.
 func SkipToOwnTimeline(last wal.Timeline, node string, nodes []string) wal.Timeline {
 	nodes = slices.Sorted(slices.Values(union(nodes, []string{node})))
 	place := slices.IndexFunc(nodes, func(n string) bool { return sameName(n, node) })
-	last++
 	for int(last+1)%len(nodes) != place {
 		last++
 	}

@@ -71,7 +71,7 @@ func TestNodesInDoubtBeginDifferentTimelines(t *testing.T) {
 	for last := wal.Timeline(1); last < 10; last++ {
 		begun := map[wal.Timeline]string{last + 1: "a node in no doubt"}
 		for node, nodes := range map[string][]string{"n1": names("n3", "n2", "n1"), "n2": names("n1", "n2", "n3"), "n3": names("n2", "n1")} {
-			own := SkipToOwnTimeline(last, node, nodes) + 1
+			own := SkipToOwnTimeline(last+1, node, nodes) + 1
 			assert.NotContains(t, begun, own, "%s after %d", node, last)
 			assert.True(t, own > last && own <= last+4, "%s begins %d after %d", node, own, last)
 			begun[own] = node

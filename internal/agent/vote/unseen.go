@@ -3,6 +3,7 @@ package vote
 import (
 	"context"
 	"slices"
+	"sync"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -12,43 +13,48 @@ import (
 
 // allowForUnseen returns the term and the timeline numbers to skip for promotions that absent nodes may have gone through, and that
 // the CIB has lost. Those nodes may come back with their timelines and their record. last is the highest timeline that is known to
-// be in use.
-//
-// With the guard the stored votes limit the term, so it is zero, but see sharesOnlyOutsiders. Without, it is from the
-// clock if any node is absent: that node may have stored a record with such a term, even if it was never promoted.
+// be in use. A promotion that skips any number begins one of its own, because no other node can tell how many it skips.
 func (v *Voter) allowForUnseen(
 	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
 ) (election.Term, wal.Timeline) {
 	if r == nil {
 		return 0, v.skipForTakeover(ctx, me.Node, last)
 	}
+	nodes := sync.OnceValue(func() []string { return v.databaseNodes(ctx) })
+	term, missed := v.mayHaveMissed(me, votes, r, nodes)
+	if missed {
+		last++ // for a node that was in no doubt
+	}
+	if last > me.Position.Timeline {
+		last = election.SkipToOwnTimeline(last, me.Node, nodes())
+	}
+	return term, last
+}
+
+// mayHaveMissed reports whether an absent node may have been promoted without this one's knowledge, and returns the term to begin.
+//
+// With the guard the stored votes limit the term, so it is zero, but see sharesOnlyOutsiders. Without, it is from the
+// clock if any node is absent: that node may have stored a record with such a term, even if it was never promoted.
+func (v *Voter) mayHaveMissed(me election.Vote, votes []election.Vote, r *election.Record, nodes func() []string) (election.Term, bool) {
 	voters, elected := append(election.NodesOf(votes), me.Node), v.req.Transition().Kind != election.Switchover
 	informed := v.knowsLastPrimary(r, voters)
 	if v.conf.SyncGuard && r.Synchronous() {
 		rival := elected && election.VotedForAbsent(append([]election.Vote{me}, votes...))
-		term := v.clockTermIf(v.sharesOnlyOutsiders(ctx, me, votes))
-		if informed && !rival {
-			return term, last
-		}
-		if nodes := v.databaseNodes(ctx); rival || r.SettledBy(append(action.Without(nodes, voters...), v.conf.SyncOutsiders...)) {
-			last = election.SkipToOwnTimeline(last, me.Node, nodes)
-		}
-		return term, last
+		return v.clockTermIf(v.sharesOnlyOutsiders(me, votes, nodes)),
+			rival || !informed && r.SettledBy(append(action.Without(nodes(), voters...), v.conf.SyncOutsiders...))
 	}
 	if informed {
-		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), last
+		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), false
 	}
-	if nodes := v.databaseNodes(ctx); len(action.Without(nodes, voters...)) > 0 {
-		return v.records.TermByClock(), election.SkipToOwnTimeline(last, me.Node, nodes)
-	}
-	return v.clockTermIf(!slices.Contains(voters, r.LastToldToPromote())), last
+	absent := len(action.Without(nodes(), voters...)) > 0
+	return v.clockTermIf(absent || !slices.Contains(voters, r.LastToldToPromote())), absent
 }
 
 // sharesOnlyOutsiders reports whether the other of two nodes may have been elected without this one, as this one is now without it. An
 // outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
-func (v *Voter) sharesOnlyOutsiders(ctx context.Context, me election.Vote, votes []election.Vote) bool {
+func (v *Voter) sharesOnlyOutsiders(me election.Vote, votes []election.Vote, nodes func() []string) bool {
 	broken := me.Knowledge != nil && !me.Knowledge.Unbroken
-	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(v.databaseNodes(ctx)) == 2
+	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(nodes()) == 2
 }
 
 func (v *Voter) clockTermIf(needed bool) election.Term {

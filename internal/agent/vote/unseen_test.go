@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
 )
 
 func TestElectionsWithoutACommonVoterBeginDifferentTimelines(t *testing.T) {
@@ -55,6 +56,19 @@ func TestAStoredVoteForAnAbsentNodeLeadsToATimelineOfOnesOwn(t *testing.T) {
 		term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{voter}, &record, 2)
 		assert.Equal(t, skips, last > 2, votedFor)
 		assert.Zero(t, term)
+	}
+}
+
+// b is in no doubt, and skips numbers for its term. Later a, which knows nothing of that, may be elected by its own vote.
+func TestAPromotionThatSkipsANumberBeginsOneOfItsOwn(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:1:b")
+	require.NoError(t, err)
+	for inUse, begins := range map[wal.Timeline]wal.Timeline{2: 3, 3: 5, 4: 5, 5: 7} {
+		a, cluster := agenttest.New(nil)
+		cluster.Configuration.NodeNames = []string{"a", "b"}
+		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
+		_, last := a.Voter.AllowForUnseen(t.Context(), candidate, nil, &record, inUse)
+		assert.Equal(t, begins, last+1, "after %d", inUse)
 	}
 }
 
