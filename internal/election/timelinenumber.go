@@ -89,8 +89,8 @@ func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
 
 // SkipToOwnTimeline returns the last number that node skips if it has to skip at least those up to last. nodes are all of the cluster.
 //
-// Every node has its own numbers, by its place among the sorted names. So two nodes that skip any never begin the same timeline, even
-// if neither knows how many the other has skipped.
+// Every node has its own numbers, by its place among the sorted names. So two nodes with the same list of nodes begin different
+// timelines, even if neither knows how many the other has skipped.
 func SkipToOwnTimeline(last wal.Timeline, node string, nodes []string) wal.Timeline {
 	nodes = slices.Sorted(slices.Values(union(nodes, []string{node})))
 	place := slices.IndexFunc(nodes, func(n string) bool { return sameName(n, node) })

@@ -3,7 +3,6 @@ package vote
 import (
 	"context"
 	"slices"
-	"sync"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -13,20 +12,19 @@ import (
 
 // allowForUnseen returns the term and the timeline numbers to skip for promotions that absent nodes may have gone through, and that
 // the CIB has lost. Those nodes may come back with their timelines and their record. last is the highest timeline that is known to
-// be in use. A promotion that skips any number begins one of its own, because no other node can tell how many it skips.
+// be in use. With a record, a promotion that skips any number begins one of its own, because no other node can tell how many it skips.
 func (v *Voter) allowForUnseen(
 	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
 ) (election.Term, wal.Timeline) {
 	if r == nil {
 		return 0, v.skipForTakeover(ctx, me.Node, last)
 	}
-	nodes := sync.OnceValue(func() []string { return v.databaseNodes(ctx) })
-	term, missed := v.mayHaveMissed(me, votes, r, nodes)
+	term, missed := v.mayHaveMissed(ctx, me, votes, r)
 	if missed {
-		last++ // for a node that was in no doubt
+		last++ // that node may have begun the very next number
 	}
 	if last > me.Position.Timeline {
-		last = election.SkipToOwnTimeline(last, me.Node, nodes())
+		last = election.SkipToOwnTimeline(last, me.Node, v.databaseNodes(ctx))
 	}
 	return term, last
 }
@@ -35,26 +33,26 @@ func (v *Voter) allowForUnseen(
 //
 // With the guard the stored votes limit the term, so it is zero, but see sharesOnlyOutsiders. Without, it is from the
 // clock if any node is absent: that node may have stored a record with such a term, even if it was never promoted.
-func (v *Voter) mayHaveMissed(me election.Vote, votes []election.Vote, r *election.Record, nodes func() []string) (election.Term, bool) {
+func (v *Voter) mayHaveMissed(ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record) (election.Term, bool) {
 	voters, elected := append(election.NodesOf(votes), me.Node), v.req.Transition().Kind != election.Switchover
 	informed := v.knowsLastPrimary(r, voters)
 	if v.conf.SyncGuard && r.Synchronous() {
 		rival := elected && election.VotedForAbsent(append([]election.Vote{me}, votes...))
-		return v.clockTermIf(v.sharesOnlyOutsiders(me, votes, nodes)),
-			rival || !informed && r.SettledBy(append(action.Without(nodes(), voters...), v.conf.SyncOutsiders...))
+		return v.clockTermIf(v.sharesOnlyOutsiders(ctx, me, votes)),
+			rival || !informed && r.SettledBy(append(action.Without(v.databaseNodes(ctx), voters...), v.conf.SyncOutsiders...))
 	}
 	if informed {
 		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), false
 	}
-	absent := len(action.Without(nodes(), voters...)) > 0
+	absent := len(action.Without(v.databaseNodes(ctx), voters...)) > 0
 	return v.clockTermIf(absent || !slices.Contains(voters, r.LastToldToPromote())), absent
 }
 
 // sharesOnlyOutsiders reports whether the other of two nodes may have been elected without this one, as this one is now without it. An
 // outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
-func (v *Voter) sharesOnlyOutsiders(me election.Vote, votes []election.Vote, nodes func() []string) bool {
+func (v *Voter) sharesOnlyOutsiders(ctx context.Context, me election.Vote, votes []election.Vote) bool {
 	broken := me.Knowledge != nil && !me.Knowledge.Unbroken
-	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(nodes()) == 2
+	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(v.databaseNodes(ctx)) == 2
 }
 
 func (v *Voter) clockTermIf(needed bool) election.Term {
