@@ -47,9 +47,12 @@ func (c *tally) awaitVotesOrWAL(o *Outcome) {
 	o.Fetch = Fetch{Outsiders: awaited, Lineage: c.line.History, Unrecorded: c.unrecordedTimelines()}
 }
 
+// skippedByRetries allows for failed attempts before a promotion, which the outsider does not see. With two nodes, each skips up to four numbers.
+const skippedByRetries = 16
+
 // unrecordedTimelines returns the numbers that the next promotion after the lineage's may have taken: it skips those that
-// are in use, one for a new term, and perhaps up to the next of its own. There are none if an unbroken voter shows that no such
-// promotion has begun; see BlockingNodes.
+// are in use, one for a new term, perhaps up to the next of its own, and those of its failed attempts. There are none if an unbroken
+// voter shows that no such promotion has begun; see BlockingNodes.
 func (c *tally) unrecordedTimelines() (timelines []wal.Timeline) {
 	d, r := c.doubt(false), c.q.Record
 	if len(r.Next) == 0 && !VotedForAbsent(d.votes) && len(d.unbroken) > 0 && r.SettledBy(union(d.unbroken, d.outsiders)) {
@@ -57,7 +60,7 @@ func (c *tally) unrecordedTimelines() (timelines []wal.Timeline) {
 	}
 	nodes := max(len(c.q.Setup.Nodes), len(except(d.nodes, d.outsiders...)))
 	used := max(c.line.Timeline, HighestTimeline(c.q.Candidate, c.q.Others, r))
-	for t := c.line.Timeline + 1; t <= used+wal.Timeline(nodes)+2; t++ {
+	for t := c.line.Timeline + 1; t <= used+wal.Timeline(nodes)+2+skippedByRetries; t++ {
 		timelines = append(timelines, t)
 	}
 	return timelines

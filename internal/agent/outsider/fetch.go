@@ -163,13 +163,20 @@ func (s *scan) findUnrecorded(ctx context.Context, t wal.Timeline) error {
 	return err
 }
 
-// expectAbsent asks for the next segment and for the timelines that the record may lack, all at once.
+// historiesAtOnce limits the concurrent requests for history files. Each may be a login by SSH, and sshd begins to drop them at ten (MaxStartups).
+const historiesAtOnce = 7
+
+// expectAbsent asks concurrently for the next segment and for the timelines that the record may lack.
 func (s *scan) expectAbsent(ctx context.Context, last delivery, next wal.Position) error {
 	unrecorded := s.unrecorded(last.start.Timeline)
 	answers := make([]error, len(unrecorded))
 	var asking sync.WaitGroup
-	for n, t := range unrecorded {
-		asking.Go(func() { answers[n] = s.findUnrecorded(ctx, t) })
+	for first := range min(historiesAtOnce, len(unrecorded)) {
+		asking.Go(func() {
+			for n := first; n < len(unrecorded); n += historiesAtOnce {
+				answers[n] = s.findUnrecorded(ctx, unrecorded[n])
+			}
+		})
 	}
 	segment, err := s.archive.Segment(ctx, next, false)
 	asking.Wait()
