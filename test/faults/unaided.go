@@ -89,6 +89,9 @@ func (p *Play) standbysRun(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if status.DCState != "S_IDLE" { // a primary that has come back may still be fenced
+		return fmt.Errorf("the DC %q is in %q, not S_IDLE", status.DC, status.DCState)
+	}
 	for _, node := range p.nodes() {
 		if n := status.Nodes[node]; node != primary && (n.Role != "Unpromoted" || n.Failed) {
 			return fmt.Errorf("%s: its resource is %q, not Unpromoted, or has failed", node, n.Role)
