@@ -109,7 +109,7 @@ var clusterConditions = []Condition{
 // awaitedByRejoin returns the resource's pending actions, except the stop that follows a failed start on this node. That changes no data
 // if no process is left.
 func awaitedByRejoin(d *Diagnosis) []crm.Instance {
-	refused := d.rejoin != nil && d.rejoin.Stopped() && slices.ContainsFunc(d.State.Failures, func(f crm.Failure) bool {
+	refused := d.Stopped() && slices.ContainsFunc(d.State.Failures, func(f crm.Failure) bool {
 		return f.Node == d.Node && f.Task == metadata.Start && f.Resource() == d.Resource.Name
 	})
 	return slices.DeleteFunc(d.State.UnderWay(d.Resource.Name), func(i crm.Instance) bool {
@@ -350,7 +350,7 @@ var constraintConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			value, off := d.GuardOff()
 			found := reportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", SetParameter(d.Resource, metadata.SyncGuard, "true"))
-			for _, c := range d.Checkups {
+			for _, c := range d.Details.Checkups {
 				if off && c.Err == nil && c.Settings["synchronous_standby_names"] != "" {
 					found[0].Level = LevelError
 				}

@@ -2,6 +2,8 @@ package diagnosis
 
 import (
 	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 
 	"pgsqlms/internal/pg"
@@ -25,13 +27,38 @@ type Condition struct {
 	OfNode func(*Diagnosis, *Node) []Case // checks each node in turn
 }
 
-// groups returns all conditions, in the order in which status shows them.
+// groups returns the conditions that the commands share, in the order in which status shows them.
 func groups() [][]Condition {
-	return [][]Condition{endpointConditions, clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions, readinessConditions, topologyConditions, followerConditions, pastConditions, constraintConditions,
-		moveConditions, rejoinConditions, parameterConditions, slotConditions, logicalConditions, unloggedConditions, listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, setupConditions, voterConditions}
+	return [][]Condition{
+		clusterConditions, siteConditions, primaryConditions, renamedConditions, nodeConditions, spaceConditions, readinessConditions,
+		topologyConditions, followerConditions, pastConditions, constraintConditions, parameterConditions, slotConditions, logicalConditions,
+		listConditions, syncOutsiderConditions, conninfoConditions, settingConditions, unansweredConditions, voterConditions,
+	}
 }
 
-// Codes returns the codes of all conditions that the given commands list, in order.
+// Own are the conditions that only one command has, by the code of the shared condition before which they are listed.
+type Own map[Code][]Condition
+
+// WithShared returns the groups of shared conditions, with the command's own in their places.
+func (own Own) WithShared() [][]Condition {
+	all, placed := groups(), 0
+	for n, group := range all {
+		all[n] = nil
+		for _, c := range group {
+			if before, found := own[c.Code]; found {
+				all[n] = append(all[n], before...)
+				placed++
+			}
+			all[n] = append(all[n], c)
+		}
+	}
+	if placed != len(own) { // a check that is left out would read as "all is well"
+		panic(fmt.Sprintf("one of %v is no shared condition", slices.Sorted(maps.Keys(own))))
+	}
+	return all
+}
+
+// Codes returns the codes of the shared conditions that the given commands list, in order.
 func Codes(shown Shown) (codes []string) {
 	for _, group := range groups() {
 		for _, c := range group {
@@ -111,10 +138,8 @@ func (c Case) isAbout(node string) bool { return node != "" && c.About == node }
 
 // Diagnosis is the result of checking all conditions against a survey.
 type Diagnosis struct {
-	survey.CheckFacts
-	detailed bool           // it has the facts that only a check queries
-	move     *Switchover    // the planned switchover; nil if none
-	rejoin   *rejoinChecker // the planned rejoin; nil if none
+	survey.Survey
+	Details Details
 
 	Primary   string     // the primary's node, according to PostgreSQL or Pacemaker; empty if none
 	upstream  *pg.Report // the primary's own report; nil if none
@@ -126,28 +151,33 @@ type Diagnosis struct {
 	Found []Case
 }
 
-// Of diagnoses a survey.
+// Details are the answers that only pgsqlms check has, and that make some shared conditions more precise.
+type Details struct {
+	Asked       bool
+	Checkups    map[string]survey.Checkup
+	Replication map[string]survey.ReplicationTest
+	ConninfoErr error
+}
+
+// Of checks the shared conditions against a survey.
 func Of(f survey.Survey) *Diagnosis {
-	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f}}
-	d.look()
+	d := New(f)
+	d.Evaluate(nil)
 	return d
 }
 
-// OfCheck diagnoses the facts of a check.
-func OfCheck(f survey.CheckFacts) *Diagnosis {
-	d := &Diagnosis{CheckFacts: f, detailed: true}
-	d.look()
-	return d
-}
-
-func (d *Diagnosis) look() {
+// New determines the primary and the state of each node. There are no findings until Evaluate is called.
+func New(f survey.Survey) *Diagnosis {
+	d := &Diagnosis{Survey: f}
 	d.findPrimary()
 	d.lookAtNodes()
-	if d.move != nil {
-		d.planMove(d.move)
-	}
+	return d
+}
+
+// Evaluate checks the shared conditions and a command's own.
+func (d *Diagnosis) Evaluate(own Own) {
 	place := 0
-	for _, group := range groups() {
+	for _, group := range own.WithShared() {
 		d.lookFor(group, place, nil)
 		for n := range d.Nodes {
 			d.lookFor(group, place, &d.Nodes[n])

@@ -447,7 +447,11 @@ func TestInstanceBeingStarted(t *testing.T) {
 func TestEachCondition(t *testing.T) {
 	inOrder, _ := OfSwitchover(healthy(t).Survey, "")
 	codes := map[Code]bool{}
-	for _, c := range slices.Concat(groups()...) {
+	own := checkConditions(nil)
+	for before, conditions := range new(Switchover).Conditions() {
+		own[before] = append(own[before], conditions...)
+	}
+	for _, c := range slices.Concat(own.WithShared()...) {
 		require.NotEmpty(t, c.Code)
 		require.False(t, codes[c.Code], "two conditions have the code %s", c.Code)
 		codes[c.Code] = true
@@ -524,4 +528,8 @@ func TestABanOfARepairIsAProblem(t *testing.T) {
 	require.Len(t, found, 1)
 	assert.Equal(t, "n3", found[0].Node)
 	assert.Contains(t, found[0].ToDo, "pgsqlms rejoin, on n3")
+}
+
+func TestAConditionWithoutAPlaceIsNotLeftOut(t *testing.T) {
+	assert.Panics(t, func() { New(healthy(t).Survey).Evaluate(Own{"misspelled": {{Code: "own"}}}) })
 }

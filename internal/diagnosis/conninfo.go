@@ -21,7 +21,7 @@ var conninfoConditions = []Condition{
 // refusedConninfo returns why libpq rejects this node's primary_conninfo, or nil if it is not known to. The queries of the
 // other nodes use it, so their errors count too.
 func (d *Diagnosis) refusedConninfo() error {
-	errs := []error{d.ConninfoErr, d.ByAddress.Err}
+	errs := []error{d.Details.ConninfoErr, d.ByAddress.Err}
 	for _, node := range slices.Sorted(maps.Keys(d.Others)) {
 		errs = append(errs, d.Others[node].Err)
 	}

@@ -16,11 +16,15 @@ const fencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 // Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
 // qdevice is the result of crm.HasQdevice, and matters only to two nodes with watchdogs.
 func Fencing(cib crm.CIB, state crm.State, qdevice probe.Result[bool]) []Case {
-	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: survey.Survey{CIB: cib, State: state, Qdevice: qdevice}}, detailed: true}
+	d := &Diagnosis{Survey: survey.Survey{CIB: cib, State: state, Qdevice: qdevice}}
 	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
 		return c.Check != "fencing" && c.Check != fenceDevicesCheck
 	})
-	d.lookFor(append(conditions, setup("nobody-to-fence", (*checker).namedByDevices), setup("fence-power", (*checker).fencePower)), 0, nil)
+	d.lookFor(conditions, 0, nil)
+	j := Collector{Diagnosis: d}
+	j.namedByDevices()
+	j.fencePower()
+	d.add(len(conditions), Condition{Shown: InCheck}, "", j.all)
 	return d.Select(func(Case) bool { return true })
 }
 
@@ -62,7 +66,7 @@ func (d *Diagnosis) watchdogsOfTwoNodes() []Case {
 }
 
 // namedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
-func (j *checker) namedByDevices() {
+func (j *Collector) namedByDevices() {
 	if j.Has(NoFenceDevice) {
 		return
 	}
@@ -110,7 +114,7 @@ func (d *Diagnosis) survivesPowerLoss(node string) bool {
 }
 
 // fencePower warns of nodes that cannot be fenced after a power loss, because their fence devices share their power.
-func (j *checker) fencePower() {
+func (j *Collector) fencePower() {
 	var nodes, devices []string
 	for _, node := range j.NodeNames() {
 		sharing := slices.DeleteFunc(j.CIB.DevicesFor(node), j.worksWithoutPower)

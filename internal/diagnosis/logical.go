@@ -19,15 +19,8 @@ const (
 	slotLeftBehind Code = "logical-slot-left-behind"
 )
 
-// logicalConditions concern the logical slots that a change of the primary loses, before and after it.
+// logicalConditions concern the logical slots that a change of the primary has lost, or would lose.
 var logicalConditions = []Condition{
-	{Code: "logical-slot-will-be-lost", Check: logicalCheck, Level: LevelWarning, Blocks: warnsSwitchover,
-		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
-			for _, lost := range d.SlotsLostBy(s.From, s.Target) {
-				found = append(found, Case{Finding: lost.Finding()})
-			}
-			return found
-		})},
 	{Code: slotLeftBehind, Check: logicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
 	{Code: "logical-failover-unused", Check: logicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {

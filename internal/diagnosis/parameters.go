@@ -103,7 +103,7 @@ func (d *Diagnosis) wrongMeta() (found []Case) {
 	if !d.Resource.Promotable() {
 		return nil
 	}
-	j := checker{Diagnosis: d}
+	j := Collector{Diagnosis: d}
 	j.clone()
 	for _, one := range j.all {
 		if one.Level == LevelError && one.Check != "promoted-node-max" {

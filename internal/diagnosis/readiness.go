@@ -121,7 +121,7 @@ func (d *Diagnosis) unansweredLogins(at *Node) (found []Case) {
 
 // refusalOf returns why one node could not follow another, if it may have to.
 func (d *Diagnosis) refusalOf(from, at *Node) pg.LoginRefusal {
-	toldByCheck := from.Here && d.Replication[at.Name].Err != nil
+	toldByCheck := from.Here && d.Details.Replication[at.Name].Err != nil
 	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary {
 		return pg.LoginRefusal{}
 	}
@@ -192,7 +192,7 @@ func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case 
 	}
 	found := report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
 		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
-	if d.detailed {
+	if d.Details.Asked {
 		found[0].Level = LevelError
 	}
 	return found

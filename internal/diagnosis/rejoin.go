@@ -19,33 +19,35 @@ import (
 // OfRejoin diagnoses a survey for a rejoin of this node. It also finds what prevents the rejoin, and plans how the new
 // data would be made.
 func OfRejoin(f survey.RejoinFacts, w RejoinOptions) (*Diagnosis, Rejoin) {
-	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f.Survey}, rejoin: &rejoinChecker{RejoinFacts: &f, Rejoin: &Rejoin{options: w}}}
-	d.rejoin.streaming, d.rejoin.doubt = f.Streams()
-	d.rejoin.diverged = cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)
-	d.look()
-	return d, *d.rejoin.Rejoin
+	j := rejoinChecker{RejoinFacts: &f, Rejoin: &Rejoin{options: w}, diverged: cmp.Or(f.Upstream.Divergence, f.Asked.Divergence)}
+	j.streaming, j.doubt = f.Streams()
+	d := New(f.Survey)
+	d.Evaluate(Own{"wrong-parameter": j.conditions()})
+	return d, *j.Rejoin
 }
 
 // rejoinLeft is the code of a constraint that an earlier rejoin has left behind.
 const rejoinLeft Code = "rejoin-left"
 
-// rejoinConditions concern the primary from which new data would come, and this node's instance and data.
-var rejoinConditions = []Condition{
-	{Code: rejoinLeft, Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).leftoverConstraint)},
-	{Code: "source", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).source)},
-	{Code: "instance", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).instance)},
-	{Code: "data", Blocks: shownBeforeRejoin, Find: ofRejoin((*rejoinChecker).readable)},
+// conditions concern the primary from which new data would come, and this node's instance and data.
+func (j *rejoinChecker) conditions() []Condition {
+	return []Condition{
+		{Code: rejoinLeft, Blocks: shownBeforeRejoin, Find: j.ofRejoin((*rejoinChecker).leftoverConstraint)},
+		{Code: "source", Blocks: shownBeforeRejoin, Find: j.ofRejoin((*rejoinChecker).source)},
+		{Code: "instance", Blocks: shownBeforeRejoin, Find: j.ofRejoin((*rejoinChecker).instance)},
+		{Code: "data", Blocks: shownBeforeRejoin, Find: j.ofRejoin((*rejoinChecker).readable)},
 
-	{Code: "nothing-to-repair", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).nothingToRepair)},
-	{Code: "repair", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).repair)},
-	{Code: "left-over", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).leftovers)},
-	{Code: "new-data", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).newData)},
-	{Code: "files-to-copy", Blocks: shownBeforeRejoin, Find: ofRepair((*rejoinChecker).files)},
+		{Code: "nothing-to-repair", Blocks: shownBeforeRejoin, Find: j.ofRepair((*rejoinChecker).nothingToRepair)},
+		{Code: "repair", Blocks: shownBeforeRejoin, Find: j.ofRepair((*rejoinChecker).repair)},
+		{Code: "left-over", Blocks: shownBeforeRejoin, Find: j.ofRepair((*rejoinChecker).leftovers)},
+		{Code: "new-data", Blocks: shownBeforeRejoin, Find: j.ofRepair((*rejoinChecker).newData)},
+		{Code: "files-to-copy", Blocks: shownBeforeRejoin, Find: j.ofRepair((*rejoinChecker).files)},
+	}
 }
 
-// rejoinChecker is a checker that also has a rejoin's facts, and the plan that it builds.
+// rejoinChecker is a Collector that also has a rejoin's facts, and the plan that it builds.
 type rejoinChecker struct {
-	checker
+	Collector
 	*survey.RejoinFacts
 	*Rejoin
 
@@ -54,14 +56,11 @@ type rejoinChecker struct {
 	doubt     string // what could not be checked about that, or why it is not believed
 }
 
-// ofRejoin wraps a check so that it runs only if a rejoin is planned. A finding at LevelError prevents the rejoin.
-func ofRejoin(look func(*rejoinChecker)) func(*Diagnosis) []Case {
+// ofRejoin turns a check into the function of a condition. A finding at LevelError prevents the rejoin.
+func (j *rejoinChecker) ofRejoin(look func(*rejoinChecker)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
-		if d.rejoin == nil {
-			return nil
-		}
-		j := *d.rejoin
-		j.checker = checker{Diagnosis: d}
+		j := *j
+		j.Collector = Collector{Diagnosis: d}
 		look(&j)
 		for n := range j.all {
 			if j.all[n].Level == LevelError {
@@ -73,13 +72,13 @@ func ofRejoin(look func(*rejoinChecker)) func(*Diagnosis) []Case {
 }
 
 // ofRepair is like ofRejoin, but the check runs only while nothing prevents the rejoin and there is something to repair.
-func ofRepair(look func(*rejoinChecker)) func(*Diagnosis) []Case {
+func (j *rejoinChecker) ofRepair(look func(*rejoinChecker)) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		refuses := func(one Case) bool { return one.Level != LevelOK && one.StopsRejoin(d.Node) }
-		if d.rejoin == nil || d.rejoin.Nothing || slices.ContainsFunc(d.Found, refuses) {
+		if j.Nothing || slices.ContainsFunc(d.Found, refuses) {
 			return nil
 		}
-		return ofRejoin(look)(d)
+		return j.ofRejoin(look)(d)
 	}
 }
 

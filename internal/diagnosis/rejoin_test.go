@@ -24,7 +24,7 @@ func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
 			s := survey.Survey{Node: "b", Resource: crm.Resource{Name: "pgsqld"}}
 			s.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=3 timeline=2 node=a from=1@0/100 sync=" + c.rule}
 			s.ByAddress.Report.InRecovery = c.standby
-			j := rejoinChecker{checker: checker{Diagnosis: Of(s)}, RejoinFacts: &survey.RejoinFacts{Survey: s}, Rejoin: &Rejoin{}}
+			j := rejoinChecker{Collector: Collector{Diagnosis: Of(s)}, RejoinFacts: &survey.RejoinFacts{Survey: s}, Rejoin: &Rejoin{}}
 			j.Source, j.streaming = "a", true
 			j.commits()
 			var levels []Level

@@ -35,7 +35,7 @@ func (j *rejoinChecker) roomInPlace() {
 		j.fail("in-place-impossible", check, "", why, "a layout that allows a repair in place", todo)
 	}
 	if d.Unreadable != "" && j.Way == ByRewind {
-		j.fail("directory-unreadable", check, "", j.unreadableText(d.Unreadable), "the right to do so: pg_rewind would fail, and everything be copied", j.giveToUser(d.Unreadable))
+		j.fail("directory-unreadable", check, "", unreadableText(j.Instance.User.Name, d.Unreadable), "the right to do so: pg_rewind would fail, and everything be copied", giveToUser(j.Instance.User.Name, d.Unreadable))
 	}
 	j.ownFiles()
 	j.volume()

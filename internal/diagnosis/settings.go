@@ -10,7 +10,7 @@ import (
 
 const configCheck = "configuration"
 
-// settingConditions concern the settings that `pgsqlms config` has set for all nodes, and differences in all others.
+// settingConditions concern the settings that `pgsqlms config` has set for all nodes.
 var settingConditions = []Condition{
 	{Code: "settings-unreadable", Check: configCheck, Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
@@ -35,9 +35,6 @@ var settingConditions = []Condition{
 			return reportIf(len(waiting) > 0, "the cluster's change of "+strings.Join(waiting, ", ")+" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
-	{Code: "next-primary-differs", Check: configCheck, Level: LevelWarning, Blocks: warnsSwitchover,
-		Find: ofMove(func(d *Diagnosis, s *Switchover) []Case { return d.WouldLack(s.From, s.Target) })},
-	setup("configurations-differ", (*checker).compareConfigurations),
 }
 
 // NotAppliedToDo is the remedy for a running node that neither has nor refuses a setting.

@@ -16,60 +16,81 @@ import (
 	"pgsqlms/metadata"
 )
 
-// checker collects the findings of one group of checks.
-type checker struct {
+// Collector gathers the findings of a condition that checks several things, each with its own code and level.
+type Collector struct {
 	*Diagnosis
 	all []Case
 }
 
-// setup returns a condition that only `pgsqlms check` evaluates, about how the cluster and its instances are set up. Each
-// finding sets its own level and, unless all is well, its own code.
-func setup(c Code, look func(*checker)) Condition {
-	return Condition{Code: c, Shown: InCheck, Find: func(d *Diagnosis) []Case {
-		if !d.detailed || d.NoInstance && !slices.Contains(withoutInstance, c) {
-			return nil
-		}
-		j := checker{Diagnosis: d}
-		look(&j)
-		return j.all
-	}}
+// checker is a Collector that also has the facts of a check.
+type checker struct {
+	Collector
+	*survey.CheckFacts
 }
 
-var setupConditions = []Condition{
-	setup("no-quorum-policy", (*checker).quorumPolicy),
-	setup("nobody-to-fence", (*checker).fenceable),
-	setup("fence-power", (*checker).fencePower),
-	setup("two-nodes", (*checker).twoNodes),
-	setup("detection", (*checker).detection),
-	setup("watchdog-timeouts", (*checker).watchdogTimeouts),
-	setup("clone", (*checker).clone),
-	setup("stickiness", (*checker).stickiness),
-	setup("operations", (*checker).operations),
-	setup("colocations", (*checker).colocations),
-	setup("orders", (*checker).orders),
-	setup("versions", (*checker).compareVersions),
-	setup("way-in", (*checker).agentConnection),
-	setup("names", (*checker).applicationNames),
-	setup("replication", (*checker).replicationTests),
-	setup("replication-from-itself", (*checker).selfTest),
-	setup("settings", (*checker).settings),
-	setup("nodes-differ", (*checker).compareNodes),
-	setup("synchronous", (*checker).synchronous),
-	setup("commit-defaults", (*checker).commitDefaults),
-	setup("kept-wal", (*checker).keptWAL),
-	setup("logical-slots", (*checker).logicalSlots),
-	setup("service", (*checker).service),
-	setup("unit", (*checker).postmasterUnit),
-	setup("mounts", (*checker).awaitedMounts),
-	setup("health-socket", (*checker).healthSocket),
-	setup("free-space", (*checker).freeSpace),
-	setup("kept-data", (*checker).keptData),
-	setup("files", (*checker).copyableFiles),
-	setup("repair-needs", (*checker).repairNeeds),
+// OfCheck diagnoses the facts of a check.
+func OfCheck(f survey.CheckFacts) *Diagnosis {
+	d := New(f.Survey)
+	d.Details = Details{Asked: true, Checkups: f.Checkups, Replication: f.Replication, ConninfoErr: f.ConninfoErr}
+	f.Survey = d.Survey // which may have the primary's answer from its virtual IP
+	d.Evaluate(checkConditions(&f))
+	return d
+}
+
+// checkConditions returns the conditions that only check has: how the cluster and its instances are set up. Each is a method of
+// checker, which gives each finding its level and, unless all is well, its code. A new one belongs at the end of the last list.
+func checkConditions(f *survey.CheckFacts) Own {
+	setup := func(c Code, look func(*checker)) Condition {
+		return Condition{Code: c, Shown: InCheck, Find: func(d *Diagnosis) []Case {
+			if d.NoInstance && !slices.Contains(withoutInstance, c) {
+				return nil
+			}
+			j := checker{Collector{Diagnosis: d}, f}
+			look(&j)
+			return j.all
+		}}
+	}
+	return Own{
+		"outsider-is-node": {setup("query-of-node", (*checker).queryOfNode)},
+		"conninfo-refused": {setup("outsider-wal", (*checker).outsidersWAL), setup("permanent-slots", (*checker).permanentSlots)},
+		"setting-refused":  {setup("configurations-differ", (*checker).compareConfigurations)},
+		"no-instance-here": {
+			setup("no-quorum-policy", (*checker).quorumPolicy),
+			setup("nobody-to-fence", (*checker).fenceable),
+			setup("fence-power", (*checker).fencePower),
+			setup("two-nodes", (*checker).twoNodes),
+			setup("detection", (*checker).detection),
+			setup("watchdog-timeouts", (*checker).watchdogTimeouts),
+			setup("clone", (*checker).clone),
+			setup("stickiness", (*checker).stickiness),
+			setup("operations", (*checker).operations),
+			setup("colocations", (*checker).colocations),
+			setup("orders", (*checker).orders),
+			setup("versions", (*checker).compareVersions),
+			setup("way-in", (*checker).agentConnection),
+			setup("names", (*checker).applicationNames),
+			setup("replication", (*checker).replicationTests),
+			setup("replication-from-itself", (*checker).selfTest),
+			setup("settings", (*checker).settings),
+			setup("nodes-differ", (*checker).compareNodes),
+			setup("synchronous", (*checker).synchronous),
+			setup("commit-defaults", (*checker).commitDefaults),
+			setup("kept-wal", (*checker).keptWAL),
+			setup("logical-slots", (*checker).logicalSlots),
+			setup("service", (*checker).service),
+			setup("unit", (*checker).postmasterUnit),
+			setup("mounts", (*checker).awaitedMounts),
+			setup("health-socket", (*checker).healthSocket),
+			setup("free-space", (*checker).freeSpace),
+			setup("kept-data", (*checker).keptData),
+			setup("files", (*checker).copyableFiles),
+			setup("repair-needs", (*checker).repairNeeds),
+		},
+	}
 }
 
 // add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
-func (j *checker) add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
+func (j *Collector) add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
 	if ok {
 		j.pass(check, node, found)
 		return
@@ -77,25 +98,25 @@ func (j *checker) add(c Code, check, node string, ok bool, bad Level, found, exp
 	j.all = append(j.all, Case{Code: c, Finding: Finding{check, bad, node, found, expected, todo}})
 }
 
-func (j *checker) fail(c Code, check, node, found, expected, todo string) {
+func (j *Collector) fail(c Code, check, node, found, expected, todo string) {
 	j.add(c, check, node, false, LevelError, found, expected, todo)
 }
 
-func (j *checker) warn(c Code, check, node, found, expected, todo string) {
+func (j *Collector) warn(c Code, check, node, found, expected, todo string) {
 	j.add(c, check, node, false, LevelWarning, found, expected, todo)
 }
 
-func (j *checker) pass(check, node, found string) {
+func (j *Collector) pass(check, node, found string) {
 	j.all = append(j.all, Case{Finding: Finding{Check: check, Level: LevelOK, Node: node, Found: found}})
 }
 
-func (j *checker) unknown(c Code, check, node, found, todo string) {
+func (j *Collector) unknown(c Code, check, node, found, todo string) {
 	j.add(c, check, node, false, LevelUnknown, found, "", todo)
 }
 
 // nodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that
 // only provides quorum.
-func (j *checker) nodes() []string {
+func (j *Collector) nodes() []string {
 	return slices.DeleteFunc(j.NodeNames(), func(node string) bool { return j.KeptOffBy(node) != "" && (node != j.Node || j.NoInstance) })
 }
 
@@ -146,7 +167,7 @@ func (j *checker) fenceable() {
 	}
 }
 
-func (j *checker) noDeviceOf(node string) {
+func (j *Collector) noDeviceOf(node string) {
 	j.fail("no-device-of-node", fenceDevicesCheck, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost",
 		fencingPage+"; stonith_admin --list "+shell.Word(node))
 }
@@ -207,7 +228,7 @@ func (j *checker) needsTwoNode() bool {
 }
 
 // clone checks the clone's meta attributes, under their old and new names.
-func (j *checker) clone() {
+func (j *Collector) clone() {
 	r := j.Resource
 	j.add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", manualSetup)
 	meta := func(name string) string {

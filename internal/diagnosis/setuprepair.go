@@ -79,19 +79,19 @@ func (j *checker) repairLayout(setting string) {
 			"none but the data directory and pg_wal: otherwise an interrupted repair must be finished by hand", "mount that volume elsewhere")
 	}
 	if why == "" && d.Unreadable != "" {
-		why, todo = j.unreadableText(d.Unreadable), j.giveToUser(d.Unreadable)
+		why, todo = unreadableText(j.Instance.User.Name, d.Unreadable), giveToUser(j.Instance.User.Name, d.Unreadable)
 	}
 	if why != "" {
 		j.warn("repair-layout", check, j.Node, why, "a data directory that can be repaired: "+setting+" does nothing on this node", todo)
 	}
 }
 
-func (j *checker) unreadableText(path string) string {
-	return path + " cannot be read by " + j.Instance.User.Name
+func unreadableText(user, path string) string {
+	return path + " cannot be read by " + user
 }
 
-func (j *checker) giveToUser(path string) string {
-	return "on every node, " + changeOfOwner(j.Instance.User.Name, path)
+func giveToUser(user, path string) string {
+	return "on every node, " + changeOfOwner(user, path)
 }
 
 // besideObstacle returns why new data cannot be made beside the data directory; "" if they can.

@@ -27,11 +27,6 @@ var siteConditions = []Condition{
 		Find: ofStandbySite(func(_ *Diagnosis, address string) []Case {
 			return report("this cluster is the standby of the site at "+address, "", "nothing, unless it is to be the active site: pgsqlms site promote")
 		})},
-	{Code: "switchover-at-standby-site", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
-		Find: ofStandbySite(func(d *Diagnosis, address string) []Case {
-			return reportIf(d.move != nil, "this cluster is the standby of the site at "+address+", and has no primary", "the active site",
-				"run it at the other site; or make this one the active site: pgsqlms site promote")
-		})},
 	{Code: "site-change-unfinished", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			banned, led := d.FollowedSite(), survey.Parameters(d.Resource).RemotePrimary

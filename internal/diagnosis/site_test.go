@@ -95,7 +95,7 @@ func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
 func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
 	f := healthy(t)
 	f.standbySite()
-	j := rejoinChecker{checker: checker{Diagnosis: Of(f.Survey)}, RejoinFacts: &survey.RejoinFacts{Survey: f.Survey}, Rejoin: &Rejoin{}}
+	j := rejoinChecker{Collector: Collector{Diagnosis: Of(f.Survey)}, RejoinFacts: &survey.RejoinFacts{Survey: f.Survey}, Rejoin: &Rejoin{}}
 	j.diverged = &pg.Divergence{}
 	j.risk()
 	assert.Equal(t, siteRisk, j.Risk)

@@ -20,7 +20,7 @@ const (
 var spaceConditions = []Condition{
 	{Code: diskSpace, Check: spaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: warnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
-			if v.Here && d.detailed { // see freeSpace
+			if v.Here && d.Details.Asked { // check has measured it just now
 				return nil
 			}
 			for _, s := range d.SelfTestOf(v.Name).LowSpace {

@@ -23,9 +23,47 @@ type Switchover struct {
 // OfSwitchover diagnoses a survey for a switchover, and also finds what prevents it. An empty target selects the best
 // standby.
 func OfSwitchover(f survey.Survey, target string) (*Diagnosis, Switchover) {
-	d := &Diagnosis{CheckFacts: survey.CheckFacts{Survey: f}, move: &Switchover{Target: target}}
-	d.look()
-	return d, *d.move
+	d, s := New(f), Switchover{Target: target}
+	d.planMove(&s)
+	d.Evaluate(s.Conditions())
+	return d, s
+}
+
+// Conditions returns those that only a switchover has.
+func (s *Switchover) Conditions() Own {
+	return Own{
+		"pacemaker-silent": s.endpointConditions(),
+		"site-change-unfinished": {
+			{Code: "switchover-at-standby-site", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
+				Find: ofStandbySite(func(_ *Diagnosis, address string) []Case {
+					return report("this cluster is the standby of the site at "+address+", and has no primary", "the active site",
+						"run it at the other site; or make this one the active site: pgsqlms site promote")
+				})},
+		},
+		"wrong-parameter": s.moveConditions(),
+		"logical-slot-left-behind": {
+			{Code: "logical-slot-will-be-lost", Check: logicalCheck, Level: LevelWarning, Blocks: warnsSwitchover,
+				Find: s.ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
+					for _, lost := range d.SlotsLostBy(s.From, s.Target) {
+						found = append(found, Case{Finding: lost.Finding()})
+					}
+					return found
+				})},
+		},
+		"sync-fixed": {
+			{Code: "unlogged-will-be-emptied", Check: unloggedCheck, Level: LevelWarning, Blocks: warnsSwitchover,
+				Find: s.ofMove(func(d *Diagnosis, _ *Switchover) (found []Case) {
+					for _, f := range UnloggedOf(d.Unlogged).Findings("the switchover empties") {
+						found = append(found, Case{Finding: f})
+					}
+					return found
+				})},
+		},
+		"setting-refused": {
+			{Code: "next-primary-differs", Check: configCheck, Level: LevelWarning, Blocks: warnsSwitchover,
+				Find: s.ofMove(func(d *Diagnosis, s *Switchover) []Case { return d.WouldLack(s.From, s.Target) })},
+		},
+	}
 }
 
 // planMove fills in the rest of the plan from the survey.
@@ -60,42 +98,44 @@ func (d *Diagnosis) bestStandby() string {
 	return best.Name
 }
 
-// ofSwitchover wraps a check so that it runs only if a switchover is planned and Pacemaker answers.
-func ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
+// ofSwitchover wraps a check so that it runs only if Pacemaker answers, and this is the active site.
+func (s *Switchover) ofSwitchover(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
-		if d.move == nil || !d.Live() || d.IsStandbySite() {
+		if !d.Live() || d.IsStandbySite() {
 			return nil
 		}
-		return look(d, d.move)
+		return look(d, s)
 	}
 }
 
 // endpointConditions concern the source and the target of a switchover.
-var endpointConditions = []Condition{
-	{Code: "not-one-primary", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
-		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
-			found := "promoted: " + console.OrNone(d.State.Promoted(d.Resource.Name))
-			if s.From != "" {
-				return asExpected(found)
-			}
-			return report(found, "one node", "pgsqlms status")
-		})},
-	{Code: "no-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
-		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
-			if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && len(d.Topology.Successors(s.From)) == 0 {
-				return report("no other node may be the primary: "+d.whyNoSuccessor(s.From), "a standby that can be promoted", "pgsqlms status")
-			}
-			return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
-		})},
-	{Code: "unknown-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
-		Find: ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
-			return reportIf(s.Target != "" && !slices.Contains(d.NodeNames(), s.Target), "the cluster has no node "+s.Target, "one of "+console.OrNone(d.NodeNames()), "pgsqlms status")
-		})},
+func (s *Switchover) endpointConditions() []Condition {
+	return []Condition{
+		{Code: "not-one-primary", Check: "primary", Level: LevelError, Blocks: BlocksSwitchover,
+			Find: s.ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
+				found := "promoted: " + console.OrNone(d.State.Promoted(d.Resource.Name))
+				if s.From != "" {
+					return asExpected(found)
+				}
+				return report(found, "one node", "pgsqlms status")
+			})},
+		{Code: "no-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
+			Find: s.ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
+				if s.Target == "" && s.From != "" && len(d.NodeNames()) > 1 && len(d.Topology.Successors(s.From)) == 0 {
+					return report("no other node may be the primary: "+d.whyNoSuccessor(s.From), "a standby that can be promoted", "pgsqlms status")
+				}
+				return reportIf(s.Target == "", "no standby that streams and has a positive promotion score", "a standby that can be promoted", d.RemedyOnPrimary("pgsqlms status"))
+			})},
+		{Code: "unknown-target", Check: "target", Level: LevelError, Blocks: BlocksSwitchover,
+			Find: s.ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
+				return reportIf(s.Target != "" && !slices.Contains(d.NodeNames(), s.Target), "the cluster has no node "+s.Target, "one of "+console.OrNone(d.NodeNames()), "pgsqlms status")
+			})},
+	}
 }
 
 // ofMove is like ofSwitchover, but skips the check if the target is already the primary.
-func ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
-	return ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
+func (s *Switchover) ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
+	return s.ofSwitchover(func(d *Diagnosis, s *Switchover) []Case {
 		if s.Target != "" && s.Target == s.From {
 			return nil
 		}
@@ -105,23 +145,25 @@ func ofMove(look func(*Diagnosis, *Switchover) []Case) func(*Diagnosis) []Case {
 
 // moveConditions cover what keeps the old primary from coming back as a standby, and constraints that would leave a
 // colocated resource behind or move the role back.
-var moveConditions = []Condition{
-	{Code: "shrinks", Check: "settings", Level: LevelError, Blocks: BlocksSwitchover, Find: ofMove((*Diagnosis).loweredSettings)},
-	{Code: "stays-behind", Check: "constraints", Level: LevelError,
-		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
-			banned, stops := d.staysBehind(s)
-			for _, l := range banned {
-				found = append(found, d.constraintFinding(l, stops, "no such ban on the target: what goes with the primary would run nowhere"))
-			}
-			return found
-		})},
-	{Code: "takes-role-back", Check: "constraints", Level: LevelWarning,
-		Find: ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
-			for _, l := range d.outweighing(s) {
-				found = append(found, d.constraintFinding(l, l.Score >= crm.Infinity, fmt.Sprintf("no preference that outweighs the target's lead of %d: Pacemaker would switch back", lead)))
-			}
-			return found
-		})},
+func (s *Switchover) moveConditions() []Condition {
+	return []Condition{
+		{Code: "shrinks", Check: "settings", Level: LevelError, Blocks: BlocksSwitchover, Find: s.ofMove((*Diagnosis).loweredSettings)},
+		{Code: "stays-behind", Check: "constraints", Level: LevelError,
+			Find: s.ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
+				banned, stops := d.staysBehind(s)
+				for _, l := range banned {
+					found = append(found, d.constraintFinding(l, stops, "no such ban on the target: what goes with the primary would run nowhere"))
+				}
+				return found
+			})},
+		{Code: "takes-role-back", Check: "constraints", Level: LevelWarning,
+			Find: s.ofMove(func(d *Diagnosis, s *Switchover) (found []Case) {
+				for _, l := range d.outweighing(s) {
+					found = append(found, d.constraintFinding(l, l.Score >= crm.Infinity, fmt.Sprintf("no preference that outweighs the target's lead of %d: Pacemaker would switch back", lead)))
+				}
+				return found
+			})},
+	}
 }
 
 // loweredSettings checks the settings that must be at least as high on a standby as on any of its past primaries. It reports those

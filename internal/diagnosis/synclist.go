@@ -30,7 +30,7 @@ var listConditions = []Condition{
 			if rest, set := withoutOption(d.Resource.Params[metadata.StartOpts], name); set {
 				return report(found, expected, changeStartOpts(d.Resource, rest)+"; then "+restartOn(""))
 			}
-			for _, c := range d.Checkups { // the option was removed, but a server still runs with it
+			for _, c := range d.Details.Checkups { // the option was removed, but a server still runs with it
 				if c.Err == nil && c.Places[name] == metadata.StartOpts {
 					return report(found, expected, restartOn(""))
 				}
@@ -38,7 +38,6 @@ var listConditions = []Condition{
 			return nil
 		}},
 	{Code: badSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
-	setup("query-of-node", (*checker).queryOfNode),
 }
 
 // badSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.

@@ -24,8 +24,6 @@ var syncOutsiderConditions = []Condition{
 				"only standbys outside the cluster", SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
 		}},
 	{Code: "outsider-unready", Check: outsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).unreadyOutsiders},
-	setup("outsider-wal", (*checker).outsidersWAL),
-	setup("permanent-slots", (*checker).permanentSlots),
 }
 
 // unreadyOutsiders reports the outsiders that could not confirm commits in place of a standby.

@@ -19,7 +19,7 @@ func TestTheDeclarationOfAnOutsiderIsTried(t *testing.T) {
 		for _, result := range tried {
 			f := healthy(t)
 			f.Resource.Params["sync_outsiders"], f.Others["n1"] = "barman", leads("n2", "n3", "barman")
-			j := checker{Diagnosis: Of(f.Survey)}
+			j := checker{Collector{Diagnosis: Of(f.Survey)}, &f.CheckFacts}
 			j.OutsiderWAL = map[string]probe.Result[restored.Segment]{"barman": result}
 			if j.outsidersWAL(); assert.Len(t, j.all, 1) {
 				assert.Equal(t, want, j.all[0].Level)

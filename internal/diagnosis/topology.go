@@ -138,7 +138,7 @@ func (d *Diagnosis) listedIn(node string, noSync bool) (where string, listed boo
 		spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys]) // another condition reports an error
 		return metadata.SyncStandbys, spec.HasName(node) && !noSync
 	}
-	for name, c := range d.Checkups {
+	for name, c := range d.Details.Checkups {
 		spec, _ := election.ParseSyncSpec(c.Settings[setting])
 		listed = listed || name != node && d.Topology.Node(name).MayBePrimary() && (spec.HasName(node) || spec.HasName("*"))
 	}

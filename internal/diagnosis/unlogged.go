@@ -15,17 +15,6 @@ const unloggedCheck = "unlogged"
 // mostNamed is how many relations or databases a finding names.
 const mostNamed = 10
 
-// unloggedConditions concern the rows that are in no WAL, and so on no other node.
-var unloggedConditions = []Condition{
-	{Code: "unlogged-will-be-emptied", Check: unloggedCheck, Level: LevelWarning, Blocks: warnsSwitchover,
-		Find: ofMove(func(d *Diagnosis, _ *Switchover) (found []Case) {
-			for _, f := range UnloggedOf(d.Unlogged).Findings("the switchover empties") {
-				found = append(found, Case{Finding: f})
-			}
-			return found
-		})},
-}
-
 // Unlogged are the unlogged tables and sequences, which are empty on every new primary.
 type Unlogged struct {
 	Count     int                `json:"count"`

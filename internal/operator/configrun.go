@@ -79,7 +79,7 @@ func (r *configurer) recheck(ctx context.Context) (outcome, error) {
 
 func (r *configurer) end(o outcome) (ExitCode, error) {
 	r.v.Outcome = o
-	return printOutcome(r.c, o, &r.v, r.v.endText)
+	return printOutcome(r.c, o, &r.v)
 }
 
 func (r *configurer) execute(ctx context.Context) (ExitCode, error) {

@@ -176,7 +176,7 @@ func TestExplainCountsVotes(t *testing.T) {
 	verdictOf := func() nodeVerdict { return explainAll(f, "n3", 0).Nodes[0] }
 	require.Equal(t, "0/1774488 on timeline 4", verdictOf().Vote)
 
-	e := explainer{Past: f, Diagnosis: diagnosis.Of(f.Survey)}
+	e := explainer{facts: f, Diagnosis: diagnosis.Of(f.Survey)}
 	require.Contains(t, nominate(e.Diagnosis).Reason, "waits for n1 or n2")
 
 	vote.Serial--
@@ -239,7 +239,7 @@ func TestRemoteNodes(t *testing.T) {
 	guest.CIB.Properties = map[string]string{}
 	vote := election.Vote{Node: "n3", Position: at(4, 0x1774488), History: wal.History{Timeline: 4}}
 	guest.Votes = probe.Answered(map[string]string{"n3": vote.Ballot()})
-	e := explainer{Past: guest, Diagnosis: diagnosis.Of(guest.Survey)}
+	e := explainer{facts: guest, Diagnosis: diagnosis.Of(guest.Survey)}
 	require.NotContains(t, nominate(e.Diagnosis).Reason, "far")
 	require.NotEmpty(t, nominate(e.Diagnosis).Reason)
 }

@@ -20,7 +20,7 @@ func explainAll(f survey.Past, asked string, last int) explainView {
 		Because: []remark{}, Nodes: []nodeVerdict{}, Changes: []changeView{}, Notes: []string{},
 	}
 	history := historyOf(f)
-	e := explainer{Past: f, Diagnosis: diagnosis.Of(f.Survey), past: history}
+	e := explainer{facts: f, Diagnosis: diagnosis.Of(f.Survey), past: history}
 	v.Changes = e.changes()
 	e.verdicts(&v)
 	v.causes, v.risks = e.causesToShow(v), history.risks()
@@ -33,7 +33,7 @@ func explainAll(f survey.Past, asked string, last int) explainView {
 
 // explainer holds the survey, its diagnosis and its history.
 type explainer struct {
-	survey.Past
+	facts survey.Past
 	*diagnosis.Diagnosis
 	past historyView
 }
@@ -42,7 +42,7 @@ type explainer struct {
 // one.
 func (e *explainer) changes() []changeView {
 	changes := []changeView{}
-	from := e.Sources()
+	from := e.facts.Sources()
 	for _, c := range from.Changes(from.Promotions(), e.StateErr == nil && e.PromotedNode() == "") {
 		changes = append(changes, e.change(c))
 	}

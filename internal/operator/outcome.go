@@ -51,9 +51,14 @@ func (o outcome) exitCode() ExitCode {
 	return ExitWrong
 }
 
-// printOutcome prints the view of a procedure that has ended, and returns the exit code.
-func printOutcome[V switchoverView | restartView | rejoinView | configView | setupView | siteView](c *call, o outcome, v *V, text func(console.Style) string) (ExitCode, error) {
-	if err := c.print(v, text); err != nil {
+// Result is the view of a procedure that has ended. With --output json it is printed itself.
+type Result interface {
+	endText(s console.Style) string
+}
+
+// printOutcome prints the result of a procedure, and returns the exit code.
+func printOutcome(c *call, o outcome, v Result) (ExitCode, error) {
+	if err := c.print(v, v.endText); err != nil {
 		return ExitUnknown, err
 	}
 	return o.exitCode(), nil

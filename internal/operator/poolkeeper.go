@@ -46,6 +46,7 @@ const (
 type poolTask struct {
 	Pools     []string `json:"pools"` // connection strings
 	Resource  string   `json:"resource"`
+	From      string   `json:"-"` // the primary
 	Target    string   `json:"target"`
 	Followers []string `json:"followers"`
 	InPlace   bool     `json:"in_place"` // the target is the primary, and is restarted
@@ -106,7 +107,7 @@ func keepPools(ctx context.Context, c *call) (ExitCode, error) {
 	resumed := k.resume()
 	if say.Encode(poolReport{Pools: resumed}) != nil {
 		for _, one := range resumed {
-			c.warn(switchoverName, "was killed; %s", strings.TrimSuffix(one.sentence()+"; to do: "+one.ToDo, "; to do: "))
+			c.warn("switchover", "was killed; %s", strings.TrimSuffix(one.sentence()+"; to do: "+one.ToDo, "; to do: "))
 		}
 	}
 	return ExitWell, nil
@@ -268,8 +269,7 @@ func (k *poolKeeper) writable(s crm.State) string {
 	if len(primaries) != 1 {
 		return ""
 	}
-	p := progress{resource: k.Resource, target: primaries[0], followers: k.Followers}
-	if p.busy(s) || len(p.missing(s)) > 0 {
+	if len(s.UnderWay(k.Resource)) > 0 || len(notStarted(s, primaries[0], k.Followers...)) > 0 {
 		return ""
 	}
 	return primaries[0]

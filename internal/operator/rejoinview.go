@@ -77,7 +77,7 @@ func (v rejoinView) planText(s console.Style) string {
 func (v *rejoinView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	v.ToDo = v.todo()
-	return printOutcome(c, o, v, v.endText)
+	return printOutcome(c, o, v)
 }
 
 // endUnchanged ends a rejoin that has changed nothing, with the reason.

@@ -30,18 +30,17 @@ func (r *restarter) restartInPlace(ctx context.Context, i *instanceRestart) erro
 
 // pauseAndRestart pauses the pools and then requests the restart, because the agent may act on the request at any moment.
 func (r *restarter) pauseAndRestart(ctx context.Context, found survey.Survey, i *instanceRestart) error {
-	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: switchoverPlan{From: i.Node, Target: i.Node, pools: r.o.pools}})
-	m.began = r.began
-	if err := m.pausePools(ctx); err != nil {
-		r.v.Pools = m.v.Pools
+	keeper, resumed, err := pausePools(ctx, &r.runner, found, r.o.pools, poolTask{From: i.Node, Target: i.Node})
+	if err != nil {
+		r.v.Pools = resumed
 		return fmt.Errorf("%s was not restarted: %w", i.Node, err)
 	}
-	if m.keeper == nil {
+	if keeper == nil {
 		return r.requestRestart(ctx, found, i, func() {})
 	}
-	err := r.requestRestart(ctx, found, i, m.keeper.release)
-	m.keeper.release()
-	r.v.Pools = <-m.keeper.resumed // bounded by the timeouts of the pools
+	err = r.requestRestart(ctx, found, i, keeper.release)
+	keeper.release()
+	r.v.Pools = <-keeper.resumed // bounded by the timeouts of the pools
 	if n := slices.IndexFunc(r.v.Pools, func(p pausedPool) bool { return p.Error != "" }); n >= 0 && err == nil {
 		return fmt.Errorf("%s was not resumed", r.v.Pools[n].Name)
 	}

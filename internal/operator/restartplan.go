@@ -80,17 +80,14 @@ func planRestart(f survey.RestartFacts, o restartOptions) restartPlan {
 	p.checkUnanswered()
 	p.checkDelayed()
 	p.checkSizes()
-	in := switchoverPlanner{Diagnosis: p.Diagnosis}
+	d, move := p.Diagnosis, diagnosis.Switchover{}
 	if p.needsSwitchover() {
-		var move diagnosis.Switchover
-		in.Diagnosis, move = diagnosis.OfSwitchover(f.Survey, "")
-		in.From, in.Target, p.plan.Target = move.From, move.Target, move.Target
-		p.plan.along, p.plan.Unlogged = move.Along, diagnosis.UnloggedOf(f.Unlogged)
+		d, move = diagnosis.OfSwitchover(f.Survey, "")
+		p.plan.Target, p.plan.along, p.plan.Unlogged = move.Target, move.Along, diagnosis.UnloggedOf(f.Unlogged)
 	}
-	in.conditions()
 	p.checkOtherTargets()
 	p.findLostSlots()
-	p.plan.Checks = append(in.Checks.InOrder(switchoverChecks), p.plan.Checks...)
+	p.plan.Checks = append(checksOfMove(d, move), p.plan.Checks...)
 	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
 	p.plan.Done = !p.plan.Refused && len(p.plan.Instances) == 0
 	if !p.plan.Refused && !p.plan.Done {

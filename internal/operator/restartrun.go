@@ -272,20 +272,19 @@ func (r *restarter) restartBySwitchover(ctx context.Context, i *instanceRestart)
 	if err != nil {
 		return err
 	}
-	m := newMover(r.c, r.s, found, switchoverView{switchoverPlan: plan, Resource: found.Resource.Clone, primitive: found.Resource.Name})
-	m.began = r.began
 	moving := r.c.now()
-	if err := m.run(ctx, "restart"); err != nil {
+	moved, err := switchOverAsStep(ctx, &r.runner, restartName, r.s, found, plan)
+	if err != nil {
 		return fmt.Errorf("no switchover took place: %w", err)
 	}
-	r.v.CommitGapSeconds = m.v.CommitGapSeconds
-	r.v.Target, r.v.GapSeconds, r.v.GapSource, r.v.Pools = m.v.Target, m.v.GapSeconds, m.v.GapSource, m.v.Pools
-	if m.v.Outcome != outcomeDone || !m.v.Cleared {
-		r.v.ToDo = m.v.todo()
-		if !m.v.Cleared {
-			r.v.ToDo = m.v.clearByHand()
+	r.v.CommitGapSeconds = moved.CommitGapSeconds
+	r.v.Target, r.v.GapSeconds, r.v.GapSource, r.v.Pools = moved.Target, moved.GapSeconds, moved.GapSource, moved.Pools
+	if moved.Outcome != outcomeDone || !moved.Cleared {
+		r.v.ToDo = moved.todo()
+		if !moved.Cleared {
+			r.v.ToDo = moved.clearByHand()
 		}
-		return fmt.Errorf("the switchover to %s ended with %q: %s", m.v.Target, m.v.Outcome, cmp.Or(m.v.Reason, m.v.ClearError))
+		return fmt.Errorf("the switchover to %s ended with %q: %s", moved.Target, moved.Outcome, cmp.Or(moved.Reason, moved.ClearError))
 	}
 	if err := r.awaitBack(ctx, found, i); err != nil {
 		return err

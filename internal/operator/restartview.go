@@ -61,7 +61,7 @@ func (v *restartView) end(c *call, o outcome) (ExitCode, error) {
 			v.GoOn = strings.Join(append([]string{"pgsqlms restart --pending"}, v.options.nodes...), " ")
 		}
 	}
-	return printOutcome(c, o, v, v.endText)
+	return printOutcome(c, o, v)
 }
 
 func (v restartView) endText(s console.Style) string {

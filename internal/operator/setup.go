@@ -174,5 +174,5 @@ func (p *setupProcedure) end(o outcome) (ExitCode, error) {
 		}
 	}
 	p.v.Outcome = o
-	return printOutcome(p.c, o, &p.v, p.v.endText)
+	return printOutcome(p.c, o, &p.v)
 }

@@ -106,7 +106,7 @@ func (r *siteChanger) recheck(ctx context.Context) (outcome, error) {
 
 func (r *siteChanger) end(o outcome) (ExitCode, error) {
 	r.v.Outcome = o
-	return printOutcome(r.c, o, &r.v, r.v.endText)
+	return printOutcome(r.c, o, &r.v)
 }
 
 // errIncomplete means that the site has its new role, and some standbys do not stream.

@@ -99,6 +99,13 @@ type switchoverPlanner struct {
 	switchoverPlan
 }
 
+// checksOfMove returns the checks that a plan shows. Without nodes in move, they are those that concern the whole cluster.
+func checksOfMove(d *diagnosis.Diagnosis, move diagnosis.Switchover) diagnosis.Findings {
+	p := switchoverPlanner{d, switchoverPlan{From: move.From, Target: move.Target}}
+	p.conditions()
+	return p.Checks.InOrder(switchoverChecks)
+}
+
 // conditions adds the checks: errors for what prevents the switchover, and warnings for other problems.
 func (p *switchoverPlanner) conditions() {
 	for _, one := range p.Found {

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/systemd"
 )
 
 // checkpointBefore bounds the checkpoint that precedes the pause. Clients can still write during it.
@@ -104,28 +105,28 @@ type keeperProcess struct {
 	resumed chan []pausedPool
 }
 
-// pausePools has all pools paused before a switchover, or a restart of the primary in place. It returns an error if they are
-// not.
-func (m *mover) pausePools(ctx context.Context) error {
-	if len(m.v.pools) == 0 {
-		return nil
+// pausePools has all pools paused before a switchover, or a restart of the primary in place. Without pools there is no
+// process. If they are not all paused, it returns an error, and those that it has resumed again.
+func pausePools(ctx context.Context, run *runner, found survey.Survey, pools []*pool.Pool, task poolTask) (*keeperProcess, []pausedPool, error) {
+	if len(pools) == 0 {
+		return nil, nil, nil
 	}
-	m.checkpoint(ctx)
-	task := poolTask{Resource: m.found.Resource.Name, Target: m.v.Target, Followers: m.v.Followers, InPlace: m.v.From == m.v.Target}
-	for _, p := range m.v.pools {
+	checkpointBeforePause(ctx, run, found.Instance, task.From)
+	task.Resource, task.InPlace = found.Resource.Name, task.From == task.Target
+	for _, p := range pools {
 		task.Pools = append(task.Pools, p.Conninfo)
 	}
 	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The process
 	// reports a failed login.
-	withEach(m.v.pools, func(p *pool.Pool) error { return p.Open(ctx) })
-	h, err := startKeeper(ctx, m.c, task)
+	withEach(pools, func(p *pool.Pool) error { return p.Open(ctx) })
+	h, err := startKeeper(ctx, run.c, task)
 	if err != nil {
-		closePools(m.v.pools)
-		return err
+		closePools(pools)
+		return nil, nil, err
 	}
 	stop := context.AfterFunc(ctx, h.release)
 	defer stop()
-	k := newPoolKeeper(m.c, task, m.v.pools)
+	k := newPoolKeeper(run.c, task, pools)
 	r, err := h.report(keeperWork)
 	if err != nil {
 		r = poolReport{WhyNot: "the process that pauses the pools has ended: " + console.FirstLine(err), Pools: k.resume()}
@@ -137,20 +138,18 @@ func (m *mover) pausePools(ctx context.Context) error {
 		r.WhyNot = "interrupted"
 	}
 	if r.WhyNot != "" {
-		m.v.Pools = r.Pools
 		h.close()
-		closePools(m.v.pools)
-		return errors.New(r.WhyNot)
+		closePools(pools)
+		return nil, r.Pools, errors.New(r.WhyNot)
 	}
-	m.say("the clients of the pools wait")
-	m.keeper = h
+	run.say("the clients of the pools wait")
 	go func() {
-		defer func() { m.c.cleanUpAfterPanic(switchoverName, recover()) }()
+		defer func() { run.c.cleanUpAfterPanic(run.c.name, recover()) }()
 		resumed := h.awaitResumed(k)
 		closePools(k.pools)
 		h.resumed <- resumed
 	}()
-	return nil
+	return h, nil, nil
 }
 
 func closePools(pools []*pool.Pool) {
@@ -169,20 +168,20 @@ func (h *keeperProcess) awaitResumed(k *poolKeeper) []pausedPool {
 	return k.resume()
 }
 
-// checkpoint requests a checkpoint, so that the one during the pause has little to write.
-func (m *mover) checkpoint(ctx context.Context) {
-	if m.found.Instance.Instance == nil {
+// checkpointBeforePause requests a checkpoint, so that the one during the pause has little to write.
+func checkpointBeforePause(ctx context.Context, run *runner, i survey.Instance, primary string) {
+	if i.Instance == nil {
 		return
 	}
 	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (struct{}, error) {
-		conninfo, err := m.found.Instance.Conninfo(ctx)
+		conninfo, err := i.Conninfo(ctx)
 		if err == nil {
-			err = m.found.Instance.CheckpointAt(ctx, conninfo.At(m.v.From))
+			err = i.CheckpointAt(ctx, conninfo.At(primary))
 		}
 		return struct{}{}, err
 	})
 	if err != nil {
-		m.say("no checkpoint before the pause, which may take longer for that: %s", console.FirstLine(err))
+		run.say("no checkpoint before the pause, which may take longer for that: %s", console.FirstLine(err))
 	}
 }
 
@@ -193,9 +192,9 @@ func startKeeper(ctx context.Context, c *call, task poolTask) (h *keeperProcess,
 	if err != nil {
 		return nil, fmt.Errorf("the pools are not paused: %w", err)
 	}
-	if survey.HasSystemd() {
+	if systemd.Booted() {
 		if h, err = openKeeper(ctx, c, program.InOwnUnit()); err != nil {
-			c.warn(switchoverName, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",
+			c.warn(c.name, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",
 				console.FirstLine(err))
 		}
 	}

@@ -51,7 +51,7 @@ func (p *progress) advance(s crm.State, now time.Time) (lines []string) {
 	say(target.Role == crm.RolePromoted && !target.Failed, p.target+" is promoted")
 	say(slices.Contains(p.printed, p.from+" is demoted") && !away, p.from+" is promoted again")
 	for _, name := range p.followers {
-		say(p.started(s, name), name+" is started on "+p.target)
+		say(len(notStarted(s, p.target, name)) == 0, name+" is started on "+p.target)
 	}
 	p.noteFollowers(s, now)
 	return lines
@@ -61,11 +61,6 @@ func (p *progress) noteFollowers(s crm.State, now time.Time) {
 	if len(p.followers) > 0 && p.followed.IsZero() && len(p.missing(s)) == 0 {
 		p.followed = now
 	}
-}
-
-func (p *progress) started(s crm.State, name string) bool {
-	i, found := s.On(name, p.target)
-	return found && i.Role != crm.RoleStopped && i.Pending == "" && !i.Failed
 }
 
 // promotionFailed reports whether the target's promotion has failed since the start, with the agent's exit reason.
@@ -88,9 +83,12 @@ func (p *progress) moved(s crm.State) bool {
 }
 
 // missing returns the colocated resources that do not run on the target.
-func (p *progress) missing(s crm.State) (names []string) {
-	for _, name := range p.followers {
-		if !p.started(s, name) {
+func (p *progress) missing(s crm.State) []string { return notStarted(s, p.target, p.followers...) }
+
+// notStarted returns those of the resources that do not run on a node, or have failed or a pending action there.
+func notStarted(s crm.State, node string, resources ...string) (names []string) {
+	for _, name := range resources {
+		if i, found := s.On(name, node); !found || i.Role == crm.RoleStopped || i.Pending != "" || i.Failed {
 			names = append(names, name)
 		}
 	}
@@ -121,11 +119,7 @@ func (p *progress) targetLost(s crm.State) (reason string, is bool) {
 }
 
 // busy reports whether an action other than a monitor is pending on the resource.
-func (p *progress) busy(s crm.State) bool {
-	return slices.ContainsFunc(s.Instances, func(i crm.Instance) bool {
-		return i.Resource == p.resource && i.UnderWay()
-	})
-}
+func (p *progress) busy(s crm.State) bool { return len(s.UnderWay(p.resource)) > 0 }
 
 // withFollowerFailure prefixes a reason with the new failure of a colocated resource on the target, if there is one. If such
 // a resource cannot start, Pacemaker takes the role away again.

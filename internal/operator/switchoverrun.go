@@ -45,6 +45,14 @@ func newMover(c *call, s survey.Surveyor, found survey.Survey, v switchoverView)
 	}
 }
 
+// switchOverAsStep carries out a plan as one step of the named command, and prints no result. After an error, no switchover has begun.
+func switchOverAsStep(ctx context.Context, r *runner, name string, s survey.Surveyor, found survey.Survey, plan switchoverPlan) (switchoverView, error) {
+	m := newMover(r.c, s, found, switchoverView{switchoverPlan: plan, Resource: found.Resource.Clone, primitive: found.Resource.Name})
+	m.began = r.began
+	err := m.run(ctx, name)
+	return m.v, err
+}
+
 // execute runs the switchover, and prints the result.
 func (m *mover) execute(ctx context.Context) (ExitCode, error) {
 	stop := m.begin()
@@ -65,7 +73,8 @@ func (m *mover) run(ctx context.Context, name string) error {
 	defer m.unmarkTarget(ctx)
 	err := m.markTarget(ctx)
 	if err == nil {
-		err = m.pausePools(ctx)
+		task := poolTask{From: m.v.From, Target: m.v.Target, Followers: m.v.Followers}
+		m.keeper, m.v.Pools, err = pausePools(ctx, &m.runner, m.found, m.v.pools, task)
 	}
 	if err == nil {
 		m.move(ctx)

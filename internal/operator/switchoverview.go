@@ -91,7 +91,7 @@ func (v switchoverView) planText(s console.Style) string {
 func (v *switchoverView) end(c *call, o outcome) (ExitCode, error) {
 	v.Outcome = o
 	v.ToDo = v.todo()
-	return printOutcome(c, o, v, v.endText)
+	return printOutcome(c, o, v)
 }
 
 func (v switchoverView) todo() string {

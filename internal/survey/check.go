@@ -135,13 +135,10 @@ func ForCheck(ctx context.Context, cluster *crm.Cluster, s Survey, version strin
 // ErrNoSystemd means that it is unknown which services start at boot.
 var ErrNoSystemd = errors.New("systemd does not run here")
 
-// HasSystemd reports whether systemd runs here.
-func HasSystemd() bool { return systemd.Booted() }
-
 // enabledUnits asks systemd about the services under which Debian's and PostgreSQL's own
 // packages start an instance at boot.
 func enabledUnits(ctx context.Context, i Instance) (map[string]string, error) {
-	if !HasSystemd() {
+	if !systemd.Booted() {
 		return nil, ErrNoSystemd
 	}
 	major, err := i.Version(ctx)

@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -220,4 +221,9 @@ func RowOf(r *pg.Report, node string) (found *pg.StandbyReport) {
 func (s Survey) ByPacemaker(state crm.State) Survey {
 	notAsked := Answer{Err: ErrNotAsked}
 	return Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked}
+}
+
+// Stopped reports whether it is certain that no process runs in this node's data directory.
+func (s *Survey) Stopped() bool {
+	return !s.Local.OK() && !errors.Is(s.Local.Err, ErrNotAsked) && s.ProcessesErr == nil && !s.Processes.Running()
 }

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/systemd"
 )
 
 // HealthSocketUnit is the systemd socket that load balancers query.
@@ -43,7 +44,7 @@ var (
 )
 
 func askHealthSocket(ctx context.Context) probe.Result[HealthSocket] {
-	if !HasSystemd() {
+	if !systemd.Booted() {
 		return probe.Result[HealthSocket]{}
 	}
 	return probe.Of(healthSocket(ctx, "/usr/bin/systemctl"))

@@ -21,7 +21,7 @@ type Host struct {
 }
 
 func askHost(ctx context.Context, i Instance) (h Host) {
-	if !HasSystemd() {
+	if !systemd.Booted() {
 		return h
 	}
 	var asked sync.WaitGroup

@@ -192,11 +192,6 @@ func (f *RejoinFacts) IsUnfinishedCopy() bool {
 	return !f.Local.OK() && (f.DataDirState.Labeled || f.DiskErr == nil && f.Disk.BackupStart != 0)
 }
 
-// Stopped reports whether it is certain that no process runs in the data directory.
-func (f *RejoinFacts) Stopped() bool {
-	return !f.Local.OK() && !errors.Is(f.Local.Err, ErrNotAsked) && f.ProcessesErr == nil && !f.Processes.Running()
-}
-
 // IsClosed reports whether this node's instance runs, and accepts no connections because it recovers.
 func (f *RejoinFacts) IsClosed() bool {
 	return pg.IsStartingUp(f.Local.Err) && f.ProcessesErr == nil && f.Processes.Postmaster != 0
