@@ -131,6 +131,6 @@ func TestCommitsThatWaitRightAfterAPromotionNeedNoRemedy(t *testing.T) {
 	_, at := f.LastPromotion()
 	for after, todo := range map[time.Duration]string{time.Second: "wait some seconds", time.Minute: "bring standbys back"} {
 		f.Taken = at.Add(after)
-		assert.Contains(t, Of(f.Survey).hangingCommits()[0].ToDo, todo)
+		assert.Contains(t, Of(f.Survey).Select(func(one Case) bool { return one.Code == CommitsHang })[0].ToDo, todo)
 	}
 }

@@ -4,8 +4,10 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
 
@@ -35,4 +37,15 @@ func TestOnlyAPrimaryProvesThatNoCommitWaits(t *testing.T) {
 			assert.Equal(t, c.want, levels)
 		})
 	}
+}
+
+func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
+	cib, err := crm.ParseCIB(`<cib><configuration><constraints><rsc_location id="` + crm.SiteBanID("pgsqld-clone") +
+		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints></configuration></cib>`)
+	require.NoError(t, err)
+	s := survey.Survey{CIB: cib, Resource: crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}}
+	j := rejoinChecker{Collector: Collector{Diagnosis: Of(s)}, RejoinFacts: &survey.RejoinFacts{Survey: s}, Rejoin: &Rejoin{}}
+	j.diverged = &pg.Divergence{}
+	j.risk()
+	require.Equal(t, siteRisk, j.Risk)
 }

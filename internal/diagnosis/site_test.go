@@ -91,12 +91,3 @@ func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
 	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "no-primary" })
 	assert.Contains(t, found[0].ToDo, "pgsqlms site follow HOST")
 }
-
-func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
-	f := healthy(t)
-	f.standbySite()
-	j := rejoinChecker{Collector: Collector{Diagnosis: Of(f.Survey)}, RejoinFacts: &survey.RejoinFacts{Survey: f.Survey}, Rejoin: &Rejoin{}}
-	j.diverged = &pg.Divergence{}
-	j.risk()
-	assert.Equal(t, siteRisk, j.Risk)
-}

@@ -2,6 +2,8 @@ package diagnosis
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -19,10 +21,10 @@ func TestTheDeclarationOfAnOutsiderIsTried(t *testing.T) {
 		for _, result := range tried {
 			f := healthy(t)
 			f.Resource.Params["sync_outsiders"], f.Others["n1"] = "barman", leads("n2", "n3", "barman")
-			j := checker{Collector{Diagnosis: Of(f.Survey)}, &f.CheckFacts}
-			j.OutsiderWAL = map[string]probe.Result[restored.Segment]{"barman": result}
-			if j.outsidersWAL(); assert.Len(t, j.all, 1) {
-				assert.Equal(t, want, j.all[0].Level)
+			f.OutsiderWAL = map[string]probe.Result[restored.Segment]{"barman": result}
+			found := slices.DeleteFunc(OfCheck(f.CheckFacts).Found, func(one Case) bool { return !strings.HasPrefix(string(one.Code), "outsider-wal") })
+			if assert.Len(t, found, 1) {
+				assert.Equal(t, want, found[0].Level)
 			}
 		}
 	}

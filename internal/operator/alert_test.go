@@ -350,7 +350,10 @@ func TestOtherAlerts(t *testing.T) {
 	a.resource = "vip"
 	require.Equal(t, ExitWell, a.handle(t.Context(), time.Minute))
 	require.Empty(t, a.hookLog()+a.said.String())
+}
 
+func TestAlertsOfOtherKindsAreIgnored(t *testing.T) {
+	require.True(t, Knows(AlertArguments()))
 	for _, change := range []string{
 		"CRM_alert_kind=node", "CRM_alert_kind=fencing", "CRM_alert_task=demote", "CRM_alert_task=notify", "CRM_alert_rc=1", "CRM_alert_status=2",
 	} {
@@ -378,7 +381,6 @@ func TestAlertsAreNotRoots(t *testing.T) {
 
 func TestIsAlert(t *testing.T) {
 	require.True(t, IsAlert(nil, alertEnv("/hook")))
-	require.True(t, Knows(AlertArguments()))
 	require.False(t, IsAlert(nil, nil))
 	require.False(t, IsAlert([]string{"monitor"}, alertEnv("/hook")), "an action stays one")
 }

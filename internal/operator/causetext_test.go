@@ -54,7 +54,7 @@ func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 		"full on a standby":   {free("n3", 0), nagiosCritical, "/srv/tables", false},
 		"full on the primary": {free("n1", 0), nagiosCritical, "clients cannot write", true},
 	} {
-		f := everythingAnswered(t).Survey
+		f := fullSurvey(t)
 		c.change(&f)
 		d := diagnosis.Of(f)
 		code, said := nagiosVerdict(d, viewStatus(d))

@@ -102,7 +102,7 @@ func viewCheck(f survey.CheckFacts) checkView {
 
 // statusInCheck summarizes the result of status as one finding.
 func statusInCheck(s statusView) diagnosis.Case {
-	f := diagnosis.Finding{Check: "status", Level: diagnosis.LevelOK, Found: console.Plural(len(causesAt(diagnosis.LevelError, s.causes)), "problem")}
+	f := diagnosis.Finding{Check: "status", Level: diagnosis.LevelOK, Found: s.problemsText()}
 	switch {
 	case len(s.Problems) > 0:
 		f.Level, f.Expected, f.ToDo = diagnosis.LevelError, "none", "pgsqlms status"

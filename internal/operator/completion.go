@@ -59,7 +59,9 @@ func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
 		_ = branch.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
 	}
 	if strings.Contains(cmd.args, "NODE") {
-		branch.ValidArgsFunction = c.completeNodes
+		branch.ValidArgsFunction = func(b *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
+			return c.completeNodes(b.Context()), cobra.ShellCompDirectiveNoFileComp
+		}
 	}
 }
 
@@ -67,9 +69,9 @@ func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
 const completionWait = 3 * time.Second
 
 // completeNodes returns the cluster's nodes, or none if Pacemaker does not answer.
-func (c *call) completeNodes(branch *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	ctx, cancel := context.WithTimeout(branch.Context(), completionWait)
+func (c *call) completeNodes(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, completionWait)
 	defer cancel()
 	nodes, _ := survey.NewSurveyor(c.Environ, c.resource).Cluster.KnownNodes(ctx)
-	return nodes, cobra.ShellCompDirectiveNoFileComp
+	return nodes
 }

@@ -30,7 +30,7 @@ func withSetting(f *survey.Survey, name string, values ...settings.Setting) {
 
 func configurable(t *testing.T) configFacts {
 	f := configFacts{
-		Survey: restartable(t).Survey, version: "v2", versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
+		Survey: situation(t, "healthy"), version: "v2", versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
 		validate: func(settings.List) (settings.List, error) { return nil, nil },
 	}
 	usual := settings.Setting{Value: "4MB"}
@@ -92,19 +92,17 @@ func TestConfigKeepsTheOtherSettings(t *testing.T) {
 
 func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
 	const wanted = "work_mem=8MB"
-	for want, change := range map[outcome]func(*survey.RestartFacts){
-		outcomeDone:       func(*survey.RestartFacts) {},
-		outcomeIncomplete: func(f *survey.RestartFacts) { changeReport(f, "n3", func(r *pg.Report) { r.SettingsApplied = "" }) },
-		outcomeTimeout:    func(f *survey.RestartFacts) { f.Others["n3"] = noAnswer(errPgHba) },
+	for want, change := range map[outcome]func(*survey.Survey){
+		outcomeDone:       func(*survey.Survey) {},
+		outcomeIncomplete: func(f *survey.Survey) { changeReport(f, "n3", func(r *pg.Report) { r.SettingsApplied = "" }) },
+		outcomeTimeout:    func(f *survey.Survey) { f.Others["n3"] = noAnswer(errPgHba) },
 	} {
 		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
-		facts := survey.RestartFacts{Survey: f.Survey}
-		facts.Resource.Params[metadata.Settings], facts.Local.Report.SettingsApplied = wanted, wanted
+		f.Resource.Params[metadata.Settings], f.Local.Report.SettingsApplied = wanted, wanted
 		for _, node := range []string{"n1", "n3"} {
-			changeReport(&facts, node, func(r *pg.Report) { r.SettingsApplied = wanted })
+			changeReport(&f.Survey, node, func(r *pg.Report) { r.SettingsApplied = wanted })
 		}
-		change(&facts)
-		f.Survey = facts.Survey
+		change(&f.Survey)
 		v := configView{Nodes: configProgressOf(&f.Survey, runningNodes(&f.Survey), o.set, o.names())}
 		assert.Equal(t, want, v.conclude())
 		assert.Equal(t, want == outcomeDone, planConfig(f, o).Done, want)

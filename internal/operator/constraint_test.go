@@ -62,12 +62,12 @@ func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
 		}},
 		"the removal after a second interrupt": {2, func(ctx context.Context, c *call, p *slowPacemaker) {
 			c.constraint.Store(p.constraint())
-			c.abort(ctx, switchoverName)
+			c.abort(ctx, "switchover")
 		}},
 		"the removal after a panic": {2, func(_ context.Context, c *call, p *slowPacemaker) {
 			defer func() { _ = recover() }()
 			c.constraint.Store(p.constraint())
-			c.cleanUpAfterPanic(switchoverName, "a mistake")
+			c.cleanUpAfterPanic("switchover", "a mistake")
 		}},
 	}
 	synctest.Test(t, func(t *testing.T) {

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
@@ -39,7 +40,7 @@ func capturedWithJournal(t *testing.T, name, node, journal string) survey.Past {
 // cibWith returns a captured CIB with old replaced by text.
 func cibWith(t *testing.T, name, old, text string) crm.CIB {
 	t.Helper()
-	was, err := os.ReadFile("../crm/testdata/" + name + ".cib.xml")
+	was, err := os.ReadFile(capturePath(name + ".cib.xml"))
 	require.NoError(t, err)
 	require.Contains(t, string(was), old)
 	cib, err := crm.ParseCIB(strings.ReplaceAll(string(was), old, text))
@@ -222,7 +223,7 @@ func TestExplainWhatDrawsThePrimary(t *testing.T) {
 // its entry in the CIB.
 func TestRemoteNodes(t *testing.T) {
 	f := onDisk(t, "n3")
-	disk, err := os.ReadFile("../crm/testdata/disk.cib.xml")
+	disk, err := os.ReadFile(capturePath("disk.cib.xml"))
 	require.NoError(t, err)
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(disk), "</nodes>", `<node id="far" uname="far" type="remote"/></nodes>`, 1))
 	require.NoError(t, err)
@@ -267,7 +268,7 @@ func TestWithoutQuorum(t *testing.T) {
 		}
 		require.Equal(t, policy == "ignore", strings.Contains(refused(planSwitchover(f.Survey, "n1").Checks).Found, "no-quorum-policy=ignore"), policy)
 		f.State.Nodes = f.State.Nodes[:2]
-		rejoin := refused(planRejoin(survey.RejoinFacts{Survey: f.Survey}, rejoinOptions{}).Checks)
+		rejoin := refused(repair.Assess(survey.RejoinFacts{Survey: f.Survey}, diagnosis.RejoinOptions{}).Checks)
 		require.Equal(t, policy == "ignore", strings.HasPrefix(rejoin.ToDo, "two_node: 1: docs/topologies.md, Two nodes; then pcs property set no-quorum-policy=stop"), rejoin)
 	}
 }

@@ -63,7 +63,7 @@ func (h *hangingStorage) instanceOn(t *testing.T, dir string) survey.Instance {
 func newHangingNode(t *testing.T) (fakeTools, *hangingStorage) {
 	w := fakeTools{t: t, dir: t.TempDir()}
 	for _, kind := range []string{"mon", "cib"} {
-		text, err := os.ReadFile("../crm/testdata/healthy." + kind + ".xml")
+		text, err := os.ReadFile(capturePath("healthy." + kind + ".xml"))
 		require.NoError(t, err)
 		w.write(kind, strings.Replace(string(text), `<nvpair id="pgsqld-params-bindir"`, `<nvpair id="u" name="system_user" value="nobody"/><nvpair id="pgsqld-params-bindir"`, 1))
 	}

@@ -38,7 +38,7 @@ func historyFiles(t *testing.T, last wal.Timeline, text string, written ...strin
 func loadJournal(t *testing.T, f *survey.Past, name string) {
 	t.Helper()
 	var err error
-	f.Journal, err = past.Read("testdata/journals/"+name+".journal", "")
+	f.Journal, err = past.Read(fromOperator("testdata/journals/"+name+".journal"), "")
 	require.NoError(t, err)
 	require.NotEmpty(t, f.Journal)
 	f.JournalPath = past.Path(past.DefaultDir, "pgsqld")

@@ -19,7 +19,7 @@ import (
 func busySurvey(t *testing.T, resource string) (survey.Survey, *crm.Cluster) {
 	t.Helper()
 	w := fakeTools{t: t, dir: t.TempDir()}
-	mon, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
+	mon, err := os.ReadFile(capturePath("healthy.mon.xml"))
 	require.NoError(t, err)
 	busy := strings.Replace(string(mon), `<resource id="`+resource+`"`, `<resource id="`+resource+`" pending="Stopping"`, 1)
 	w.write("idle", string(mon))

@@ -18,10 +18,10 @@ func TestPlansNameLostSlots(t *testing.T) {
 	before, restartBefore := planSwitchover(f.Survey, "n3"), planRestart(f, restartOptions{})
 	copied := restartBefore.Target
 	other := map[string]string{"n2": "n3", "n3": "n2"}[copied]
-	changeReport(&f, "n1", func(r *pg.Report) {
+	changeReport(&f.Survey, "n1", func(r *pg.Report) {
 		r.Version, r.Slots = "17.2", []pg.Slot{{Name: "cdc", Logical: true, Failover: true}}
 	})
-	changeReport(&f, copied, func(r *pg.Report) { r.Slots = []pg.Slot{{Name: "cdc", Logical: true, Synced: true}} })
+	changeReport(&f.Survey, copied, func(r *pg.Report) { r.Slots = []pg.Slot{{Name: "cdc", Logical: true, Synced: true}} })
 	lost, warning := diagnosis.LostSlots{{Slot: "cdc", Target: other, Reason: "no copy"}}, "logical slot cdc is lost when "+other
 
 	assert.Empty(t, planSwitchover(f.Survey, copied).LostSlots)

@@ -63,7 +63,7 @@ func TestPrometheusFormat(t *testing.T) {
 
 // A waiting election is reported with the nodes that it waits for.
 func TestElectionForPrometheus(t *testing.T) {
-	f := capturedWithJournal(t, "guard", "n3", "").Survey
+	f := captured(t, "guard", "n3")
 	record, err := election.ParseRecord(f.CIB.Record(f.Resource.Name))
 	require.NoError(t, err)
 	vote := election.Vote{Node: "n3", Position: at(4, 0x1774488), History: record.History, Serial: record.Serial}
@@ -123,10 +123,10 @@ func TestFailoverNeedsQuorum(t *testing.T) {
 		withoutN3(&f)
 		f.Resource.Params, f.CIB.Properties[crm.NoQuorumProperty] = map[string]string{"sync_guard": "false"}, c.policy
 		f.State.Nodes = []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}, {Name: "n3"}}[:c.nodes]
-		w := newSwitchoverFixture(t)
+		w := newFakeCluster(t)
 		w.tool("corosync-quorumtool", fmt.Sprintf(`printf 'Total votes: %d\nQuorum: %d\nFlags: Quorate\n'`, c.total, c.needed))
-		w.m.c.uid = func() int { return 0 }
-		w.m.c.askForMetrics(t.Context(), survey.NewSurveyor(w.m.c.Environ, ""), &f)
+		w.call.uid = func() int { return 0 }
+		w.call.askForMetrics(t.Context(), survey.NewSurveyor(w.call.Environ, ""), &f)
 		d := diagnosis.Of(f)
 		text := prometheusText(d, viewStatus(d), "v1")
 		require.Contains(t, text, fmt.Sprintf(`pgsqlms_failover_ready{resource="pgsqld"} %v`, boolValue(c.want)), name)
@@ -146,7 +146,7 @@ func withoutN3(f *survey.Survey) {
 
 // Every metric on the dashboard exists, and the dashboard mentions every metric.
 func TestDashboard(t *testing.T) {
-	text, err := os.ReadFile("../../packaging/pgsqlms-grafana.json")
+	text, err := os.ReadFile(fromOperator("../../packaging/pgsqlms-grafana.json"))
 	require.NoError(t, err)
 	var board struct {
 		Title, UID string

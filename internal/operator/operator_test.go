@@ -98,7 +98,7 @@ func TestFlagsAnywhere(t *testing.T) {
 	require.Equal(t, []string{"5"}, c.args)
 	require.Equal(t, outputJSON, c.output)
 	require.Equal(t, "r", c.resource)
-	require.Equal(t, &watchFlag{true, defaultWatch}, c.flags.Lookup("watch").Value)
+	require.True(t, c.flags.Changed("watch"))
 }
 
 // tools creates the fake tools of a cluster with only this node, and returns their environment.
@@ -150,7 +150,7 @@ func TestSurveyIsBounded(t *testing.T) {
 	}
 	began := time.Now()
 	s := survey.NewSurveyor(environ, "")
-	s.CIBFile = "../crm/testdata/disk.cib.xml"
+	s.CIBFile = capturePath("disk.cib.xml")
 	f, err := s.Look(t.Context(), began)
 	require.NoError(t, err)
 	require.True(t, f.FromDisk)
@@ -183,7 +183,7 @@ func TestInterrupted(t *testing.T) {
 // An interrupted survey does not count: --watch ends with the exit code of the one before.
 func TestWatchEndsAsItsLastLook(t *testing.T) {
 	t.Parallel()
-	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
@@ -206,9 +206,9 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 // The commands wait for slow tools, and longer if they are told to. They say how long they have waited.
 func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	mon, err := os.ReadFile("../crm/testdata/healthy.mon.xml")
+	mon, err := os.ReadFile(capturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")

@@ -22,7 +22,7 @@ func TestPausedReplay(t *testing.T) {
 		"nobody knows": {"15.6", 0, 100, true, "replay is paused", "at least the primary's"},
 		"before 14":    {"13.2", 200, 100, false, "replay is paused", resume},
 	} {
-		f := wellSetUp(t).Survey
+		f := situation(t, "healthy")
 		f.Others = maps.Clone(f.Others)
 		primary := f.Others["n1"]
 		f.Local.Report.Version, f.Local.Report.Sizes = c.version, map[string]int{"max_connections": c.here}

@@ -114,6 +114,13 @@ func withWaits(f *survey.Survey) {
 	}
 }
 
+// fullSurvey returns the survey of a healthy cluster in which every probe has an answer.
+func fullSurvey(t *testing.T) survey.Survey {
+	f := situation(t, "healthy")
+	withWaits(&f)
+	return f
+}
+
 func everythingAnswered(t *testing.T) survey.CheckFacts {
 	f := wellSetUp(t)
 	withWaits(&f.Survey)
@@ -166,13 +173,13 @@ func TestEveryProbe(t *testing.T) {
 			continue
 		}
 		assert.NotContains(t, viewCheck(f).text(console.Style{}), "no error, 0 warnings",
-			"%s has failed, and check does not say so: add it to unansweredConditions, or call judgement.unanswered", path)
+			"%s has failed, and check does not say so: add it to unansweredConditions, or call checker.unanswered", path)
 	}
 }
 
 // No output format of status says that all is well if one of its probes has failed.
 func TestEveryProbeOfStatus(t *testing.T) {
-	for path, f := range withEachProbeFailed(t, func(t *testing.T) survey.Survey { return everythingAnswered(t).Survey }) {
+	for path, f := range withEachProbeFailed(t, fullSurvey) {
 		if notNeeded[path] != "" || path == "Next" || path == "Unlogged" || strings.HasPrefix(path, "Waits") || strings.HasPrefix(path, "Configurations") { // these are not asked by status
 			continue
 		}
@@ -212,7 +219,7 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 	for name, change := range map[string]func(*survey.RestartFacts){
 		"refused": func(f *survey.RestartFacts) { f.Others["n1"] = noAnswer(errPgHba) },
 		"blind": func(f *survey.RestartFacts) {
-			changeReport(f, "n1", func(r *pg.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
+			changeReport(&f.Survey, "n1", func(r *pg.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
 		},
 	} {
 		f := restartable(t)
@@ -232,7 +239,7 @@ func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
 	behind := func(t *testing.T) survey.RestartFacts {
 		f := restartable(t)
 		withWaits(&f.Survey)
-		changeReport(&f, "n1", func(r *pg.Report) {
+		changeReport(&f.Survey, "n1", func(r *pg.Report) {
 			r.Backlog = probe.Answered(pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017"})
 		})
 		return f

@@ -86,10 +86,10 @@ func newRejoinFixture(t *testing.T) *rejoinFixture {
 		require.NoError(t, os.WriteFile(path, []byte("15\n"), 0o600))
 	}
 	require.NoError(t, os.Truncate(filepath.Join(w.data, "global/pg_control"), 8192))
-	mon, err := os.ReadFile("../crm/testdata/diverged.mon.xml")
+	mon, err := os.ReadFile(capturePath("diverged.mon.xml"))
 	require.NoError(t, err)
 	w.write("mon", string(mon))
-	cib, err := os.ReadFile("../crm/testdata/diverged.cib.xml")
+	cib, err := os.ReadFile(capturePath("diverged.cib.xml"))
 	require.NoError(t, err)
 	w.write("cib", string(cib))
 	w.write("kept", strings.Replace(string(cib), "</constraints>", `<rsc_location id="pgsqlms-rejoin-pgsqld-clone-on-n1" rsc="pgsqld-clone" node="n1" score="-INFINITY"/></constraints>`, 1))

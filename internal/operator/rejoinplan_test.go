@@ -480,7 +480,7 @@ func TestRejoinTakesDataFromNoPrimaryThatIsLost(t *testing.T) {
 		"lost":   {func(f *survey.RejoinFacts) { f.State.Nodes[2].Unclean = true }, "n3: the node is lost and not fenced yet: it may still write, so no other node is promoted"},
 		"leaves": {func(f *survey.RejoinFacts) { f.State.Nodes[2].Shutdown = true }, "n3: the node is leaving the cluster"},
 		"failed": {func(f *survey.RejoinFacts) {
-			text, err := os.ReadFile("../crm/testdata/diverged.cib.xml")
+			text, err := os.ReadFile(capturePath("diverged.cib.xml"))
 			require.NoError(t, err)
 			before, after, _ := strings.Cut(string(text), `operation="promote"`)
 			f.CIB, err = crm.ParseCIB(before + `operation="promote"` + strings.Replace(after, `rc-code="0"`, `rc-code="1"`, 1))

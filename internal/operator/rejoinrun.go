@@ -20,7 +20,6 @@ const (
 	recoverWait       = 2 * time.Hour    // for crash recovery, which reports no progress in single-user mode
 	stallWait         = time.Hour        // for pg_rewind or pg_basebackup to report progress; see copyStall
 	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
-	streamWait        = 2 * time.Minute  // for a running standby to stream, in addition to its start timeout
 	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
 )
 
@@ -194,3 +193,6 @@ func (r *rejoiner) say(format string, args ...any) {
 	r.meter.End()
 	r.runner.say(format, args...)
 }
+
+// streamWait bounds the wait for a running standby to stream, in addition to its start timeout.
+const streamWait = 2 * time.Minute

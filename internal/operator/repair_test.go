@@ -324,6 +324,10 @@ func TestRepairIsNoCommandForPeople(t *testing.T) {
 	var out bytes.Buffer
 	require.Equal(t, ExitUsage, Run(t.Context(), Process{Args: []string{metadata.RepairProcess}, Stdout: &out, Stderr: &out}))
 	require.Contains(t, out.String(), "to repair a node manually, run pgsqlms rejoin")
+}
+
+func TestTheOutputOfARepairIsLogged(t *testing.T) {
+	var out bytes.Buffer
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &out, true)
 	_, err := logLines{log}.Write([]byte("\n    1.2 s  the constraint is removed\n"))
 	require.NoError(t, err)

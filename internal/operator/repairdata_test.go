@@ -190,7 +190,7 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			w.requireRepairedInside()
 			last := past.Repairs(w.survey().Journal)[0].Repair
 			require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
-			f := wellSetUp(t)
+			f := survey.CheckFacts{Survey: situation(t, "healthy")}
 			f.OldData = probe.Of(pgrejoin.Of(w.r.found.Instance.Instance).KeptData())
 			require.Contains(t, fmt.Sprint(notOK(viewCheck(f).Findings)), "the WAL that only this node had before a rejoin")
 		})

@@ -26,14 +26,14 @@ func restartable(t *testing.T) survey.RestartFacts {
 	f := survey.RestartFacts{Survey: situation(t, "healthy"), Version: "v1", Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"})}
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
-		changeReport(&f, node, func(r *pg.Report) {
+		changeReport(&f.Survey, node, func(r *pg.Report) {
 			r.Version, r.Sizes = "15.6", map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10}
 		})
 	}
 	return f
 }
 
-func changeReport(f *survey.RestartFacts, node string, how func(*pg.Report)) {
+func changeReport(f *survey.Survey, node string, how func(*pg.Report)) {
 	if node == f.Node {
 		how(&f.Local.Report)
 		return
@@ -45,7 +45,7 @@ func changeReport(f *survey.RestartFacts, node string, how func(*pg.Report)) {
 
 // pendingOn marks settings as pending a restart on a node, with new values for those that decide the order.
 func pendingOn(f *survey.RestartFacts, node string, next map[string]int, names ...string) {
-	changeReport(f, node, func(r *pg.Report) { r.PendingRestart = names })
+	changeReport(&f.Survey, node, func(r *pg.Report) { r.PendingRestart = names })
 	publishNextStart(f, node, pg.NextStart{Sizes: next})
 }
 
@@ -91,7 +91,7 @@ func TestRestartPlans(t *testing.T) {
 		"smaller on a standby alone": {func(f *survey.RestartFacts) { pendingOn(f, "n3", map[string]int{connections: 50}, connections) }, restartOptions{pending: true}, nil, false,
 			"max_connections would be 50, less than the 100 of the primary"},
 		"smaller where the primary has it already": {func(f *survey.RestartFacts) {
-			changeReport(f, "n1", func(r *pg.Report) { r.Sizes = map[string]int{connections: 50, workers: 8} })
+			changeReport(&f.Survey, "n1", func(r *pg.Report) { r.Sizes = map[string]int{connections: 50, workers: 8} })
 			pendingOn(f, "n3", map[string]int{connections: 50}, connections)
 		}, restartOptions{pending: true}, []string{"n3"}, false, ""},
 		"bigger on the next primary alone": {func(f *survey.RestartFacts) {
@@ -129,7 +129,7 @@ func TestRestartPlanText(t *testing.T) {
 			pendingOn(&f, node, map[string]int{"max_connections": 200}, "max_connections")
 		}
 		publishNextStart(&f, "n3", pg.NextStart{Version: "15.7", Sizes: map[string]int{"max_connections": 200}})
-		changeReport(&f, "n1", func(r *pg.Report) {
+		changeReport(&f.Survey, "n1", func(r *pg.Report) {
 			r.SynchronousStandbyNames = sync
 			for n := range r.Standbys {
 				r.Standbys[n].SyncState = "quorum"
@@ -155,8 +155,8 @@ func TestRestartEnding(t *testing.T) {
 		if c.outcome == outcomeStopped {
 			v.Reason, v.ToDo = "n2 did not come back: pgsqld_start_0 failed: a reason", "repair that; "+diagnosis.Cleanup("pgsqld", "n2")
 		}
-		w := newSwitchoverFixture(t)
-		_, err := v.end(w.m.c, c.outcome)
+		w := newFakeCluster(t)
+		_, err := v.end(w.call, c.outcome)
 		require.NoError(t, err)
 		require.Equal(t, c.goOn, v.GoOn, name)
 		golden(t, "restart/"+name+".txt", w.out.String())
@@ -167,8 +167,8 @@ func TestRestartEnding(t *testing.T) {
 func TestRestartStopsNoPrimary(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for node, stops := range map[string]bool{"n1": false, "n2": true} {
-			w := newSwitchoverFixture(t)
-			r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartOptions{})
+			w := newFakeCluster(t)
+			r := newRestarter(w.call, survey.NewSurveyor(w.call.Environ, "pgsqld"), restartOptions{})
 			found := situation(t, "healthy")
 			found.State.DC = ""                                            // whose clock is not asked for
 			ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second) // nothing is stopped here
@@ -182,7 +182,7 @@ func TestRestartStopsNoPrimary(t *testing.T) {
 
 // The pools are checked before the first standby is restarted, and in a dry run.
 func TestRestartChecksPools(t *testing.T) {
-	w := newSwitchoverFixture(t)
+	w := newFakeCluster(t)
 	cib, err := os.ReadFile(filepath.Join(w.dir, "now.cib"))
 	require.NoError(t, err)
 	w.write("now.cib", strings.NewReplacer("/var/run/postgresql", w.dir, "/var/lib/postgresql", w.dir, "/usr/lib/postgresql", w.dir).Replace(string(cib))) // not this machine's server
@@ -190,7 +190,7 @@ func TestRestartChecksPools(t *testing.T) {
 		pools, err := openPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 		require.NoError(t, err)
 		o := restartOptions{consent: consent{dryRun: true}, nodes: []string{node}, pools: pools}
-		_, p, err := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), o).surveyAndPlan(t.Context())
+		_, p, err := newRestarter(w.call, survey.NewSurveyor(w.call.Environ, "pgsqld"), o).surveyAndPlan(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, checked, slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "pool" && f.Level == diagnosis.LevelError }), node)
 
@@ -203,11 +203,11 @@ func TestRestartChecksPools(t *testing.T) {
 
 // The agent is not asked for a restart in place before the pools hold their clients.
 func TestRestartInPlacePausesFirst(t *testing.T) {
-	w := newSwitchoverFixture(t)
+	w := newFakeCluster(t)
 	w.tool("attrd_updater", "exit 1")
 	pools, err := openPools([]string{"host=" + t.TempDir() + " user=admin"}, nil) // nobody listens there
 	require.NoError(t, err)
-	r := newRestarter(w.m.c, survey.NewSurveyor(w.m.c.Environ, "pgsqld"), restartOptions{pools: pools})
+	r := newRestarter(w.call, survey.NewSurveyor(w.call.Environ, "pgsqld"), restartOptions{pools: pools})
 	found := situation(t, "healthy")
 	found.Instance.Instance = nil // no checkpoint is made
 	require.ErrorContains(t, r.pauseAndRestart(t.Context(), found, &instanceRestart{Node: "n1"}), "n1 was not restarted: PgBouncer at")
@@ -217,7 +217,7 @@ func TestRestartInPlacePausesFirst(t *testing.T) {
 // Pacemaker shows the primary all through a restart in place, which must not let the clients go on.
 func TestPoolsWaitForRestartInPlace(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newPoolKeeper(newSwitchoverFixture(t).m.c, poolTask{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
+		k := newPoolKeeper(newFakeCluster(t).call, poolTask{Resource: "pgsqld", Target: "n1", InPlace: true}, nil)
 		left, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		k.awaitPrimary(left)
@@ -229,7 +229,7 @@ func TestPoolsWaitForRestartInPlace(t *testing.T) {
 func TestRestartPlanSaysThatThePrimaryMayGoOnAlone(t *testing.T) {
 	f := restartable(t)
 	f.Resource.Params["sync"] = "prefer"
-	changeReport(&f, "n1", func(r *pg.Report) {
+	changeReport(&f.Survey, "n1", func(r *pg.Report) {
 		r.SynchronousStandbyNames, r.Standbys = "ANY 1 (n2)", r.Standbys[:1]
 		r.Standbys[0].SyncState = "quorum"
 	})

@@ -20,19 +20,21 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "off", Resource: f.Resource.Clone, Node: node, Score: -crm.Infinity})
 		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == f.Resource.Name && i.Node == node })
 		f.Others[node] = noAnswer(errConnRefused)
-		changeReport(f, "n1", func(r *pg.Report) { r.Standbys = r.Standbys[:1] })
+		changeReport(&f.Survey, "n1", func(r *pg.Report) { r.Standbys = r.Standbys[:1] })
 	}
 	resize := func(f *survey.RestartFacts, size int, nodes ...string) {
 		for _, node := range nodes {
 			pendingOn(f, node, map[string]int{connections: size}, connections)
 		}
 	}
-	delay := func(f *survey.RestartFacts) { changeReport(f, "n3", func(r *pg.Report) { r.ApplyDelay = time.Hour }) }
+	delay := func(f *survey.RestartFacts) {
+		changeReport(&f.Survey, "n3", func(r *pg.Report) { r.ApplyDelay = time.Hour })
+	}
 	decreased := func(ago time.Duration) func(*survey.RestartFacts) {
 		return func(f *survey.RestartFacts) {
 			delay(f)
-			changeReport(f, "n1", func(r *pg.Report) { r.Sizes[connections], r.Started = 50, f.Taken.Add(-ago) })
-			changeReport(f, "n2", func(r *pg.Report) { r.Sizes[connections] = 50 })
+			changeReport(&f.Survey, "n1", func(r *pg.Report) { r.Sizes[connections], r.Started = 50, f.Taken.Add(-ago) })
+			changeReport(&f.Survey, "n2", func(r *pg.Report) { r.Sizes[connections] = 50 })
 			resize(f, 50, "n3")
 			ban(f, "n3")
 		}
@@ -56,7 +58,7 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		"delayed, change is replayed": {decreased(2 * time.Hour), all, "n2", ""},
 		"delayed, commits need it": {func(f *survey.RestartFacts) {
 			delay(f)
-			changeReport(f, "n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
+			changeReport(&f.Survey, "n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
 		}, all, "n2", "synchronous"},
 	} {
 		t.Run(name, func(t *testing.T) {

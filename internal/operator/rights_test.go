@@ -18,7 +18,7 @@ import (
 // A member of haclient can ask Pacemaker, and not PostgreSQL. No command takes that for a fault of the cluster.
 func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	const member = 54321
-	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
 	for _, args := range [][]string{
@@ -50,9 +50,9 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 
 // Alert hooks run as hacluster, and releases have answered them from what Pacemaker knows.
 func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
-	cib, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
-	state, err := filepath.Abs("../crm/testdata/healthy.mon.xml")
+	state, err := filepath.Abs(capturePath("healthy.mon.xml"))
 	require.NoError(t, err)
 	nowhere := t.TempDir() // so that no query of PostgreSQL takes time, which would count as a server that does not answer
 	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,

@@ -38,7 +38,7 @@ var unacknowledged = past.Divergence{Left: at(2, 0x1742228), Bytes: 162472}
 
 func (c fork) found(t *testing.T) (found repairSurvey) {
 	t.Helper()
-	text, err := os.ReadFile("../crm/testdata/diverged.cib.xml")
+	text, err := os.ReadFile(capturePath("diverged.cib.xml"))
 	require.NoError(t, err)
 	cib := string(text)
 	replace := func(old, text string) {

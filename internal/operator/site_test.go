@@ -45,7 +45,7 @@ func (f *siteFacts) change(node string, change func(*pg.Report)) {
 
 // lostSite is a standby site whose other site does not answer. n2 has the most WAL, and then n3.
 func lostSite(t *testing.T, constraints string) siteFacts {
-	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	text, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := siteFacts{Survey: healthyCluster(t), following: map[string]probe.Result[survey.Following]{}}
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>", constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+

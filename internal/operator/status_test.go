@@ -6,13 +6,13 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
-	"path/filepath"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 	"unicode/utf8"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
@@ -26,7 +26,7 @@ import (
 func captured(t *testing.T, name, node string) survey.Survey {
 	t.Helper()
 	read := func(suffix string) string {
-		text, err := os.ReadFile(filepath.Join("../crm/testdata", name+suffix))
+		text, err := os.ReadFile(capturePath(name + suffix))
 		require.NoError(t, err)
 		return string(text)
 	}
@@ -46,7 +46,7 @@ func onDisk(t *testing.T, node string) survey.Survey {
 	t.Helper()
 	f := captured(t, "onedown", node)
 	var err error
-	f.CIB, err = crm.CIBOnDisk("../crm/testdata/disk.cib.xml")
+	f.CIB, err = crm.CIBOnDisk(capturePath("disk.cib.xml"))
 	require.NoError(t, err)
 	f.FromDisk, f.State = true, crm.State{}
 	f.StateErr = &crm.ToolError{Tool: "crm_mon", Code: 102, Text: "crm_mon: Connection to cluster failed: Connection refused"}
@@ -389,4 +389,11 @@ func TestColorsAreForTerminals(t *testing.T) {
 	for has, want := range map[int]int{60: console.NarrowColumns, 90: 90, 110: 110, 300: console.MostColumns} {
 		require.Equal(t, want, Process{Terminal: true, Columns: has}.style().Columns)
 	}
+}
+
+func TestWatchWithoutAValue(t *testing.T) {
+	flags := pflag.NewFlagSet("status", pflag.ContinueOnError)
+	statusCommand().setup(flags)
+	require.NoError(t, flags.Parse([]string{"--watch"}))
+	require.Equal(t, &watchFlag{true, defaultWatch}, flags.Lookup("watch").Value)
 }

@@ -43,7 +43,7 @@ func (v statusView) title(s console.Style) string {
 	verdict := s.Paint("all is well", console.Green)
 	switch {
 	case len(v.Problems) > 0:
-		verdict = s.Paint(console.Plural(len(causesAt(diagnosis.LevelError, v.causes)), "problem"), console.Red)
+		verdict = s.Paint(v.problemsText(), console.Red)
 	case !v.Well:
 		verdict = s.Paint(v.unknownText(), console.Yellow)
 	case v.noFailover: // on purpose, so the exit code stays 0
@@ -244,4 +244,9 @@ func (v statusView) failureRemarks() (remarks []remark) {
 		remarks = append(remarks, remark{Node: f.Node, Text: text, ToDo: f.todo})
 	}
 	return remarks
+}
+
+// problemsText counts the problems by their causes, as in "2 problems".
+func (v statusView) problemsText() string {
+	return console.Plural(len(causesAt(diagnosis.LevelError, v.causes)), "problem")
 }

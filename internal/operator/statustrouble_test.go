@@ -160,7 +160,7 @@ func TestStatusOfANodeThatIsGone(t *testing.T) {
 
 // A standby of a standby does not count, and is not a candidate.
 func TestStatusOfAStandbyOfAStandby(t *testing.T) {
-	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	text, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := situation(t, "healthy")
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), `name="master-pgsqld" value="990"`, `name="master-pgsqld" value="-1000"`, 1))
@@ -218,7 +218,7 @@ func TestStatusOnASmallTerminal(t *testing.T) {
 
 // After a cleanup Pacemaker knows no instance on the node until it has probed it. That is not a manual promotion.
 func TestStatusAfterACleanup(t *testing.T) {
-	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	text, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := situation(t, "healthy")
 	eachInstance(&f, "pgsqld", func(i *crm.Instance) {

@@ -36,12 +36,7 @@ type switchoverFixture struct {
 func newSwitchoverFixture(t *testing.T) *switchoverFixture {
 	t.Helper()
 	w := &switchoverFixture{fakeTools: fakeTools{t: t, dir: t.TempDir()}}
-	read := func(name string) string {
-		text, err := os.ReadFile("../crm/testdata/" + name)
-		require.NoError(t, err)
-		return string(text)
-	}
-	mon, cib := read("healthy.mon.xml"), read("healthy.cib.xml")
+	mon, cib := capture(t, "healthy.mon.xml"), capture(t, "healthy.cib.xml")
 	w.write("now.mon", mon)
 	w.write("now.cib", cib)
 	w.write("moved.mon", switched(mon))
@@ -561,6 +556,9 @@ func TestSwitchoverAsks(t *testing.T) {
 	require.Equal(t, ExitUsage, got.code)
 	require.Contains(t, got.errout, "expected --yes or --dry-run")
 	require.Equal(t, ExitUsage, runCommand(t, nil, "switchover", "n2", "n3", "--yes").code)
+}
+
+func TestOnlyYesConfirms(t *testing.T) {
 	for text, want := range map[string]bool{"yes\n": true, "Y\n": true, "no\n": false, "\n": false, "": false, "yess\n": false} {
 		c := &call{Process: Process{Stdin: strings.NewReader(text), Stdout: &bytes.Buffer{}}}
 		require.Equal(t, want, confirmed(t.Context(), c), text)

@@ -13,7 +13,7 @@ import (
 
 // A PgBouncer on a database node also answers at the virtual IP, which leads to another one after the switchover.
 func TestPoolAtAnAddressThatMoves(t *testing.T) {
-	text, err := os.ReadFile("../crm/testdata/healthy.cib.xml")
+	text, err := os.ReadFile(capturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	f := situation(t, "healthy")
 	f.CIB, err = crm.ParseCIB(strings.ReplaceAll(string(text), "10.77.0.100", "127.0.0.1"))

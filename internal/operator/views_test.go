@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/repair"
 	"pgsqlms/internal/survey"
 )
 
@@ -55,7 +56,7 @@ func TestCommandsAgree(t *testing.T) {
 			}
 		}
 		if in := d.Select(func(one diagnosis.Case) bool { return one.StopsRejoin(f.Node) }); len(in) > 0 {
-			require.True(t, planRejoin(survey.RejoinFacts{Survey: f}, rejoinOptions{}).Refused, "%s: %v", name, in)
+			require.True(t, repair.Assess(survey.RejoinFacts{Survey: f}, diagnosis.RejoinOptions{}).Refused, "%s: %v", name, in)
 		}
 	}
 	require.NotZero(t, stopped[true])
