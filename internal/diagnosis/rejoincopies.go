@@ -11,7 +11,7 @@ import (
 
 // copies counts the other nodes that hold that WAL. With fewer than two, an automatic repair keeps a way back, and a person is warned.
 func (j *rejoinChecker) copies() {
-	if j.Destroys = (j.InPlace || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed && !j.Damaged(); !j.Destroys {
+	if j.Destroys = (j.NoCopy || j.DropFirst || j.DeltaRestore) && !j.DataDirState.Changed && !j.Damaged(); !j.Destroys {
 		return // the data stay, or are of no use already
 	}
 	switch {

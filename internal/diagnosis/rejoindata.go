@@ -33,7 +33,7 @@ type Rejoin struct {
 	LostSlots []string `json:"would_be_lost_slots,omitempty"`    // this node's own replication slots
 	Way       Way      `json:"way,omitempty"`                    // `rewind`; `clone`: a re-clone; or `sweep`: only clean up after a killed rejoin
 	WhyClone  string   `json:"why_not_rewind,omitempty"`         // why pg_rewind cannot be used
-	InPlace   bool     `json:"in_place"`                         // the data directory itself is changed
+	NoCopy    bool     `json:"in_place"`                         // the data directory itself is changed
 	Backup    string   `json:"backup,omitempty"`                 // the tool that re-clones the node, if not pg_basebackup
 	DropFirst bool     `json:"removes_old_data_first"`           // to free disk space
 	Keep      bool     `json:"keeps_old_data"`                   //
@@ -43,7 +43,7 @@ type Rejoin struct {
 	ExtraDisk uint64   `json:"extra_disk_bytes,omitempty"`  // an estimate
 	Cost      []string `json:"-"`                           // both in words, and a cheaper way
 
-	Inside   bool                `json:"-"` // the data directory is repaired where it is, and not moved
+	InPlace  bool                `json:"-"` // the data directory is repaired where it is, and not moved
 	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
 	SoleCopy  bool         `json:"last_other_copy,omitempty"` // the data becomes unusable, and only the primary is known to hold its commits
@@ -83,7 +83,7 @@ type RejoinOptions struct {
 // slot the new data would stream from.
 func (j *rejoinChecker) repair() {
 	j.findProblem()
-	j.Inside = j.worksInside()
+	j.InPlace = j.worksInPlace()
 	j.risk()
 	j.upstreamSlot()
 	j.ownSlots()

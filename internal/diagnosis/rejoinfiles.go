@@ -85,7 +85,7 @@ func (j *rejoinChecker) isHarmless(o rejoin.Obstacle) bool {
 	case o.IsLostAndFound():
 		return true // see roomInPlace
 	case o.Kind == rejoin.Stuck:
-		return !j.InPlace && !j.DropFirst
+		return !j.NoCopy && !j.DropFirst
 	case !o.IsData():
 		return true
 	}

@@ -16,9 +16,9 @@ import (
 // inPlaceCommand is the remedy for data that cannot be repaired beside the data directory.
 const inPlaceCommand = "pgsqlms rejoin --in-place"
 
-// worksInside reports whether the data directory is repaired where it is. Only such a rejoin can finish an interrupted one, or
+// worksInPlace reports whether the data directory is repaired where it is. Only such a rejoin can finish an interrupted one, or
 // remove leftovers beside a directory that cannot be moved.
-func (j *rejoinChecker) worksInside() bool {
+func (j *rejoinChecker) worksInPlace() bool {
 	d := j.DataDirState
 	return j.options.InPlace || d.Changed || j.Way == BySweep && d.Aside == "" && (len(d.Mounted) > 0 || !d.Writable)
 }
@@ -27,7 +27,7 @@ func (j *rejoinChecker) worksInside() bool {
 func (j *rejoinChecker) roomInPlace() {
 	const check = "directory"
 	d := j.DataDirState
-	j.InPlace = true
+	j.NoCopy = true
 	if j.options.Backup {
 		j.fail("backup-in-place", "backup", "", "the data are repaired in place", "a copy from the primary: a backup is restored beside the data only", "leave --from-backup out")
 	}
@@ -145,14 +145,14 @@ func (j *rejoinChecker) estimate() {
 	switch {
 	case j.Bytes > 0:
 		j.Seconds = uint64(math.Ceil(took.Seconds()))
-	case j.InPlace && j.Way == ByRewind:
+	case j.NoCopy && j.Way == ByRewind:
 		copying = "the time of pg_rewind, which fetches what has changed since the fork"
 	default:
 		return
 	}
 	switch {
-	case j.Inside:
-	case j.InPlace || j.DropFirst:
+	case j.InPlace:
+	case j.NoCopy || j.DropFirst:
 		j.ExtraDisk = d.Own
 	default:
 		j.ExtraDisk = j.Bytes + d.Own
@@ -162,7 +162,7 @@ func (j *rejoinChecker) estimate() {
 		space = console.Bytes(j.ExtraDisk)
 	}
 	j.Cost = []string{copying + "; " + space + " more disk space"}
-	if why, _ := inPlaceObstacle(d.Layout()); j.InPlace || j.Way != ByRewind || why != "" {
+	if why, _ := inPlaceObstacle(d.Layout()); j.NoCopy || j.Way != ByRewind || why != "" {
 		return
 	}
 	saved := rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)

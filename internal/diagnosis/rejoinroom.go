@@ -50,7 +50,7 @@ func (j *rejoinChecker) room() {
 		j.fail("directory-unseen", "directory", "", console.FirstLine(j.DataDirStateErr), "a data directory that can be looked at", "repair that, and try again; what is mounted: findmnt")
 		return
 	}
-	if j.Inside {
+	if j.InPlace {
 		j.roomInPlace()
 		return
 	}
@@ -67,11 +67,11 @@ func (j *rejoinChecker) roomBeside() {
 	j.ownFiles()
 	j.volume()
 	j.Keep = !j.options.Discard && d.Exists
-	j.InPlace = j.Way == ByRewind && j.options.Discard
+	j.NoCopy = j.Way == ByRewind && j.options.Discard
 	j.NoClone = j.cloneObstacle()
 	j.DeltaRestore = j.Backup != "" && j.Way == ByClone && j.options.Discard && d.Exists && !d.Empty
 	switch {
-	case j.InPlace:
+	case j.NoCopy:
 		j.roomForFallback()
 		if d.Relative != "" {
 			j.fail("directory-link-relative", check, "", d.DataDir+"/"+d.Relative+" is a relative link", "an absolute one: the data directory is moved for the rewind", shell.As(j.Instance.User.Name, "ln", "-sfn", "TARGET", d.DataDir+"/"+d.Relative))
@@ -99,7 +99,7 @@ func (j *rejoinChecker) ownFiles() {
 	if d.OwnErr != nil {
 		j.fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
 	}
-	if (j.options.Discard || j.Inside) && d.Unremovable != "" {
+	if (j.options.Discard || j.InPlace) && d.Unremovable != "" {
 		j.fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", changeOfOwner(j.Instance.User.Name, d.Unremovable))
 	}
 }

@@ -21,7 +21,7 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.v.Inside {
+	if r.v.InPlace {
 		return r.rebuildInPlace(ctx)
 	}
 	return r.rebuildBeside(ctx)

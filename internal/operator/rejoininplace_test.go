@@ -28,10 +28,10 @@ const (
 	rewindLosesPrimary = `echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`
 )
 
-// newInsideFixture returns a crashed, diverged node that is repaired with --in-place, and streams afterwards.
-func newInsideFixture(t *testing.T) *rejoinFixture {
+// newInPlaceFixture returns a crashed, diverged node that is repaired with --in-place, and streams afterwards.
+func newInPlaceFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
-	w := newInPlaceFixture(t)
+	w := newNoCopyFixture(t)
 	require.NoError(t, os.Mkdir(filepath.Join(w.data, "pg_wal"), 0o700))
 	for _, number := range []uint64{0x16, 0x17} {
 		segment := make([]byte, 1<<20)
@@ -67,8 +67,8 @@ func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 	return strings.Join(strings.Fields(w.out.String()), " ")
 }
 
-// requireRepairedInside asserts that the data have this node's own files, and that only the diverged WAL is left beside them.
-func (w *rejoinFixture) requireRepairedInside() {
+// requireRepairedInPlace asserts that the data have this node's own files, and that only the diverged WAL is left beside them.
+func (w *rejoinFixture) requireRepairedInPlace() {
 	w.t.Helper()
 	require.Equal(w.t, outcomeDone, w.r.v.Outcome, w.out.String())
 	for file, want := range map[string]bool{"standby.signal": true, "conf.d/mine.conf": true, "theirs.conf": false, "pgsqlms-clone": false} {
@@ -85,10 +85,10 @@ func (w *rejoinFixture) requireRepairedInside() {
 	require.NoDirExists(w.t, w.data+pg.RejoinSuffix)
 }
 
-func TestRejoinRewindsInside(t *testing.T) {
-	w := newInsideFixture(t)
+func TestRejoinRewindsInPlace(t *testing.T) {
+	w := newInPlaceFixture(t)
 	said := w.rejoinWith(rejoinOptions{inPlace: true})
-	w.requireRepairedInside()
+	w.requireRepairedInPlace()
 	require.Contains(t, said, "n1 streams from n3")
 	require.Contains(t, said, "the WAL that only this node had is kept in")
 	require.Equal(t, diagnosis.ByRewind, w.r.v.Used)
@@ -97,13 +97,13 @@ func TestRejoinRewindsInside(t *testing.T) {
 	require.FileExists(t, filepath.Join(w.data, "base/1/1"))
 }
 
-func TestRejoinClonesInsideIfTheRewindFails(t *testing.T) {
+func TestRejoinClonesInPlaceIfTheRewindFails(t *testing.T) {
 	for name, script := range map[string]string{"before a change": "exit 1", "in the middle": rewindBegins + "exit 1"} {
 		t.Run(name, func(t *testing.T) {
-			w := newInsideFixture(t)
+			w := newInPlaceFixture(t)
 			w.setRewindScript(script)
 			require.Contains(t, w.rejoinWith(rejoinOptions{inPlace: true}), "pg_rewind cannot")
-			w.requireRepairedInside()
+			w.requireRepairedInPlace()
 			require.Equal(t, diagnosis.ByClone, w.r.v.Used)
 			require.NoFileExists(t, filepath.Join(w.data, "base/1/1"))
 			require.FileExists(t, filepath.Join(w.data, "pg_wal/new"))
@@ -111,7 +111,7 @@ func TestRejoinClonesInsideIfTheRewindFails(t *testing.T) {
 	}
 }
 
-func TestRejoinInsideLeavesAllAsItWas(t *testing.T) {
+func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 	for name, change := range map[string]func(*rejoinFixture){
 		"pg_rewind cannot connect": func(w *rejoinFixture) { w.setRewindScript(rewindLosesPrimary) },
 		"the primary misses one answer": func(w *rejoinFixture) {
@@ -127,7 +127,7 @@ func TestRejoinInsideLeavesAllAsItWas(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newInsideFixture(t)
+			w := newInPlaceFixture(t)
 			change(w)
 			require.Contains(t, w.rejoinWith(rejoinOptions{inPlace: true}), "the data of n1 is unchanged")
 			w.requireDataUnchanged()
@@ -138,9 +138,9 @@ func TestRejoinInsideLeavesAllAsItWas(t *testing.T) {
 }
 
 // Whatever its flags, the next rejoin finishes half-changed data with what the first one has saved.
-func TestRejoinInsideIsFinishedByTheNext(t *testing.T) {
+func TestRejoinInPlaceIsFinishedByTheNext(t *testing.T) {
 	for _, next := range []rejoinOptions{{}, {discard: true}} {
-		w := newInsideFixture(t)
+		w := newInPlaceFixture(t)
 		w.setRewindScript(rewindBegins + rewindLosesPrimary)
 		said := w.rejoinWith(rejoinOptions{inPlace: true})
 		require.Equal(t, outcomeFailed, w.r.v.Outcome)
@@ -151,14 +151,14 @@ func TestRejoinInsideIsFinishedByTheNext(t *testing.T) {
 		require.NoFileExists(t, filepath.Join(w.data, "global/pg_control"))
 
 		w.rejoinWith(next)
-		w.requireRepairedInside()
+		w.requireRepairedInPlace()
 		require.Equal(t, diagnosis.ByClone, w.r.v.Used)
 	}
 }
 
 // A rejoin that was killed after pg_rewind is finished without a copy.
-func TestRejoinInsidePutsOwnFilesBackAfterAKill(t *testing.T) {
-	w := newInsideFixture(t)
+func TestRejoinInPlacePutsOwnFilesBackAfterAKill(t *testing.T) {
+	w := newInPlaceFixture(t)
 	lock, err := w.r.found.Instance.LockRejoin()
 	require.NoError(t, err)
 	killed := lock.InPlace()
@@ -167,13 +167,13 @@ func TestRejoinInsidePutsOwnFilesBackAfterAKill(t *testing.T) {
 	lock.Close()
 
 	w.rejoinWith(rejoinOptions{})
-	w.requireRepairedInside()
+	w.requireRepairedInPlace()
 	require.NotContains(t, w.calls(), "pg_basebackup")
 }
 
 // Data that a killed rejoin has moved aside are in their place before archive_command gets their WAL.
-func TestRejoinInsideMovesDataBackFirst(t *testing.T) {
-	w := newInsideFixture(t)
+func TestRejoinInPlaceMovesDataBackFirst(t *testing.T) {
+	w := newInPlaceFixture(t)
 	require.NoError(t, os.Mkdir(filepath.Join(w.data, "pg_wal/archive_status"), 0o700))
 	w.write("data/pg_wal/archive_status/000000020000000000000016.ready", "")
 	killed, err := w.r.found.Instance.LockRejoin()

@@ -3,7 +3,6 @@ package operator
 import (
 	"cmp"
 	"fmt"
-
 	"slices"
 	"strings"
 
@@ -80,7 +79,7 @@ func (p rejoinSteps) all() (steps []string) {
 		add("this node's own files are put back, and %s is removed", p.DataDirState.Work)
 	case p.Way == diagnosis.BySweep:
 		add("%s is removed", p.DataDirState.Work)
-	case p.Inside:
+	case p.InPlace:
 		p.inPlaceSteps(add)
 	case p.Way == diagnosis.ByRewind:
 		p.rewindSteps(add)
@@ -120,14 +119,14 @@ func (p rejoinSteps) checkpointStep(add func(string, ...any)) {
 
 func (p rejoinSteps) rewindSteps(add func(string, ...any)) {
 	p.checkpointStep(add)
-	if p.InPlace {
+	if p.NoCopy {
 		add("pg_rewind removes what %s does not have, in the data directory itself; %s", p.Source, p.oldDataText())
 	} else {
 		add("%s is copied%s, and pg_rewind removes from the copy what %s does not have; %s", p.DataDirState.DataDir, p.sizeText(" (%s)"), p.Source, p.oldDataText())
 	}
 	switch {
 	case p.NoClone != "":
-	case p.InPlace && p.NoRoom:
+	case p.NoCopy && p.NoRoom:
 		add("if pg_rewind fails, the old data is removed, since the disk space is not enough for both, and %s", p.fallbackText())
 	default:
 		add("if pg_rewind fails, %s instead", p.fallbackText())
@@ -174,7 +173,7 @@ func (p rejoinPlan) changedTo(now rejoinPlan) string {
 	switch {
 	case now.Primary != p.Primary:
 		return fmt.Sprintf("the primary is %s, and it was %s", now.Primary, p.Primary)
-	case now.Way != p.Way, now.InPlace != p.InPlace, now.Inside != p.Inside, now.OnlyRelease != p.OnlyRelease:
+	case now.Way != p.Way, now.NoCopy != p.NoCopy, now.InPlace != p.InPlace, now.OnlyRelease != p.OnlyRelease:
 		return fmt.Sprintf("it would be a %s (%s), and it was to be a %s (%s)", now.Way, cmp.Or(now.WhyClone, now.Problem), p.Way, cmp.Or(p.WhyClone, p.Problem))
 	case (now.DropFirst || now.NoRoom) && !p.DropFirst && !p.NoRoom:
 		return "there is no room any more for old and new data side by side"

@@ -423,7 +423,7 @@ func TestRejoinWays(t *testing.T) {
 		require.Equal(t, want, p.Way, name)
 		require.Equal(t, !c.discard && c.facts.DataDirState.Exists && want != diagnosis.BySweep, p.Keep, name)
 	}
-	require.True(t, planRejoin(cases["diverged-discard"].facts, rejoinOptions{discard: true}).InPlace)
+	require.True(t, planRejoin(cases["diverged-discard"].facts, rejoinOptions{discard: true}).NoCopy)
 	require.True(t, planRejoin(cases["no-room-clone-discard"].facts, rejoinOptions{clone: true, discard: true}).DropFirst)
 
 	// Each fault of the cluster or of this node refuses the rejoin.

@@ -50,14 +50,14 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 		return fmt.Errorf("%w; and no new copy takes its place: %w", why, err)
 	}
 	r.say("pg_rewind cannot: %s", console.FirstLine(why))
-	r.v.Way, r.v.WhyClone, r.v.InPlace = diagnosis.ByClone, console.FirstLine(why), r.v.Inside
+	r.v.Way, r.v.WhyClone, r.v.NoCopy = diagnosis.ByClone, console.FirstLine(why), r.v.InPlace
 	return nil
 }
 
 // rewind runs pg_rewind on a copy of the data, or on the data themselves.
 func (r *rejoiner) rewind(ctx context.Context) error {
 	prepare := r.copyToRewind
-	if r.v.InPlace {
+	if r.v.NoCopy {
 		prepare = r.takeToRewind
 	}
 	if err := prepare(ctx); err != nil {

@@ -19,8 +19,8 @@ import (
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 )
 
-// newInPlaceFixture returns a node whose data were not shut down cleanly, and are rewound in place.
-func newInPlaceFixture(t *testing.T) *rejoinFixture {
+// newNoCopyFixture returns a node whose data were not shut down cleanly, and are rewound in place.
+func newNoCopyFixture(t *testing.T) *rejoinFixture {
 	t.Helper()
 	w := newRejoinFixture(t)
 	w.write("state", "in production")
@@ -42,7 +42,7 @@ END`)
 esac`)
 	w.setRewindScript(`echo "pg_rewind: Done!"`)
 	w.r.v = rejoinView{rejoinPlan: planRejoin(w.r.found, rejoinOptions{discard: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
-	require.True(t, w.r.v.InPlace)
+	require.True(t, w.r.v.NoCopy)
 	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return w.r.found.UpstreamSQL, nil }
 	return w
 }
@@ -54,9 +54,9 @@ func (w *rejoinFixture) setRewindScript(script string) {
 }
 
 // Any interruption before pg_rewind changes something leaves the data in place.
-func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
+func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 	t.Run("after a signal in the crash recovery", func(t *testing.T) {
-		w := newInPlaceFixture(t)
+		w := newNoCopyFixture(t)
 		require.NoError(t, os.WriteFile(filepath.Join(w.data, "standby.signal"), nil, 0o600))
 		w.write("hang", "")
 		ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT)
@@ -71,7 +71,7 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 		require.FileExists(t, filepath.Join(w.data, "standby.signal"))
 	})
 	t.Run("when pg_rewind cannot connect", func(t *testing.T) {
-		w := newInPlaceFixture(t)
+		w := newNoCopyFixture(t)
 		w.r.v.NoRoom = true
 		w.setRewindScript(`echo "pg_rewind: error: could not connect to server: Connection refused" >&2; exit 1`)
 		_, err := w.r.execute(t.Context())
@@ -83,7 +83,7 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 		w.requireDataUnchanged()
 	})
 	t.Run("when pg_rewind cannot, and the primary is gone", func(t *testing.T) {
-		w := newInPlaceFixture(t)
+		w := newNoCopyFixture(t)
 		w.r.v.NoRoom = true
 		asked := 0
 		w.r.askSource = func(context.Context) (pg.Source, error) {
@@ -101,7 +101,7 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 		w.requireDataUnchanged()
 	})
 	t.Run("when the primary was promoted again", func(t *testing.T) {
-		w := newInPlaceFixture(t)
+		w := newNoCopyFixture(t)
 		w.r.askSource = func(context.Context) (pg.Source, error) {
 			again := w.r.found.Upstream
 			again.End.Timeline++
@@ -118,7 +118,7 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 
 // If pg_rewind fails because of the data, a new copy is made, and the old data are removed last.
 func TestRejoinClonesInsteadOfARewindInPlace(t *testing.T) {
-	w := newInPlaceFixture(t)
+	w := newNoCopyFixture(t)
 	w.setRewindScript(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
 	w.tool("pg_basebackup", `[ -e "$d/data/base/1/1" ] || exit 1
 for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
@@ -135,7 +135,7 @@ for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; ec
 // Crash recovery uses fsync in the data directory itself, and need not in a copy.
 func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 	for discard, want := range map[bool]string{true: "postgres --single -D %s -c", false: "postgres --single -D %s -F -c"} {
-		w := newInPlaceFixture(t)
+		w := newNoCopyFixture(t)
 		w.setRewindScript("exit 1")
 		w.tool("pg_basebackup", "exit 1")
 		w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{discard: discard})
@@ -150,8 +150,8 @@ func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 }
 
 // Once pg_rewind has begun, the data never count as intact again. The next rejoin knows of their tablespaces and WAL link.
-func TestRejoinInPlaceHalfDone(t *testing.T) {
-	w := newInPlaceFixture(t)
+func TestRejoinWithoutACopyHalfDone(t *testing.T) {
+	w := newNoCopyFixture(t)
 	require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_tblspc"), 0o700))
 	require.NoError(t, os.Symlink("/space/1", filepath.Join(w.data, "pg_tblspc/16384")))
 	require.NoError(t, os.Symlink("/wal/15", filepath.Join(w.data, "pg_wal")))
@@ -174,7 +174,7 @@ echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
 
 // If a rejoin is killed between moving the data aside and pg_rewind, the next one finds, inspects and restores them.
 func TestRejoinMovesDataBack(t *testing.T) {
-	w := newInPlaceFixture(t)
+	w := newNoCopyFixture(t)
 	killed, err := w.r.found.Instance.LockRejoin()
 	require.NoError(t, err)
 	require.NoError(t, killed.Begin(t.Context()))
@@ -212,7 +212,7 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 		require.Equal(t, time.Hour, r.copyStall(), "it need not wait")
 	}
 
-	w := newInPlaceFixture(t)
+	w := newNoCopyFixture(t)
 	unsettled := w.r.found.UpstreamSQL
 	unsettled.Checkpoint = 2
 	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return unsettled, nil }
@@ -256,7 +256,7 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newInPlaceFixture(t)
+			w := newNoCopyFixture(t)
 			clock, times := time.Unix(1_000_000, 0), 0
 			w.r.c.now = func() time.Time { return clock }
 			w.r.askRewind = func(context.Context) (pg.RewindSource, error) {

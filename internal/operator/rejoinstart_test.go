@@ -22,7 +22,7 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 		"the repair process":     {metadata.RepairRewind, true, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newInPlaceFixture(t)
+			w := newNoCopyFixture(t)
 			w.r.automatic, w.r.found.Resource.Params[metadata.Repair] = c.automatic, c.repair
 			w.r.found.Disk.State = pg.StateInProduction
 			w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{inPlace: true})

@@ -127,7 +127,7 @@ type soleCopy struct {
 
 func newSoleCopy(t *testing.T, mode string) soleCopy {
 	t.Helper()
-	w := newInsideFixture(t)
+	w := newInPlaceFixture(t)
 	withoutOtherStandby(&w.r.found)
 	w.r.automatic = true
 	require.NoError(t, os.Mkdir(filepath.Join(w.data, "pg_tblspc"), 0o700))
@@ -187,7 +187,7 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			require.NotContains(t, w.out.String(), "exit code 9")
 			require.NotContains(t, w.out.String(), "the old data is kept")
 			w.r.v.KeptWAL = w.r.v.Kept
-			w.requireRepairedInside()
+			w.requireRepairedInPlace()
 			last := past.Repairs(w.survey().Journal)[0].Repair
 			require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
 			f := survey.CheckFacts{Survey: situation(t, "healthy")}
@@ -375,7 +375,7 @@ func TestNoDataAreRemovedForASourceThatCannotBeRead(t *testing.T) {
 			r.readBackup = func(context.Context) error { return errors.New("could not open file") }
 		},
 	} {
-		w := newInsideFixture(t)
+		w := newInPlaceFixture(t)
 		change(w.r)
 		require.Contains(t, strings.ReplaceAll(w.rejoinWith(rejoinOptions{inPlace: true, clone: true}), "\n", " "), name)
 		w.requireDataUnchanged()
