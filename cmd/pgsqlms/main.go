@@ -12,6 +12,8 @@ import (
 
 	"pgsqlms/internal/agent"
 	"pgsqlms/internal/operator"
+	"pgsqlms/internal/operator/alert"
+	"pgsqlms/internal/operator/cli"
 )
 
 func main() {
@@ -22,8 +24,8 @@ func run(args, environ []string, stdout, stderr io.Writer) int {
 	if code, asked := agent.RunHook(args, stderr); asked {
 		return code
 	}
-	if operator.IsAlert(args, environ) {
-		args = operator.AlertArguments()
+	if alert.IsAlert(args, environ) {
+		args = alert.Arguments()
 	}
 	if operator.Knows(args) || operator.Mistyped(args, environ) {
 		return runCommand(args, environ, stdout, stderr)
@@ -39,7 +41,7 @@ func runCommand(args, environ []string, stdout, stderr io.Writer) int {
 	ctx, again, stop := interruptible()
 	defer stop()
 	columns, rows := terminalSize(stdout)
-	return int(operator.Run(ctx, operator.Process{
+	return int(operator.Run(ctx, cli.Process{
 		Args: args, Environ: environ, Stdin: os.Stdin, Stdout: stdout, Stderr: stderr, Again: again,
 		Asks: isTerminal(os.Stdin), Terminal: isTerminal(stdout), Columns: columns, Rows: rows, Version: version(),
 	}))

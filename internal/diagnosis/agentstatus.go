@@ -20,7 +20,7 @@ func (d *Diagnosis) otherStatus(v *Node) []Case {
 	}
 	s := d.StatusOf(v.Name)
 	if why, todo := whyNotStreaming(v.Name, s.Code); why != "" {
-		return report("the standby does not stream: "+why+"; "+s.Message, "", todo)
+		return Report("the standby does not stream: "+why+"; "+s.Message, "", todo)
 	}
 	if found[0].ToDo == "" && election.ShowsNoStreaming(s.Text) {
 		found[0].ToDo = "read PostgreSQL's log on " + v.Name + "; pgsqlms rejoin --dry-run there says whether it needs new data"
@@ -66,16 +66,16 @@ const notRunning = "PostgreSQL does not run there"
 func (d *Diagnosis) stopped(v *Node) []Case {
 	failure, failed := d.tellingFailure(v.Name)
 	switch {
-	case !v.withoutStatus() || v.State != StateStopped || d.meantToStop(v) || d.InMaintenanceMode() && !failed:
+	case !v.withoutStatus() || v.State != StateStopped || d.MeantToStop(v) || d.InMaintenanceMode() && !failed:
 		return nil
 	case failed:
 		return d.failedToRun(failure)
 	case v.member.Shutdown:
-		return report(notRunning+": the node is shutting down", "", "wait for its reboot; if it stays away: "+startNodes(v.Name))
+		return Report(notRunning+": the node is shutting down", "", "wait for its reboot; if it stays away: "+startNodes(v.Name))
 	case !d.Live():
-		return report(notRunning, "", pacemakerToDo(d.StateErr))
+		return Report(notRunning, "", pacemakerToDo(d.StateErr))
 	}
-	return report(notRunning, "", "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
+	return Report(notRunning, "", "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
 }
 
 // failedToRun reports an instance that is down after a failed action, and how to have it started again.
@@ -84,7 +84,7 @@ func (d *Diagnosis) failedToRun(f crm.Failure) []Case {
 	if !strings.Contains(todo, "crm_resource --cleanup") {
 		todo = cmp.Or(todo, "repair the cause") + "; then " + Cleanup(d.Resource.Name, f.Node)
 	}
-	return report(notRunning+": "+why, "", todo)
+	return Report(notRunning+": "+why, "", todo)
 }
 
 // tellingFailure returns a failed action with an exit reason on a node: that of a start, or else the first.

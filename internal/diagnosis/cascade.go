@@ -15,7 +15,7 @@ var cascadeConditions = []Condition{
 	{Code: "target-cascades", Check: "target", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			unset := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", topology.Upstream.Of(d.Resource.Name), "-D")
-			return reportIf(v.cascades(), "it streams from "+v.Upstream+", and the primary's shutdown would not wait for it",
+			return ReportIf(v.cascades(), "it streams from "+v.Upstream+", and the primary's shutdown would not wait for it",
 				"a standby that streams from the primary", "choose another node; or "+unset)
 		}},
 	{Code: "upstream-unused", Level: LevelWarning, Shown: InStatus,
@@ -24,7 +24,7 @@ var cascadeConditions = []Condition{
 				return nil
 			}
 			why, todo := whyUpstreamUnused(d, v)
-			return report("it streams from the primary instead of its upstream "+v.wantedUpstream+": "+why+"; its agent tries again every 15 s", "", todo)
+			return Report("it streams from the primary instead of its upstream "+v.wantedUpstream+": "+why+"; its agent tries again every 15 s", "", todo)
 		}},
 }
 

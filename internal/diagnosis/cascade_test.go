@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
@@ -21,8 +22,8 @@ func TestACascadingStandbyIsHealthy(t *testing.T) {
 	f := healthy(t)
 	f.cascade()
 	f.report("n1", func(r *pg.Report) { r.End.LSN += 100 })
-	d := Of(f.Survey)
-	assert.Empty(t, d.Select(func(one Case) bool { return one.Shown != 0 }))
+	d := diagnosis.Of(f.Survey)
+	assert.Empty(t, d.Select(func(one diagnosis.Case) bool { return one.Shown != 0 }))
 	require.Equal(t, "n3", d.Nodes[2].Name)
 	assert.Equal(t, uint64(100), *d.Nodes[2].LagBytes, "behind the primary, not the upstream")
 }
@@ -30,16 +31,16 @@ func TestACascadingStandbyIsHealthy(t *testing.T) {
 func TestAnUpstreamThatIsThePrimaryIsUsed(t *testing.T) {
 	f := healthy(t)
 	f.attribute("n3", "upstream", "n1")
-	assert.Empty(t, Of(f.Survey).Select(func(one Case) bool { return one.Shown != 0 }))
+	assert.Empty(t, diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown != 0 }))
 }
 
 func TestACascadeThatCannotBeSeenIsUnknown(t *testing.T) {
 	f := healthy(t)
 	f.cascade()
 	f.Node, f.Local, f.Others = "n1", leads("n2"), map[string]survey.Answer{}
-	d := Of(f.Survey)
-	assert.Equal(t, StateUnknown, d.Nodes[2].State)
-	assert.Empty(t, d.Select(func(one Case) bool { return one.Shown != 0 && one.Level == LevelError }))
+	d := diagnosis.Of(f.Survey)
+	assert.Equal(t, diagnosis.StateUnknown, d.Nodes[2].State)
+	assert.Empty(t, d.Select(func(one diagnosis.Case) bool { return one.Shown != 0 && one.Level == diagnosis.LevelError }))
 }
 
 func TestWhyAnUpstreamIsUnused(t *testing.T) {
@@ -53,7 +54,7 @@ func TestWhyAnUpstreamIsUnused(t *testing.T) {
 		f := healthy(t)
 		f.attribute("n3", "upstream", "n2")
 		change(f)
-		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "upstream-unused" })
+		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "upstream-unused" })
 		require.Len(t, found, 1, want)
 		assert.Contains(t, found[0].Found, want)
 		assert.Contains(t, found[0].Found, "tries again")

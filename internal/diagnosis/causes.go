@@ -46,7 +46,7 @@ const (
 
 var (
 	nodeAway     = []Code{NodeLost, "node-offline", "node-joining", "node-in-standby"}
-	instanceDown = []Code{Diverged, UnderRepair, storageHangs, agentStatus, "stopped", "crashed", "silent", "not-streaming", "receiver-hangs"}
+	instanceDown = []Code{Diverged, UnderRepair, StorageHangs, AgentStatus, "stopped", "crashed", "silent", "not-streaming", "receiver-hangs"}
 	lowScore     = []Code{"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", ScoreOutdated}
 )
 
@@ -70,13 +70,13 @@ var links = []link{
 	{[]Code{CommitsHang}, []Code{NodeLost}, ofAnotherNode, brief},
 	{[]Code{CommitsHang}, slices.Concat(nodeAway, instanceDown), ofAnotherNode, withRemedy},
 	{[]Code{"stopped", "crashed"}, []Code{diskSpace, inodes}, isFull, withRemedy},
-	{[]Code{"not-streaming", agentStatus, "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
+	{[]Code{"not-streaming", AgentStatus, "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
 	{[]Code{"not-asked"}, []Code{diskSpace, inodes}, isFull, hidden},
-	{[]Code{"silent-here"}, []Code{"crashed", storageHangs, UnderRepair}, sameNode, hidden},
-	{[]Code{Diverged}, []Code{commitsAtRisk}, sameNode, brief},
+	{[]Code{"silent-here"}, []Code{"crashed", StorageHangs, UnderRepair}, sameNode, hidden},
+	{[]Code{Diverged}, []Code{CommitsAtRisk}, sameNode, brief},
 	{[]Code{"rejoin-unfinished"}, []Code{UnderRepair}, sameNode, hidden},
 	{[]Code{"primary-by-hand"}, []Code{TwoPrimaries}, nil, brief},
-	{[]Code{agentStatus, "not-streaming"}, []Code{loginRefused}, mayLackLogin, brief},
+	{[]Code{AgentStatus, "not-streaming"}, []Code{loginRefused}, mayLackLogin, brief},
 	{lowScore, instanceDown, sameNode, hidden},
 	{[]Code{"not-asked"}, []Code{loginRefused}, refusesThisNode, hidden},
 	{[]Code{FailedActions}, failureCauses, explainsAllFailures, hidden},
@@ -84,7 +84,7 @@ var links = []link{
 }
 
 // failureCauses are the conditions whose findings say why a node's actions have failed.
-var failureCauses = []Code{Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, storageHangs, "stopped", "crashed"}
+var failureCauses = []Code{Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, StorageHangs, "stopped", "crashed"}
 
 func sameNode(_ *Diagnosis, result, cause Case) bool      { return result.About == cause.About }
 func ofAnotherNode(_ *Diagnosis, result, cause Case) bool { return result.About != cause.About }
@@ -105,7 +105,7 @@ func onlyFullNodeFailed(d *Diagnosis, _, cause Case) bool {
 }
 
 func mayLackLogin(d *Diagnosis, result, cause Case) bool {
-	return cause.About == "" && (result.Code != agentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
+	return cause.About == "" && (result.Code != AgentStatus || d.StatusOf(result.About).Code == nodereport.LoginRefused)
 }
 
 // holdsUpPacemaker reports whether a fencing is pending although its node is back: the node that carried it out has not answered.

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"slices"
@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -78,7 +78,7 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 	} {
 		f := healthy(t)
 		c.change(f)
-		problems := slices.DeleteFunc(Of(f.Survey).Causes(), func(c Cause) bool { return c.Level != LevelError })
+		problems := slices.DeleteFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool { return c.Level != diagnosis.LevelError })
 		if assert.Len(t, problems, 1, name) {
 			assert.Contains(t, problems[0].Found, c.found, name)
 			assert.Contains(t, problems[0].ToDo, c.todo, name)
@@ -90,39 +90,7 @@ func TestAnUnexplainedFailureStaysAProblem(t *testing.T) {
 	f := healthy(t)
 	f.failedToStart(nodereport.Failure{Text: "it has exited"})
 	f.State.Failures = append(f.State.Failures, crm.Failure{Operation: "pgsqld_monitor_15000", Task: "monitor", Node: "n1"})
-	assert.True(t, slices.ContainsFunc(Of(f.Survey).Causes(), func(c Cause) bool { return c.Code == FailedActions }))
-}
-
-// A link between two findings of one condition orders them by their nodes.
-func TestLinksNameConditionsAndFormNoCycle(t *testing.T) {
-	known, blockers := []Code{inodes}, []Code(nil)
-	for _, c := range slices.Concat(groups()...) {
-		if known = append(known, c.Code); c.Blocks&BlocksFailover != 0 {
-			blockers = append(blockers, c.Code)
-		}
-	}
-	causes := map[Code][]Code{}
-	for _, l := range links {
-		require.Subset(t, known, slices.Concat(l.results, l.causes))
-		if l.causes == nil {
-			l.causes = blockers
-		}
-		for _, result := range l.results {
-			if !slices.Equal(l.results, l.causes) {
-				causes[result] = append(causes[result], l.causes...)
-			}
-		}
-	}
-	var follow func(path ...Code)
-	follow = func(path ...Code) {
-		for _, cause := range causes[path[len(path)-1]] {
-			require.NotContains(t, path, cause)
-			follow(append(slices.Clone(path), cause)...)
-		}
-	}
-	for result := range causes {
-		follow(result)
-	}
+	assert.True(t, slices.ContainsFunc(diagnosis.Of(f.Survey).Causes(), func(c diagnosis.Cause) bool { return c.Code == diagnosis.FailedActions }))
 }
 
 func TestCommitsThatWaitRightAfterAPromotionNeedNoRemedy(t *testing.T) {
@@ -131,6 +99,6 @@ func TestCommitsThatWaitRightAfterAPromotionNeedNoRemedy(t *testing.T) {
 	_, at := f.LastPromotion()
 	for after, todo := range map[time.Duration]string{time.Second: "wait some seconds", time.Minute: "bring standbys back"} {
 		f.Taken = at.Add(after)
-		assert.Contains(t, Of(f.Survey).Select(func(one Case) bool { return one.Code == CommitsHang })[0].ToDo, todo)
+		assert.Contains(t, diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.CommitsHang })[0].ToDo, todo)
 	}
 }

@@ -32,51 +32,51 @@ var clusterConditions = []Condition{
 			if d.FromDisk {
 				found += "; shown is this node's copy of the configuration, which may be old"
 			}
-			return reportOn(d.Node, reportIf(!d.Live(), found, "an answer on this node", pacemakerToDo(d.StateErr)))
+			return ReportOn(d.Node, ReportIf(!d.Live(), found, "an answer on this node", pacemakerToDo(d.StateErr)))
 		}},
 	{Code: "no-coordinator", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(d.Live() && d.State.DC == "", "no node coordinates the cluster: an election is under way, or the nodes do not see each other",
+			return ReportIf(d.Live() && d.State.DC == "", "no node coordinates the cluster: an election is under way, or the nodes do not see each other",
 				"a coordinator", "check corosync: corosync-quorumtool")
 		}},
 	{Code: "no-quorum", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			lost := d.Live() && d.State.DC != "" && !d.State.Quorum
-			return reportIf(lost && d.CIB.NoQuorumPolicy() != crm.NoQuorumIgnore, noQuorum(&d.Survey), "a quorum", quorumToDo(&d.Survey))
+			return ReportIf(lost && d.CIB.NoQuorumPolicy() != crm.NoQuorumIgnore, noQuorum(&d.Survey), "a quorum", QuorumToDo(&d.Survey))
 		}},
 	{Code: "no-quorum-ignored", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
 			lost := d.Live() && d.State.DC != "" && !d.State.Quorum
-			return reportIf(lost && d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore, noQuorum(&d.Survey),
-				"a quorum: the part that is cut off may have a primary", quorumToDo(&d.Survey))
+			return ReportIf(lost && d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore, noQuorum(&d.Survey),
+				"a quorum: the part that is cut off may have a primary", QuorumToDo(&d.Survey))
 		}},
 	{Code: "quorum", Check: "quorum", Shown: InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
 			if !d.Live() || !d.State.Quorum || d.State.DC == "" {
 				return nil
 			}
-			return asExpected("quorum yes, DC " + d.State.DC)
+			return AsExpected("quorum yes, DC " + d.State.DC)
 		}},
 	{Code: FencingOff, Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			property := d.CIB.FencingProperty()
 			if d.CIB.Fencing() {
-				return asExpected(property + "=true")
+				return AsExpected(property + "=true")
 			}
-			return report(fmt.Sprintf("fencing is off (%s=%s): no failover is safe, and two primaries are possible", property, d.CIB.Properties[property]),
+			return Report(fmt.Sprintf("fencing is off (%s=%s): no failover is safe, and two primaries are possible", property, d.CIB.Properties[property]),
 				"on", "configure a fence device, then: "+fencingOn(d.CIB))
 		}},
-	{Code: NoFenceDevice, Check: fenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+	{Code: NoFenceDevice, Check: FenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: (*Diagnosis).workingFencing},
-	{Code: "fence-device-down", Check: fenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: "fence-device-down", Check: FenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			_, down := d.fenceDevices()
 			if len(down) == 0 || !d.CIB.Fencing() {
 				return nil
 			}
-			return report("fence devices not running: "+console.OrNone(down), "all of them running", "crm_resource --cleanup -r "+shell.Word(down[0]))
+			return Report("fence devices not running: "+console.OrNone(down), "all of them running", "crm_resource --cleanup -r "+shell.Word(down[0]))
 		}},
 	{Code: "fencing-trouble", Check: "fencing", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) (found []Case) {
@@ -86,7 +86,7 @@ var clusterConditions = []Condition{
 					if f.Status == "failed" {
 						text = fmt.Sprintf("its fencing (%s) has failed", f.Action)
 					}
-					found = append(found, inBrief(text, reportOn(f.Target, report(text+"; until it succeeds, Pacemaker starts nothing elsewhere that ran there",
+					found = append(found, inBrief(text, ReportOn(f.Target, Report(text+"; until it succeeds, Pacemaker starts nothing elsewhere that ran there",
 						"no fencing that is under way or has failed", fencingToDo(f))))...)
 				}
 			}
@@ -96,9 +96,9 @@ var clusterConditions = []Condition{
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			if !d.InMaintenanceMode() {
-				return asExpected("maintenance mode off")
+				return AsExpected("maintenance mode off")
 			}
-			return report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", setProperty("maintenance-mode", "false"))
+			return Report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", SetProperty("maintenance-mode", "false"))
 		}},
 	{Code: "transition", Check: "transition", Level: LevelWarning, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case { return d.underWay(d.State.UnderWay("")) }},
@@ -124,9 +124,9 @@ func (d *Diagnosis) underWay(instances []crm.Instance) []Case {
 		return nil
 	}
 	if len(busy) == 0 {
-		return asExpected("none")
+		return AsExpected("none")
 	}
-	return report(strings.Join(busy, ", "), "nothing under way", "crm_resource --wait")
+	return Report(strings.Join(busy, ", "), "nothing under way", "crm_resource --wait")
 }
 
 // fenceDevices returns the running fence devices, each with its node, and those that do not run. The watchdog is
@@ -156,47 +156,47 @@ func fencingToDo(f crm.Fencing) string {
 var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(len(d.primaries) > 1, strings.Join(d.primaries, " and ")+" run primaries: whatever commits on one is not on the other",
+			return ReportIf(len(d.primaries) > 1, strings.Join(d.primaries, " and ")+" run primaries: whatever commits on one is not on the other",
 				"one primary", d.twoPrimariesToDo())
 		}},
 	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return inBrief("no client can write", reportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo()))
+			return inBrief("no client can write", ReportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo()))
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(!d.Live() && d.Primary == "" && d.upstream != nil, "a primary answers at the address in primary_conninfo; on which node it runs cannot be determined from here", "", "")
+			return ReportIf(!d.Live() && d.Primary == "" && d.upstream != nil, "a primary answers at the address in primary_conninfo; on which node it runs cannot be determined from here", "", "")
 		}},
 	{Code: "primary-unknown", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(!d.Live() && d.Primary == "" && d.upstream == nil, "which node is the primary", "", "pgsqlms status, on another node")
+			return ReportIf(!d.Live() && d.Primary == "" && d.upstream == nil, "which node is the primary", "", "pgsqlms status, on another node")
 		}},
 	{Code: "not-promotable", Check: "promotable", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			if d.Resource.Promotable() {
-				return asExpected(d.Resource.Name + " in " + d.Resource.Clone)
+				return AsExpected(d.Resource.Name + " in " + d.Resource.Clone)
 			}
-			return report("the resource is no promotable clone", "a promotable clone", manualSetup+", step 5")
+			return Report("the resource is no promotable clone", "a promotable clone", ManualSetup+", step 5")
 		}},
 	{Code: "target-role", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			role := d.TargetRole()
-			return reportIf(d.unpromoted() && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
+			return ReportIf(d.unpromoted() && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
 				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.Resource.UnsetCommand("target-role"))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(d.unpromoted() && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]), "the cluster is told to stop all resources (stop-all-resources)",
-				"", setProperty("stop-all-resources", "false"))
+			return ReportIf(d.unpromoted() && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]), "the cluster is told to stop all resources (stop-all-resources)",
+				"", SetProperty("stop-all-resources", "false"))
 		}},
 	{Code: "resource-unmanaged", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			managed, set := d.Resource.Meta["is-managed"]
-			return reportIf(d.unpromoted() && set && !ocf.IsTrue(managed), "the resource is unmanaged (is-managed="+managed+"): Pacemaker does nothing with it",
+			return ReportIf(d.unpromoted() && set && !ocf.IsTrue(managed), "the resource is unmanaged (is-managed="+managed+"): Pacemaker does nothing with it",
 				"", manageInstances(d.Resource))
 		}},
 	{Code: CommitsHang, Level: LevelError, Shown: InStatus,
-		Find: func(d *Diagnosis) []Case { return reportOn(d.Primary, d.hangingCommits()) }},
+		Find: func(d *Diagnosis) []Case { return ReportOn(d.Primary, d.hangingCommits()) }},
 }
 
 // unpromoted reports whether Pacemaker answers and has promoted no node.
@@ -265,7 +265,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
 		todo = "wait some seconds: the standbys connect to the new primary"
 	}
-	return report(text, "", todo)
+	return Report(text, "", todo)
 }
 
 // pastConditions concern Pacemaker's failure history and the cluster's record.
@@ -283,21 +283,21 @@ var pastConditions = []Condition{
 			case !d.Live():
 				return nil
 			case len(all) == 0:
-				return asExpected("none")
+				return AsExpected("none")
 			}
-			return report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"), strings.Join(all, ", ")),
+			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"), strings.Join(all, ", ")),
 				"none", "repair the cause, then "+strings.Join(cleanups, "; "))
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return reportIf(d.CIB.Record(d.Resource.Name) == "" && d.Primary != "",
+			return ReportIf(d.CIB.Record(d.Resource.Name) == "" && d.Primary != "",
 				"the cluster has no promotion record yet: the first monitor of a primary writes it", "", "")
 		}},
 	{Code: "record-unreadable", Level: LevelError, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
 			if text := d.CIB.Record(d.Resource.Name); text != "" {
 				if _, err := election.ParseRecord(text); err != nil {
-					return report(err.Error(), "", "pgsqlms history, which tells what this node knows itself")
+					return Report(err.Error(), "", "pgsqlms history, which tells what this node knows itself")
 				}
 			}
 			return nil
@@ -316,7 +316,7 @@ var pastConditions = []Condition{
 			if d.Primary == "" {
 				todo = "bring " + record.Node + " back: a promotion without it would lose those commits"
 			}
-			return reportOn(record.Node, report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits", todo))
+			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits", todo))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {
@@ -325,7 +325,7 @@ var pastConditions = []Condition{
 				return nil
 			}
 			for _, next := range record.Next {
-				found = append(found, reportOn(next.Rule.Primary, report(fmt.Sprintf("its promotion at %s has begun, and the promotion record does not say yet how it ended", next.At.LSN), "", ""))...)
+				found = append(found, ReportOn(next.Rule.Primary, Report(fmt.Sprintf("its promotion at %s has begun, and the promotion record does not say yet how it ended", next.At.LSN), "", ""))...)
 			}
 			return found
 		}},
@@ -341,7 +341,7 @@ var constraintConditions = []Condition{
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, l := range d.FollowerConstraints() {
 				if name, of := NameOf(&d.Survey, l); l.Score >= crm.Infinity {
-					found = append(found, reportOn(l.Node, report("constraint "+name+" "+ConstraintText(l)+": the primary moves to that node whenever it can run there", "", Removal(l, of)))...)
+					found = append(found, ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l)+": the primary moves to that node whenever it can run there", "", Removal(l, of)))...)
 				}
 			}
 			return found
@@ -349,7 +349,7 @@ var constraintConditions = []Condition{
 	{Code: "guard-off", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck | InAlerts,
 		Find: func(d *Diagnosis) []Case {
 			value, off := d.GuardOff()
-			found := reportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", SetParameter(d.Resource, metadata.SyncGuard, "true"))
+			found := ReportIf(off, metadata.SyncGuard+"="+value+": the next primary may lack commits that were acknowledged", "true", SetParameter(d.Resource, metadata.SyncGuard, "true"))
 			for _, c := range d.Details.Checkups {
 				if off && c.Err == nil && c.Settings["synchronous_standby_names"] != "" {
 					found[0].Level = LevelError
@@ -375,14 +375,14 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 		if crm.IsMove(l.ID) {
 			expected = "none left behind by crm_resource --move or --ban"
 		}
-		one := reportOn(l.Node, report("constraint "+name+" "+ConstraintText(l), expected, Removal(l, of)))[0]
+		one := ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l), expected, Removal(l, of)))[0]
 		if of.Name == d.Resource.Name {
 			one.Blocks = d.blockedBy(l)
 		}
 		found = append(found, one)
 	}
 	if strong && len(found) == 0 {
-		return asExpected("none left behind by crm_resource --move or --ban")
+		return AsExpected("none left behind by crm_resource --move or --ban")
 	}
 	return found
 }

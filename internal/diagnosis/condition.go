@@ -92,8 +92,8 @@ const (
 	BlocksFailover                       // the promotion of any node
 	BlocksService                        // a switchover to the node: Pacemaker would promote it, but clients could not work there
 	BlocksRejoin                         // a rejoin of the node, or of any node if it concerns the cluster
-	warnsSwitchover                      // nothing, but it is shown as a warning before a switchover
-	shownBeforeRejoin                    // nothing, but it is shown before a rejoin
+	WarnsSwitchover                      // nothing, but it is shown as a warning before a switchover
+	ShownBeforeRejoin                    // nothing, but it is shown before a rejoin
 )
 
 // blocksUse are the operations refused for an instance on which Pacemaker does not act.
@@ -123,7 +123,7 @@ func (c Case) StopsSwitchover(from, to string) bool {
 
 // WarnsOfSwitchover reports whether the finding is shown as a warning before a switchover from one node to another.
 func (c Case) WarnsOfSwitchover(from, to string) bool {
-	return c.Blocks&warnsSwitchover != 0 && (c.About == "" || c.isAbout(from) || c.isAbout(to))
+	return c.Blocks&WarnsSwitchover != 0 && (c.About == "" || c.isAbout(from) || c.isAbout(to))
 }
 
 // StopsRejoin reports whether the finding prevents a rejoin of node.
@@ -132,7 +132,7 @@ func (c Case) StopsRejoin(node string) bool {
 }
 
 // ShownBeforeRejoin reports whether a rejoin shows the finding even if it does not prevent the rejoin.
-func (c Case) ShownBeforeRejoin() bool { return c.Blocks&shownBeforeRejoin != 0 }
+func (c Case) ShownBeforeRejoin() bool { return c.Blocks&ShownBeforeRejoin != 0 }
 
 func (c Case) isAbout(node string) bool { return node != "" && c.About == node }
 
@@ -246,26 +246,26 @@ func (d *Diagnosis) Has(code Code) bool {
 	return slices.ContainsFunc(d.Found, func(one Case) bool { return one.Code == code && one.Level != LevelOK })
 }
 
-// report returns one finding: what was found, what was expected, and the remedy.
-func report(found, expected, todo string) []Case {
+// Report returns one finding: what was found, what was expected, and the remedy.
+func Report(found, expected, todo string) []Case {
 	return []Case{{Finding: Finding{Found: found, Expected: expected, ToDo: todo}}}
 }
 
-// reportIf returns a finding if the condition holds, and nil otherwise.
-func reportIf(is bool, found, expected, todo string) []Case {
+// ReportIf returns a finding if the condition holds, and nil otherwise.
+func ReportIf(is bool, found, expected, todo string) []Case {
 	if !is {
 		return nil
 	}
-	return report(found, expected, todo)
+	return Report(found, expected, todo)
 }
 
-// asExpected returns a finding at LevelOK.
-func asExpected(found string) []Case {
+// AsExpected returns a finding at LevelOK.
+func AsExpected(found string) []Case {
 	return []Case{{Finding: Finding{Level: LevelOK, Found: found}}}
 }
 
-// reportOn marks findings as being about node, and returns them.
-func reportOn(node string, found []Case) []Case {
+// ReportOn marks findings as being about node, and returns them.
+func ReportOn(node string, found []Case) []Case {
 	for n := range found {
 		found[n].About = node
 	}

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"errors"
@@ -13,8 +13,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
@@ -26,7 +29,7 @@ import (
 
 // cluster is a survey of a healthy cluster, taken on n2. n1 is the primary, and cib is the XML behind it.
 type cluster struct {
-	survey.CheckFacts
+	check.Facts
 	t      *testing.T
 	cib    string
 	target string // of a switchover
@@ -130,7 +133,7 @@ func (f *cluster) scored(score string) {
 var errSilent = errors.New("no answer")
 
 // examples make each condition true, except for those of check, which package operator tests.
-var examples = map[Code]func(*cluster){
+var examples = map[diagnosis.Code]func(*cluster){
 	"login-refused":              func(f *cluster) { f.refused("n1", "n3", pg.LoginRule) },
 	"locale-missing":             func(f *cluster) { f.lacksLocale("n3") },
 	"library-missing":            func(f *cluster) { f.lacksHstore("hstore") },
@@ -194,7 +197,7 @@ var examples = map[Code]func(*cluster){
 	"resource-unmanaged": func(f *cluster) { f.demoted(); f.Resource.Meta["is-managed"] = "false" },
 	"commits-hang":       func(f *cluster) { f.Others["n1"] = leads() },
 
-	NodeLost:              func(f *cluster) { f.member("n3", func(n *crm.Node) { n.Unclean = true }) },
+	diagnosis.NodeLost:    func(f *cluster) { f.member("n3", func(n *crm.Node) { n.Unclean = true }) },
 	"node-offline":        func(f *cluster) { f.gone(func(n *crm.Node) { n.Online = false }) },
 	"pacemaker-down":      func(f *cluster) { f.member("n3", func(n *crm.Node) { n.Online = false }) },
 	"node-joining":        func(f *cluster) { f.gone(func(n *crm.Node) { n.Online, n.Pending = false, true }) },
@@ -206,17 +209,17 @@ var examples = map[Code]func(*cluster){
 		f.tells("diverged: left timeline 2")
 		f.Diverged = map[string]past.Divergence{"n3": {Alone: past.WasAlone}}
 	},
-	"diverged":               func(f *cluster) { f.tells("diverged: left timeline 2") },
-	ElectionWaits:            func(f *cluster) { f.tells("waits for n1") },
-	UnderRepair:              func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },
-	NoneWithinLimit:          func(f *cluster) { f.tells("no standby is within maxlag: n3") },
-	storageHangs:             func(f *cluster) { f.tells("storage hangs: the primary waits for its disk; to do: repair the storage") },
-	"standby-closed":         func(f *cluster) { f.tells("accepts no connections until a transaction has ended") },
-	"standby-inconsistent":   func(f *cluster) { f.tells("is not consistent: it accepts no connections") },
-	agentStatus:              func(f *cluster) { f.tells("does not stream: n1 refuses; to do: look there") },
-	"stopped":                (*cluster).stopped,
-	"stopped-in-maintenance": func(f *cluster) { f.stopped(); f.State.Maintenance = true },
-	"not-started":            func(f *cluster) { f.stopped(); f.CIB.Properties["stop-all-resources"] = "true" },
+	"diverged":                func(f *cluster) { f.tells("diverged: left timeline 2") },
+	diagnosis.ElectionWaits:   func(f *cluster) { f.tells("waits for n1") },
+	diagnosis.UnderRepair:     func(f *cluster) { f.tells("under repair since 2026-11-21 14:25:15 UTC (rewind)") },
+	diagnosis.NoneWithinLimit: func(f *cluster) { f.tells("no standby is within maxlag: n3") },
+	diagnosis.StorageHangs:    func(f *cluster) { f.tells("storage hangs: the primary waits for its disk; to do: repair the storage") },
+	"standby-closed":          func(f *cluster) { f.tells("accepts no connections until a transaction has ended") },
+	"standby-inconsistent":    func(f *cluster) { f.tells("is not consistent: it accepts no connections") },
+	diagnosis.AgentStatus:     func(f *cluster) { f.tells("does not stream: n1 refuses; to do: look there") },
+	"stopped":                 (*cluster).stopped,
+	"stopped-in-maintenance":  func(f *cluster) { f.stopped(); f.State.Maintenance = true },
+	"not-started":             func(f *cluster) { f.stopped(); f.CIB.Properties["stop-all-resources"] = "true" },
 	"crashed": func(f *cluster) {
 		f.Others["n1"], f.Local.Err, f.Control.State = leads("n3"), errSilent, pg.StateInProduction
 	},
@@ -241,13 +244,13 @@ var examples = map[Code]func(*cluster){
 		f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped })
 		f.CIB = crm.CIB{NodeNames: f.CIB.NodeNames, Properties: f.CIB.Properties}
 	},
-	"primary-by-hand":      func(f *cluster) { f.Others["n3"] = leads() },
-	"standby-by-hand":      func(f *cluster) { f.Others["n1"] = follows() },
-	"unknown-to-pacemaker": func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped }) },
-	instanceBlocked:        func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Blocked = true }) },
-	instanceFailed:         func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Failed = true }) },
-	"unmanaged":            func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false }) },
-	"under-way":            func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" }) },
+	"primary-by-hand":         func(f *cluster) { f.Others["n3"] = leads() },
+	"standby-by-hand":         func(f *cluster) { f.Others["n1"] = follows() },
+	"unknown-to-pacemaker":    func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Role = crm.RoleStopped }) },
+	diagnosis.InstanceBlocked: func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Blocked = true }) },
+	diagnosis.InstanceFailed:  func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Failed = true }) },
+	"unmanaged":               func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false }) },
+	"under-way":               func(f *cluster) { f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Pending = "Stopping" }) },
 	"restarted-after-crash": func(f *cluster) {
 		f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="fail-count-pgsqld#asyncmon_0" value="1"/>`)
 	},
@@ -280,13 +283,13 @@ var examples = map[Code]func(*cluster){
 	"target-lags":          func(f *cluster) { f.Others["n1"] = survey.Answer{Err: errSilent}; f.Node, f.Local = "n3", follows() },
 	"target-without-score": func(f *cluster) { f.scored("0") },
 
-	ArchivingStuck: func(f *cluster) {
+	diagnosis.ArchivingStuck: func(f *cluster) {
 		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Answered(pg.Backlog{Files: 3, Since: time.Minute}) })
 	},
-	archivingFails: func(f *cluster) {
+	diagnosis.ArchivingFails: func(f *cluster) {
 		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Answered(pg.Backlog{Files: 3, Since: time.Hour, Fails: true}) })
 	},
-	UnarchivedNotKept: func(f *cluster) {
+	diagnosis.UnarchivedNotKept: func(f *cluster) {
 		f.report("n1", func(r *pg.Report) {
 			r.Backlog = probe.Answered(pg.Backlog{Files: 9, Fails: true, Oldest: "000000020000000000000017"})
 		})
@@ -307,7 +310,7 @@ var examples = map[Code]func(*cluster){
 	"synchronous-unknown": func(f *cluster) { f.report("n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY (" }) },
 	"votes-unknown":       func(f *cluster) { f.Votes = probe.Failed[map[string]string](errSilent) },
 	"next-start-unknown":  func(f *cluster) { f.Next = probe.Failed[map[string]pg.NextStart](errSilent) },
-	BacklogUnknown: func(f *cluster) {
+	diagnosis.BacklogUnknown: func(f *cluster) {
 		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Failed[pg.Backlog](errSilent) })
 	},
 	"waits-unknown": func(f *cluster) { f.waits("n3", pg.Waits{KeepsFrom: probe.Failed[string](errSilent)}) },
@@ -327,7 +330,7 @@ var examples = map[Code]func(*cluster){
 	"failed-actions": func(f *cluster) {
 		f.State.Failures = []crm.Failure{{Node: "n3", Operation: "pgsqld_start_0", Task: "start"}}
 	},
-	RecordOfOtherNodes: func(f *cluster) {
+	diagnosis.RecordOfOtherNodes: func(f *cluster) {
 		f.demoted()
 		f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=1 timeline=2 node=a from=1@0/1742110 sync=a:1:b,c"
 	},
@@ -350,24 +353,24 @@ var examples = map[Code]func(*cluster){
 
 	"constraint":      func(f *cluster) { f.keepsOff("pgsqld-clone", -crm.Infinity) },
 	"mild-constraint": func(f *cluster) { f.keepsOff("pgsqld-clone", -10) },
-	DrawsPrimary: func(f *cluster) {
+	diagnosis.DrawsPrimary: func(f *cluster) {
 		f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsql-vip", Node: "n3", Score: crm.Infinity}}
 	},
 	"unlogged-will-be-emptied":  func(f *cluster) { f.Unlogged = probe.Answered(unlogged.List{Count: 1}) },
 	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", pg.Slot{Name: "cdc", Logical: true}) },
-	slotLeftBehind:              func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
+	diagnosis.SlotLeftBehind:    func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
-	listFixed: func(f *cluster) {
+	diagnosis.ListFixed: func(f *cluster) {
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "strict", "-c synchronous_standby_names=n1"
 	},
-	badSyncStandbys:          func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
-	"never-primary":          func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
-	"awaits-delay":           (*cluster).awaitsDelay,
-	"delay-on-primary":       func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
-	"wrong-node-attribute":   func(f *cluster) { f.attribute("n3", "nosync", "ture") },
-	"unknown-node-attribute": func(f *cluster) { f.attribute("n3", "priorty", "1") },
-	"no-successor":           func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
+	diagnosis.BadSyncStandbys: func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
+	"never-primary":           func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
+	"awaits-delay":            (*cluster).awaitsDelay,
+	"delay-on-primary":        func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
+	"wrong-node-attribute":    func(f *cluster) { f.attribute("n3", "nosync", "ture") },
+	"unknown-node-attribute":  func(f *cluster) { f.attribute("n3", "priorty", "1") },
+	"no-successor":            func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
 	"too-few-may-confirm": func(f *cluster) {
 		f.attribute("n3", "nosync", "true")
 		f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY 2 (*)"
@@ -400,7 +403,7 @@ func (f *cluster) keepsOff(resource string, score int) {
 func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
 	f := healthy(t)
 	advice := func() string {
-		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == Diverged })
+		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.Diverged })
 		require.Len(t, found, 1)
 		return found[0].ToDo
 	}
@@ -416,7 +419,7 @@ func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
 func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {
 	f := healthy(t)
 	f.tells("waits for n3; no WAL can be fetched from a standby that accepts no connections and may not be the primary: n3")
-	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == ElectionWaits })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits })
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].ToDo, "set its recovery_min_apply_delay to 0 and reload, or remove its ban")
 }
@@ -431,11 +434,13 @@ func TestInstanceBeingStarted(t *testing.T) {
 		"after a crash":      {pg.Processes{}, pg.StateInProduction},
 		"a postmaster is up": {pg.Processes{Postmaster: 7}, ""},
 	} {
-		problems := func(pending string) []Case {
+		problems := func(pending string) []diagnosis.Case {
 			f := healthy(t)
 			f.Others["n1"], f.Local.Err, f.Processes, f.Control.State = leads("n3"), syscall.ECONNREFUSED, c.processes, c.control
 			f.instance("pgsqld", "n2", func(i *crm.Instance) { i.Role, i.Pending = crm.RoleStopped, pending })
-			return Of(f.Survey).Select(func(one Case) bool { return one.Level == LevelError && one.Shown&InStatus != 0 })
+			return diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+				return one.Level == diagnosis.LevelError && one.Shown&diagnosis.InStatus != 0
+			})
 		}
 		assert.Empty(t, problems(crm.Starting), name)
 		assert.NotEmpty(t, problems(""), name)
@@ -445,10 +450,10 @@ func TestInstanceBeingStarted(t *testing.T) {
 // Each condition has a code of its own, and is found where it is so, and not where all is well. What is found says what it is,
 // and what is a problem says what to do, in lines as docs/dev/message-style.md wants them.
 func TestEachCondition(t *testing.T) {
-	inOrder, _ := OfSwitchover(healthy(t).Survey, "")
-	codes := map[Code]bool{}
-	own := checkConditions(nil)
-	for before, conditions := range new(Switchover).Conditions() {
+	inOrder, _ := switchover.Diagnose(healthy(t).Survey, "")
+	codes := map[diagnosis.Code]bool{}
+	own := check.Conditions(nil)
+	for before, conditions := range new(switchover.Move).Conditions() {
 		own[before] = append(own[before], conditions...)
 	}
 	for _, c := range slices.Concat(own.WithShared()...) {
@@ -464,13 +469,13 @@ func TestEachCondition(t *testing.T) {
 		if !assert.NotNil(t, example, "condition %s has no example here", c.Code) {
 			continue
 		}
-		is := func(one Case) bool { return one.Code == c.Code }
-		assert.Empty(t, slices.DeleteFunc(inOrder.Select(is), func(one Case) bool { return one.Shown == 0 }), "%s, and all is well", c.Code)
+		is := func(one diagnosis.Case) bool { return one.Code == c.Code }
+		assert.Empty(t, slices.DeleteFunc(inOrder.Select(is), func(one diagnosis.Case) bool { return one.Shown == 0 }), "%s, and all is well", c.Code)
 		f := healthy(t)
 		example(f)
-		judged, _ := OfSwitchover(f.Survey, f.target)
+		judged, _ := switchover.Diagnose(f.Survey, f.target)
 		if f.Checkups != nil {
-			judged = OfCheck(f.CheckFacts)
+			judged = check.Diagnose(f.Facts)
 		}
 		found := judged.Select(is)
 		if !assert.NotEmpty(t, found, c.Code) {
@@ -480,7 +485,7 @@ func TestEachCondition(t *testing.T) {
 			assert.NotEmpty(t, one.Found, c.Code)
 			assert.NotContains(t, one.Found, "%!", c.Code)
 			assert.False(t, strings.HasSuffix(one.Found, ".") || strings.HasSuffix(one.Found, " else"), one.Found)
-			assert.True(t, one.Level != LevelError || one.ToDo != "", "%s: what to do about %q", c.Code, one.Found)
+			assert.True(t, one.Level != diagnosis.LevelError || one.ToDo != "", "%s: what to do about %q", c.Code, one.Found)
 			assert.Equal(t, one.About, one.Node, c.Code)
 		}
 	}
@@ -493,29 +498,29 @@ func TestEachCondition(t *testing.T) {
 func TestEachDifferenceHasItsCode(t *testing.T) {
 	has := func(value string) survey.Checkup {
 		c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{}}}
-		for _, one := range sharedSettings {
-			c.Settings[one.name] = value
+		for _, one := range check.SharedSettings {
+			c.Settings[one.Name] = value
 		}
 		c.Settings["archive_mode"] = map[string]string{"1": "off", "2": "on"}[value]
 		return c
 	}
 	f := healthy(t)
 	f.Checkups = map[string]survey.Checkup{"n2": has("1"), "n3": has("2")}
-	codes := map[Code]bool{}
-	for _, one := range OfCheck(f.CheckFacts).Found {
-		if one.Check == nodesCheck && one.Level != LevelOK {
+	codes := map[diagnosis.Code]bool{}
+	for _, one := range check.Diagnose(f.Facts).Found {
+		if one.Check == diagnosis.NodesCheck && one.Level != diagnosis.LevelOK {
 			assert.False(t, codes[one.Code], one.Found)
 			codes[one.Code] = true
 		}
 	}
-	assert.Len(t, codes, len(sharedSettings))
+	assert.Len(t, codes, len(check.SharedSettings))
 }
 
 func TestAPrimaryThatWasAloneIsToBeBroughtBack(t *testing.T) {
 	f := healthy(t)
 	examples["primary-alone"](f)
 	f.demoted()
-	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "primary-alone" })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "primary-alone" })
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].ToDo, "bring n1 back")
 }
@@ -524,12 +529,14 @@ func TestAPrimaryThatWasAloneIsToBeBroughtBack(t *testing.T) {
 func TestABanOfARepairIsAProblem(t *testing.T) {
 	f := healthy(t)
 	examples["rejoin-unfinished"](f)
-	found := Of(f.Survey).Select(func(one Case) bool { return one.Level == LevelError && one.Shown&InStatus != 0 })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+		return one.Level == diagnosis.LevelError && one.Shown&diagnosis.InStatus != 0
+	})
 	require.Len(t, found, 1)
 	assert.Equal(t, "n3", found[0].Node)
 	assert.Contains(t, found[0].ToDo, "pgsqlms rejoin, on n3")
 }
 
 func TestAConditionWithoutAPlaceIsNotLeftOut(t *testing.T) {
-	assert.Panics(t, func() { New(healthy(t).Survey).Evaluate(Own{"misspelled": {{Code: "own"}}}) })
+	assert.Panics(t, func() { diagnosis.New(healthy(t).Survey).Evaluate(diagnosis.Own{"misspelled": {{Code: "own"}}}) })
 }

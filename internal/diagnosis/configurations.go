@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
@@ -14,38 +15,9 @@ import (
 )
 
 const (
-	sameEverywhere = "the same on all nodes: a promoted node uses its own"
-	rulesToDo      = "make pg_hba.conf the same on all nodes, then reload"
+	SameEverywhere = "the same on all nodes: a promoted node uses its own"
+	RulesToDo      = "make pg_hba.conf the same on all nodes, then reload"
 )
-
-// compareConfigurations compares all settings and the rules of pg_hba.conf between the nodes.
-func (j *checker) compareConfigurations() {
-	all := j.Snapshots(j.possiblePrimaries()...)
-	nodes := slices.Sorted(maps.Keys(all))
-	for _, node := range j.possiblePrimaries() {
-		j.all = append(j.all, j.notCompared(node)...)
-	}
-	if len(nodes) < 2 {
-		return
-	}
-	for _, name := range all.Differing() {
-		if !j.Has(Code("nodes-differ-in-" + name)) { // which says why it matters
-			j.warn("setting-differs", configCheck, "", name+": "+describeAll(all, name), sameEverywhere, sameToDo(name))
-		}
-	}
-	nodes = slices.DeleteFunc(nodes, func(node string) bool { return all[node].Rules.Failure() != nil })
-	if n := slices.Index(nodes, j.Primary); n > 0 {
-		nodes[0], nodes[n] = nodes[n], nodes[0]
-	}
-	for n := 1; n < len(nodes); n++ {
-		if text := j.ruleDifference(nodes[0], nodes[n]); text != "" {
-			j.warn("hba-differs", configCheck, nodes[n], text, sameEverywhere, rulesToDo)
-		}
-	}
-	if len(j.all) == 0 {
-		j.pass(configCheck, "", whoHas(slices.Sorted(maps.Keys(all)))+" the same settings and the same rules in pg_hba.conf")
-	}
-}
 
 // WouldLack returns what clients would miss if target became the primary in place of from, and what could not be compared.
 func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
@@ -54,24 +26,24 @@ func (d *Diagnosis) WouldLack(from, target string) (found []Case) {
 	}
 	both := d.Snapshots(from, target)
 	for _, name := range both.Differing() {
-		found = append(found, report("as the primary it would have another "+name+": "+describeAll(both, name), sameEverywhere, sameToDo(name))...)
+		found = append(found, Report("as the primary it would have another "+name+": "+DescribeAll(both, name), SameEverywhere, SameToDo(name))...)
 	}
-	if text := d.ruleDifference(from, target); text != "" {
-		found = append(found, report(text, sameEverywhere, rulesToDo)...)
+	if text := d.RuleDifference(from, target); text != "" {
+		found = append(found, Report(text, SameEverywhere, RulesToDo)...)
 	}
 	for _, node := range []string{from, target} {
 		if _, asked := d.Configurations[node]; !asked && d.Configurations != nil && slices.Contains(d.NodeNames(), node) {
-			found = append(found, report("the configurations are not compared: PostgreSQL on "+node+" has not answered", "an answer", "pgsqlms check")...)
+			found = append(found, Report("the configurations are not compared: PostgreSQL on "+node+" has not answered", "an answer", "pgsqlms check")...)
 		}
 	}
 	for n := range found {
-		found[n].Check = configCheck
+		found[n].Check = ConfigCheck
 	}
-	return slices.Concat(reportOn(target, found), d.notCompared(from), d.notCompared(target))
+	return slices.Concat(ReportOn(target, found), d.NotCompared(from), d.NotCompared(target))
 }
 
-// describeAll returns text such as "n1 has 64MB, n2 and n3 have 4MB".
-func describeAll(all settings.Snapshots, name string) string {
+// DescribeAll returns text such as "n1 has 64MB, n2 and n3 have 4MB".
+func DescribeAll(all settings.Snapshots, name string) string {
 	var values []string
 	nodes := map[string][]string{}
 	for _, node := range slices.Sorted(maps.Keys(all)) {
@@ -85,21 +57,21 @@ func describeAll(all settings.Snapshots, name string) string {
 	}
 	for n, value := range values {
 		shown, _, _ := strings.Cut(value, "\x00")
-		values[n] = whoHas(nodes[value]) + " " + shown
+		values[n] = WhoHas(nodes[value]) + " " + shown
 	}
 	return strings.Join(values, ", ")
 }
 
-// sameToDo returns how to give a setting the same value on all nodes.
-func sameToDo(name string) string {
+// SameToDo returns how to give a setting the same value on all nodes.
+func SameToDo(name string) string {
 	if r := settings.Refuse(name, "VALUE"); r != nil {
 		return r.ToDo
 	}
 	return "pgsqlms config set " + shell.Word(name) + "=VALUE"
 }
 
-// ruleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was not read.
-func (d *Diagnosis) ruleDifference(base, node string) string {
+// RuleDifference describes how a node's pg_hba.conf differs from that of base. It is empty if they agree, or one was not read.
+func (d *Diagnosis) RuleDifference(base, node string) string {
 	both := d.Snapshots(base, node)
 	ours, err := both[base].Rules.Get()
 	theirs, otherErr := both[node].Rules.Get()
@@ -147,9 +119,9 @@ const (
 	grantCalls = "grant execute on function pg_show_all_file_settings(), pg_hba_file_rules() to "
 )
 
-// notCompared reports the parts of a node's configuration that could not be read. Missing rights are a warning, as they last until
+// NotCompared reports the parts of a node's configuration that could not be read. Missing rights are a warning, as they last until
 // somebody grants them. An instance that was not asked has not answered the survey, which other findings say.
-func (d *Diagnosis) notCompared(node string) []Case {
+func (d *Diagnosis) NotCompared(node string) []Case {
 	snapshot, err := d.Configurations[node].Get()
 	what, todo := "its settings and pg_hba.conf are", "run the command again"
 	switch rulesErr := snapshot.Rules.Failure(); {
@@ -165,12 +137,29 @@ func (d *Diagnosis) notCompared(node string) []Case {
 	}
 	level := LevelUnknown
 	if r := d.ReportOf(node); errors.Is(err, settings.ErrHidden) && r != nil {
-		level, todo = LevelWarning, grantMonitor(d.Resource, d.Primary, r.UnprivilegedRole)
+		level, todo = LevelWarning, GrantMonitor(d.Resource, d.Primary, r.UnprivilegedRole)
 	} else if pg.IsNoPrivilege(err) {
 		role := pg.RoleInSQL(snapshot.Role)
-		level, todo = LevelWarning, psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
+		level, todo = LevelWarning, Psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
 	}
 	return []Case{{Code: "not-compared", About: node, Finding: Finding{
-		Check: configCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err), Expected: "an answer", ToDo: todo,
+		Check: ConfigCheck, Level: level, Node: node, Found: what + " not compared: " + console.FirstLine(err), Expected: "an answer", ToDo: todo,
 	}}}
 }
+
+const NodesCheck = "nodes"
+
+// WhoHas returns "n1 has", or "n1 and n2 have".
+func WhoHas(nodes []string) string {
+	if len(nodes) == 1 {
+		return nodes[0] + " has"
+	}
+	return strings.Join(nodes[:len(nodes)-1], ", ") + " and " + nodes[len(nodes)-1] + " have"
+}
+
+// How much clocks may differ. PostgreSQL and Pacemaker never compare the clocks of two nodes, but a person who reads two
+// logs does, and certificates and Kerberos have their own limits.
+const (
+	ClockWarning = 2 * time.Second
+	ClockError   = time.Minute
+)

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"fmt"
@@ -7,6 +7,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 )
@@ -22,8 +24,8 @@ func (f *cluster) configured(name string, values ...string) {
 }
 
 func (f *cluster) comparison() (said []string) {
-	for _, one := range OfCheck(f.CheckFacts).Found {
-		if one.Check == configCheck {
+	for _, one := range check.Diagnose(f.Facts).Found {
+		if one.Check == diagnosis.ConfigCheck {
 			said = append(said, string(one.Level)+" "+one.Sentence())
 		}
 	}
@@ -55,8 +57,8 @@ func TestCheckComparesConfigurations(t *testing.T) {
 func TestATargetThatHasNotAnsweredIsNotCompared(t *testing.T) {
 	f := healthy(t)
 	f.configured("work_mem", "4MB", "4MB")
-	require.Empty(t, Of(f.Survey).WouldLack("n1", "n2"))
-	found := Of(f.Survey).WouldLack("n1", "n3")
+	require.Empty(t, diagnosis.Of(f.Survey).WouldLack("n1", "n2"))
+	found := diagnosis.Of(f.Survey).WouldLack("n1", "n3")
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "not compared")
 }

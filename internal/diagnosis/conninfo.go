@@ -13,8 +13,8 @@ var conninfoConditions = []Condition{
 	{Code: "conninfo-refused", Check: "primary_conninfo", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
 		Find: func(d *Diagnosis) []Case {
 			err := d.refusedConninfo()
-			return reportOn(d.Node, reportIf(err != nil, console.FirstLine(err), "settings that libpq accepts: otherwise this node cannot stream as a standby",
-				"correct primary_conninfo, or the file that it leads to; then "+psql(d.Resource, d.Node, "select pg_reload_conf()")))
+			return ReportOn(d.Node, ReportIf(err != nil, console.FirstLine(err), "settings that libpq accepts: otherwise this node cannot stream as a standby",
+				"correct primary_conninfo, or the file that it leads to; then "+Psql(d.Resource, d.Node, "select pg_reload_conf()")))
 		}},
 }
 

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"context"
@@ -9,7 +9,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/survey"
 )
 
@@ -21,24 +24,24 @@ func (f *cluster) conninfoFails(err error) {
 }
 
 func TestAPrimaryThatCouldNotStreamKeepsItsRole(t *testing.T) {
-	refusals := func(err error) []Case {
+	refusals := func(err error) []diagnosis.Case {
 		f := healthy(t)
 		f.Node, f.Local, f.Others = "n1", leads("n2", "n3"), map[string]survey.Answer{"n2": follows(), "n3": follows()}
 		f.conninfoFails(err)
-		d, _ := OfSwitchover(f.Survey, "n2")
-		return d.Select(func(one Case) bool { return one.Code == "conninfo-refused" })
+		d, _ := switchover.Diagnose(f.Survey, "n2")
+		return d.Select(func(one diagnosis.Case) bool { return one.Code == "conninfo-refused" })
 	}
 	found := refusals(libpq.ErrRefused)
 	require.Len(t, found, 1)
 	require.True(t, found[0].StopsSwitchover("n1", "n2"))
-	require.Equal(t, InStatus|InCheck, found[0].Shown)
+	require.Equal(t, diagnosis.InStatus|diagnosis.InCheck, found[0].Shown)
 	require.Empty(t, refusals(context.DeadlineExceeded))
 }
 
 func TestACertificateIsNamedAsTheCause(t *testing.T) {
 	f := healthy(t)
 	f.Replication = map[string]survey.ReplicationTest{"n1": {Err: fmt.Errorf("the server's %w is for another host", libpq.ErrCertificate)}}
-	found := OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Code == "replication-refused" })
+	found := check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Code == "replication-refused" })
 	require.Len(t, found, 1)
 	require.Contains(t, found[0].ToDo, "certificate")
 	require.NotContains(t, found[0].ToDo, "pg_hba.conf")
@@ -48,7 +51,7 @@ func TestTheGrantReachesPsqlAsItIsMeant(t *testing.T) {
 	for role, want := range map[string]string{
 		"replicator": "replicator", "repl$prod": `"repl$prod"`, "user": `"user"`, "a`b`": "\"a`b`\"", `a"b\`: `"a""b\"`, "it's!now": `"it's!now"`,
 	} {
-		command, _, _ := strings.Cut(grantMonitor(healthy(t).Resource, "n1", role), ", as ")
+		command, _, _ := strings.Cut(diagnosis.GrantMonitor(healthy(t).Resource, "n1", role), ", as ")
 		shell := exec.CommandContext(t.Context(), "bash", "--norc")
 		// History is expanded as at a prompt.
 		shell.Stdin = strings.NewReader("set -o history -o histexpand\nHISTFILE=\npsql() { printf %s \"$8\"; }\n" + command + "\n")

@@ -75,8 +75,8 @@ func (n Description) whyNeverPrimary() string {
 	return strings.Join(causes, ", ")
 }
 
-// whyNoSuccessor names each other node with what keeps it from being the primary.
-func (d *Diagnosis) whyNoSuccessor(primary string) string {
+// WhyNoSuccessor names each other node with what keeps it from being the primary.
+func (d *Diagnosis) WhyNoSuccessor(primary string) string {
 	var all []string
 	for _, v := range d.Nodes {
 		if v.Name != primary {

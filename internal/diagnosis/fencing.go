@@ -7,28 +7,29 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 )
 
-// fencingPage describes the ways to fence a node.
-const fencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
+// FencingPage describes the ways to fence a node.
+const FencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 
 // Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
 // qdevice is the result of crm.HasQdevice, and matters only to two nodes with watchdogs.
 func Fencing(cib crm.CIB, state crm.State, qdevice probe.Result[bool]) []Case {
 	d := &Diagnosis{Survey: survey.Survey{CIB: cib, State: state, Qdevice: qdevice}}
 	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
-		return c.Check != "fencing" && c.Check != fenceDevicesCheck
+		return c.Check != "fencing" && c.Check != FenceDevicesCheck
 	})
 	d.lookFor(conditions, 0, nil)
 	j := Collector{Diagnosis: d}
-	j.namedByDevices()
-	j.fencePower()
-	d.add(len(conditions), Condition{Shown: InCheck}, "", j.all)
+	j.NamedByDevices()
+	j.FencePower()
+	d.add(len(conditions), Condition{Shown: InCheck}, "", j.Cases)
 	return d.Select(func(Case) bool { return true })
 }
 
-const fenceDevicesCheck = "fence devices"
+const FenceDevicesCheck = "fence devices"
 
 // workingFencing checks that a fence device runs, or that the nodes fence themselves by their watchdogs.
 func (d *Diagnosis) workingFencing() []Case {
@@ -39,40 +40,40 @@ func (d *Diagnosis) workingFencing() []Case {
 	case !d.Live():
 		return nil
 	case slices.ContainsFunc(d.NodeNames(), d.WatchdogFences):
-		return asExpected(running + "; nodes fence themselves by their watchdog, whose timeout is set")
+		return AsExpected(running + "; nodes fence themselves by their watchdog, whose timeout is set")
 	case len(up) > 0:
-		return asExpected(running)
+		return AsExpected(running)
 	case !d.CIB.Fencing():
 		return nil
 	case d.NeedsQdevice():
 		return d.watchdogsOfTwoNodes()
 	case d.CIB.HasWatchdog():
-		return report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
-			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", fencingPage)
+		return Report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
+			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", FencingPage)
 	}
-	return report("no fence device runs"+result, "a fence device that runs", fencingPage)
+	return Report("no fence device runs"+result, "a fence device that runs", FencingPage)
 }
 
 // watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can tell
 // a dead peer from a broken network, so sbd resets the remaining node too.
 func (d *Diagnosis) watchdogsOfTwoNodes() []Case {
 	if _, err := d.Qdevice.Get(); err != nil {
-		found := report("whether the two nodes have the qdevice that fencing by watchdog needs: "+console.FirstLine(err), "", "corosync-quorumtool -s")
+		found := Report("whether the two nodes have the qdevice that fencing by watchdog needs: "+console.FirstLine(err), "", "corosync-quorumtool -s")
 		found[0].Level = LevelUnknown
 		return found
 	}
-	return report("two nodes without a qdevice have only their watchdogs for fencing: if one node is lost, the other one may reset itself too",
-		"a qdevice, a third node, or a fence device that runs", fencingPage)
+	return Report("two nodes without a qdevice have only their watchdogs for fencing: if one node is lost, the other one may reset itself too",
+		"a qdevice, a third node, or a fence device that runs", FencingPage)
 }
 
-// namedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
-func (j *Collector) namedByDevices() {
+// NamedByDevices looks in the configuration for nodes that no device fences. A check asks the fencer instead, see fenceable.
+func (j *Collector) NamedByDevices() {
 	if j.Has(NoFenceDevice) {
 		return
 	}
 	for _, node := range j.NodesToFence() {
 		if len(j.CIB.DevicesFor(node)) == 0 {
-			j.noDeviceOf(node)
+			j.NoDeviceOf(node)
 		}
 	}
 }
@@ -113,8 +114,8 @@ func (d *Diagnosis) survivesPowerLoss(node string) bool {
 	})
 }
 
-// fencePower warns of nodes that cannot be fenced after a power loss, because their fence devices share their power.
-func (j *Collector) fencePower() {
+// FencePower warns of nodes that cannot be fenced after a power loss, because their fence devices share their power.
+func (j *Collector) FencePower() {
 	var nodes, devices []string
 	for _, node := range j.NodeNames() {
 		sharing := slices.DeleteFunc(j.CIB.DevicesFor(node), j.worksWithoutPower)
@@ -130,6 +131,11 @@ func (j *Collector) fencePower() {
 	if slices.ContainsFunc(nodes, j.WatchdogFences) {
 		expected = "the device " + crm.WatchdogDevice + " as the last fencing level: otherwise Pacemaker may give up before it waits for the watchdog"
 	}
-	j.warn("fence-device-shares-power", fenceDevicesCheck, "", "the fencing of "+console.OrNone(nodes)+" depends on a device that shares the node's power ("+
-		console.OrNone(slices.Compact(devices))+"): after a power loss, fencing fails and no node is promoted", expected, fencingPage)
+	j.Warn("fence-device-shares-power", FenceDevicesCheck, "", "the fencing of "+console.OrNone(nodes)+" depends on a device that shares the node's power ("+
+		console.OrNone(slices.Compact(devices))+"): after a power loss, fencing fails and no node is promoted", expected, FencingPage)
+}
+
+func (j *Collector) NoDeviceOf(node string) {
+	j.Fail("no-device-of-node", FenceDevicesCheck, node, "no device fences it", "a device for it: without one, no node is promoted in its place once it is lost",
+		FencingPage+"; stonith_admin --list "+shell.Word(node))
 }

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"fmt"
@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -57,7 +59,7 @@ func (f fenced) survey(t *testing.T) survey.Survey {
 func (f fenced) findings(t *testing.T) string {
 	s := f.survey(t)
 	var lines []string
-	for _, one := range Fencing(s.CIB, s.State, s.Qdevice) {
+	for _, one := range diagnosis.Fencing(s.CIB, s.State, s.Qdevice) {
 		lines = append(lines, fmt.Sprintf("%s %s: %s; %s; %s", one.Level, one.Code, one.Sentence(), one.Expected, one.ToDo))
 	}
 	return strings.Join(lines, "\n")
@@ -81,7 +83,7 @@ func TestFencingByWatchdog(t *testing.T) {
 		"two nodes and one device":  {fenced{timeout: "10s", twoNodes: true, qdevice: no, devices: []string{"pdu fence_apc n1"}}, `^error no-device-of-node: n2: .*$`},
 	} {
 		assert.Regexp(t, c.want, c.findings(t), name)
-		assert.Equal(t, strings.Contains(c.want, "no-fence-device"), Of(c.survey(t)).Has(NoFenceDevice), "%s, in status", name)
+		assert.Equal(t, strings.Contains(c.want, "no-fence-device"), diagnosis.Of(c.survey(t)).Has(diagnosis.NoFenceDevice), "%s, in status", name)
 	}
 }
 
@@ -122,6 +124,6 @@ func TestFenceDeviceThatSharesThePower(t *testing.T) {
 		} else {
 			assert.Regexp(t, "^warning fence-device-shares-power: .*"+c.want+".*$", c.findings(t), name)
 		}
-		assert.Equal(t, c.want != "", OfCheck(survey.CheckFacts{Survey: c.survey(t)}).Has("fence-device-shares-power"), "%s, in check", name)
+		assert.Equal(t, c.want != "", check.Diagnose(check.Facts{Survey: c.survey(t)}).Has("fence-device-shares-power"), "%s, in check", name)
 	}
 }

@@ -13,14 +13,14 @@ var followerConditions = []Condition{
 	{Code: "remote-node", Check: "nodes", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, node := range d.OpenRemotes() {
-				found = append(found, reportOn(node, report("a remote node, and nothing keeps "+d.Resource.Name+" from it: Pacemaker starts an instance there, which can neither vote nor be promoted",
+				found = append(found, ReportOn(node, Report("a remote node, and nothing keeps "+d.Resource.Name+" from it: Pacemaker starts an instance there, which can neither vote nor be promoted",
 					"a constraint that keeps it off", keepOff(d.Resource, node)))...)
 			}
 			return found
 		}},
 	{Code: "follower-failed", Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
-			return reportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+shell.Word(f.Name))
+			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+shell.Word(f.Name))
 		}),
 	},
 	{Code: "follower-away", Level: LevelError, Shown: InStatus,
@@ -29,24 +29,24 @@ var followerConditions = []Condition{
 			if len(f.Nodes) == 0 {
 				where = "nowhere"
 			}
-			return reportOn(d.PromotedNode(), reportIf(d.misplaced(f) && (f.bound || len(f.Nodes) == 0),
+			return ReportOn(d.PromotedNode(), ReportIf(d.misplaced(f) && (f.bound || len(f.Nodes) == 0),
 				f.Name+" runs "+where+", and is to run here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-apart", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return reportOn(d.PromotedNode(), reportIf(d.misplaced(f) && !f.bound && len(f.Nodes) > 0,
+			return ReportOn(d.PromotedNode(), ReportIf(d.misplaced(f) && !f.bound && len(f.Nodes) > 0,
 				f.Name+" runs on "+strings.Join(f.Nodes, " and ")+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
-			return reportIf(f.pending != "", f.Name+": "+f.pending, "", "")
+			return ReportIf(f.pending != "", f.Name+": "+f.pending, "", "")
 		}),
 	},
 	{Code: "follower-unmanaged", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return reportIf(f.unmanaged && !d.InMaintenanceMode(), f.Name+" is unmanaged: Pacemaker does not recover it", "", "crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
+			return ReportIf(f.unmanaged && !d.InMaintenanceMode(), f.Name+" is unmanaged: Pacemaker does not recover it", "", "crm_resource -r "+shell.Word(f.Name)+" --meta -d is-managed")
 		}),
 	},
 }

@@ -22,7 +22,7 @@ import (
 // observed.
 var instanceConditions = []Condition{
 	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).diverged},
-	{Code: commitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: (*Diagnosis).commitsAtRisk},
+	{Code: CommitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: (*Diagnosis).commitsAtRisk},
 	{Code: ElectionWaits, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
 		OfNode: (*Diagnosis).electionWaits},
 	{Code: NoneWithinLimit, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
@@ -35,15 +35,15 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "rejoin-unfinished", Level: LevelError, Shown: InStatus, // only that node can tell whether the rejoin still runs
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.CIB.HasRejoin(d.Resource.Clone, v.Name), "a repair of its data is under way, or was interrupted: until it is finished, PostgreSQL is kept from running there",
+			return ReportIf(d.CIB.HasRejoin(d.Resource.Clone, v.Name), "a repair of its data is under way, or was interrupted: until it is finished, PostgreSQL is kept from running there",
 				"", "pgsqlms rejoin, on "+v.Name+": it finishes an interrupted repair, and leaves a running one alone")
 		}},
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
-			return reportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
+			return ReportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
 		}},
-	{Code: storageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
+	{Code: StorageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
 	{Code: "standby-closed", Check: "target", Level: LevelWarning, Shown: InStatus, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -53,21 +53,21 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusInconsistent, "the standby ", "wait; it streams that WAL as soon as there is a primary")
 		}},
-	{Code: agentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).otherStatus},
+	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).otherStatus},
 	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).stopped},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateStopped && !d.meantToStop(v) && d.InMaintenanceMode() && !d.hasFailed(v.Name),
+			return ReportIf(v.withoutStatus() && v.State == StateStopped && !d.MeantToStop(v) && d.InMaintenanceMode() && !d.hasFailed(v.Name),
 				"PostgreSQL does not run there, and under maintenance mode Pacemaker does not start it", "", "")
 		}},
 	{Code: "not-started", Level: LevelWarning, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.Live() && v.withoutStatus() && !v.runs && !v.member.Standby && !v.Description.OnlyVotes && (v.State != StateStopped || d.meantToStop(v)),
+			return ReportIf(d.Live() && v.withoutStatus() && !v.runs && !v.member.Standby && !v.Description.OnlyVotes && (v.State != StateStopped || d.MeantToStop(v)),
 				"Pacemaker says that PostgreSQL does not run there", "", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			found := reportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
+			found := ReportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
 			if f, _ := d.tellingFailure(v.Name); len(found) > 0 && f.Task == metadata.Start {
 				return d.failedToRun(f)
 			}
@@ -76,18 +76,18 @@ var instanceConditions = []Condition{
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			age, young := d.startedAgo(v)
-			return reportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
+			return ReportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
 		}},
 	{Code: "nobody-to-stream-from", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.doesNotStream(v) && d.lacksPrimary(), "the standby does not stream: there is no primary", "", "")
+			return ReportIf(d.doesNotStream(v) && d.lacksPrimary(), "the standby does not stream: there is no primary", "", "")
 		}},
 	{Code: "receiver-hangs", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.doesNotStream(v) || d.lacksPrimary() || v.report == nil || !receiverHangs(v.report) {
 				return nil
 			}
-			return report(fmt.Sprintf("the standby does not stream: its WAL receiver got nothing from %s for %s, so it hangs or its connection is dead",
+			return Report(fmt.Sprintf("the standby does not stream: its WAL receiver got nothing from %s for %s, so it hangs or its connection is dead",
 				v.report.Receiver.Host, console.Duration(*v.report.Receiver.Silent)), "",
 				"check the process \"walreceiver\" on "+v.Name+" and the network between; PostgreSQL starts another one when that one ends")
 		}},
@@ -97,10 +97,10 @@ var instanceConditions = []Condition{
 			case !d.doesNotStream(v) || d.lacksPrimary() || v.report != nil && receiverHangs(v.report):
 				return nil
 			case v.report != nil && d.streamsUnseen(v):
-				return report("the standby has a connection to "+v.report.Receiver.Host+", which "+d.Primary+" does not show: it is left from an earlier primary, very new, or under another name", "",
+				return Report("the standby has a connection to "+v.report.Receiver.Host+", which "+d.Primary+" does not show: it is left from an earlier primary, very new, or under another name", "",
 					"pgsqlms status again; if it stays, check host and application_name in primary_conninfo on "+v.Name)
 			}
-			return report("the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
+			return Report("the standby does not stream", "", "read PostgreSQL's log on "+v.Name)
 		}},
 	{Code: "follows-another", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -111,24 +111,24 @@ var instanceConditions = []Condition{
 			if r.Timeline != d.upstream.End.Timeline {
 				text = fmt.Sprintf(", on timeline %s where %s is on %s", r.Timeline, d.Primary, d.upstream.End.Timeline)
 			}
-			return report(fmt.Sprintf("it streams from %s port %s%s, a server outside this cluster: %s has no connection from it", r.Host, r.Port, text, d.Primary), "",
+			return Report(fmt.Sprintf("it streams from %s port %s%s, a server outside this cluster: %s has no connection from it", r.Host, r.Port, text, d.Primary), "",
 				"pgsqlms status again, since the two nodes were asked one after the other; if it stays, correct host in primary_conninfo on "+v.Name)
 		}},
 	{Code: "catching-up", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateCatchingUp, "the standby catches up with what it has missed", "", "")
+			return ReportIf(v.withoutStatus() && v.State == StateCatchingUp, "the standby catches up with what it has missed", "", "")
 		}},
 	{Code: "silent", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.withoutStatus() && v.State == StateSilent && !v.Here,
+			return ReportIf(v.withoutStatus() && v.State == StateSilent && !v.Here,
 				fmt.Sprintf("its instance does not answer, though Pacemaker says that it runs: it has just died, or cannot be reached from here (%v)", console.FirstLine(d.Others[v.Name].Err)),
 				"", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "starting", Level: LevelWarning, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.State == StateStarting && !election.StatusCodeOf(v.status).IsClosed(), "its instance is starting", "", "wait: crm_resource --wait")
+			return ReportIf(v.present && v.State == StateStarting && !election.StatusCodeOf(v.status).IsClosed(), "its instance is starting", "", "wait: crm_resource --wait")
 		}},
-	{Code: "instance-unknown", Check: parametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksPromotion,
+	{Code: "instance-unknown", Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksPromotion,
 		OfNode: (*Diagnosis).unopened},
 	{Code: "silent-here", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -138,7 +138,7 @@ var instanceConditions = []Condition{
 			if pg.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
 				return nil
 			}
-			found := report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
+			found := Report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
 			switch {
 			case v.State == StateSilent:
 				found[0].Blocks = BlocksPromotion
@@ -149,7 +149,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
+			return ReportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker probes the instance again, as after a cleanup or a refresh, and does not know it yet", "", "")
 		}},
 	{Code: "primary-by-hand", Level: LevelError, Shown: InStatus,
@@ -158,32 +158,32 @@ var instanceConditions = []Condition{
 			if v.runs {
 				role = v.instance.Role
 			}
-			return reportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted,
+			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted,
 				fmt.Sprintf("PostgreSQL is a primary there, and Pacemaker has not promoted it (it says %q): it was promoted by hand, or a transition is under way", role),
 				"", d.ifMonitored(v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
 		}},
 	{Code: "standby-by-hand", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.canBeCompared(v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
+			return ReportIf(d.canBeCompared(v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
 				"PostgreSQL is a standby there, and Pacemaker says that it is promoted: a transition is under way, or the role was changed by hand",
 				"", d.ifMonitored(v, "wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
 		}},
 	{Code: "unknown-to-pacemaker", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.canBeCompared(v) && d.wasProbed(v) && v.report.InRecovery && !v.runs, "PostgreSQL runs there, and Pacemaker does not know",
+			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && v.report.InRecovery && !v.runs, "PostgreSQL runs there, and Pacemaker does not know",
 				"", "crm_resource --refresh -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
 		}},
-	{Code: instanceBlocked, Check: "managed", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
+	{Code: InstanceBlocked, Check: "managed", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.instance.Blocked, "Pacemaker has given the instance up (blocked)", "an instance that Pacemaker manages", Cleanup(d.Resource.Name, v.Name))
+			return ReportIf(v.present && v.instance.Blocked, "Pacemaker has given the instance up (blocked)", "an instance that Pacemaker manages", Cleanup(d.Resource.Name, v.Name))
 		}},
-	{Code: instanceFailed, Check: "managed", Level: LevelError, Blocks: BlocksMoveFrom | BlocksMoveTo,
+	{Code: InstanceFailed, Check: "managed", Level: LevelError, Blocks: BlocksMoveFrom | BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.instance.Failed && !v.instance.Blocked, "its instance has failed", "an instance that runs", Cleanup(d.Resource.Name, v.Name))
+			return ReportIf(v.present && v.instance.Failed && !v.instance.Blocked, "its instance has failed", "an instance that runs", Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "unmanaged", Check: "managed", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked && !v.member.Maintenance && !d.InMaintenanceMode(),
+			return ReportIf(v.present && v.runs && !v.instance.Managed && !v.instance.Blocked && !v.member.Maintenance && !d.InMaintenanceMode(),
 				"the instance is unmanaged: Pacemaker does not recover it", "an instance that Pacemaker manages", manageInstances(d.Resource))
 		}},
 	{Code: "managed", Check: "managed", Blocks: blocksUse,
@@ -191,18 +191,18 @@ var instanceConditions = []Condition{
 			if !v.present || !v.runs || !v.instance.Managed || v.instance.Blocked || v.instance.Failed {
 				return nil
 			}
-			return asExpected(v.Name + ": its instance is managed")
+			return AsExpected(v.Name + ": its instance is managed")
 		}},
 	{Code: "no-instance", Check: "managed", Blocks: BlocksRejoin,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.Live() || v.runs {
 				return nil
 			}
-			return asExpected(v.Name + ": no instance runs there")
+			return AsExpected(v.Name + ": no instance runs there")
 		}},
 	{Code: "under-way", Check: "transition", Level: LevelWarning, Shown: InStatus, Blocks: BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
+			return ReportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
 		}},
 	{Code: "failed-too-often", Level: LevelError, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.failedTooOften(v) }},
@@ -217,18 +217,18 @@ var instanceConditions = []Condition{
 			if other, asked := d.Others[v.Name]; asked && other.Err != nil {
 				why = other.Err
 			}
-			return report("its instance could not be asked from here ("+console.FirstLine(why)+"); only that node knows which settings wait for a restart", "", "pgsqlms status, on "+v.Name)
+			return Report("its instance could not be asked from here ("+console.FirstLine(why)+"); only that node knows which settings wait for a restart", "", "pgsqlms status, on "+v.Name)
 		}},
 	{Code: "no-right-to-see", Level: LevelUnknown, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.hasAnswered() || v.report.UnprivilegedRole == "" {
 				return nil
 			}
-			return report("which standbys stream from it, and where it streams from: it was asked as "+v.report.UnprivilegedRole+", which is not in pg_monitor", "", grantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole))
+			return Report("which standbys stream from it, and where it streams from: it was asked as "+v.report.UnprivilegedRole+", which is not in pg_monitor", "", GrantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole))
 		}},
 	{Code: "restart-pending", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.hasAnswered() && len(v.PendingRestart) > 0, "changed settings need a restart: "+strings.Join(v.PendingRestart, ", "), "", "pgsqlms restart --pending")
+			return ReportIf(v.hasAnswered() && len(v.PendingRestart) > 0, "changed settings need a restart: "+strings.Join(v.PendingRestart, ", "), "", "pgsqlms restart --pending")
 		}},
 	{Code: "target-replays", Check: "replay", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -237,9 +237,9 @@ var instanceConditions = []Condition{
 			}
 			text := console.Bytes(*v.ToReplayBytes) + " to replay"
 			if *v.ToReplayBytes <= maxTargetReplay {
-				return asExpected(text)
+				return AsExpected(text)
 			}
-			return report(text, "at most "+console.Bytes(maxTargetReplay)+": the promotion waits for it", "wait")
+			return Report(text, "at most "+console.Bytes(maxTargetReplay)+": the promotion waits for it", "wait")
 		}},
 	{Code: "replay-paused", Check: "replay", Level: LevelError, Shown: InStatus, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -247,17 +247,17 @@ var instanceConditions = []Condition{
 			case !v.hasAnswered():
 				return nil
 			case !v.report.ReplayPaused:
-				return asExpected("paused: no")
+				return AsExpected("paused: no")
 			}
 			why, todo := d.pausedReplay(v)
-			return report(why+": it receives WAL and does not apply it", "no pause", todo)
+			return Report(why+": it receives WAL and does not apply it", "no pause", todo)
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			if !v.hasAnswered() || v.ToReplayBytes == nil || *v.ToReplayBytes < muchToReplay || v.Description.DelaySeconds > 0 {
 				return nil
 			}
-			return report(console.Bytes(*v.ToReplayBytes)+" of WAL are received and not replayed yet: its promotion would wait for that", "", "")
+			return Report(console.Bytes(*v.ToReplayBytes)+" of WAL are received and not replayed yet: its promotion would wait for that", "", "")
 		}},
 }
 
@@ -267,11 +267,11 @@ const (
 	ElectionWaits   Code = "election-waits"
 	NoneWithinLimit Code = "none-within-limit"
 	UnderRepair     Code = "under-repair" // automatic repair
-	storageHangs    Code = "storage-hangs"
-	agentStatus     Code = "agent-status"
+	StorageHangs    Code = "storage-hangs"
+	AgentStatus     Code = "agent-status"
 )
 
-var agentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, storageHangs, agentStatus}
+var AgentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, StorageHangs, AgentStatus}
 
 // muchToReplay is the replay backlog, in bytes, from which it is reported: one WAL segment of the default size. Replaying
 // that takes about a tenth of a second.
@@ -279,15 +279,15 @@ const muchToReplay = 16 << 20
 
 // The codes of an instance that Pacemaker does not start again.
 const (
-	instanceBlocked Code = "blocked"
-	instanceFailed  Code = "failed"
+	InstanceBlocked Code = "blocked"
+	InstanceFailed  Code = "failed"
 )
 
 // WhyUnfit returns why the instance on a node cannot be the primary (the node is unavailable, or the instance is failed or
 // blocked), or "" if it can.
 func (d *Diagnosis) WhyUnfit(node string) string {
 	for _, one := range d.Found {
-		if one.Level != LevelOK && one.About == node && one.Blocks&BlocksMoveTo != 0 && (one.Check == "node" || one.Code == instanceBlocked || one.Code == instanceFailed) {
+		if one.Level != LevelOK && one.About == node && one.Blocks&BlocksMoveTo != 0 && (one.Check == "node" || one.Code == InstanceBlocked || one.Code == InstanceFailed) {
 			return node + ": " + one.Found
 		}
 	}
@@ -298,7 +298,7 @@ func (d *Diagnosis) WhyUnfit(node string) string {
 // empty, the agent's own remedy is used.
 func (v *Node) statusOf(code election.StatusCode, subject, todo string) []Case {
 	what, help, _ := strings.Cut(v.status, ocf.HelpMark)
-	return reportIf(v.present && v.status != "" && election.StatusCodeOf(v.status) == code, subject+what, "", cmp.Or(todo, naming(v.Name, help)))
+	return ReportIf(v.present && v.status != "" && election.StatusCodeOf(v.status) == code, subject+what, "", cmp.Or(todo, naming(v.Name, help)))
 }
 
 // withoutStatus reports whether the node is present and its agent publishes no status, so that only observation shows what
@@ -338,8 +338,8 @@ func (d *Diagnosis) startedAgo(v *Node) (age time.Duration, young bool) {
 	return age, age >= 0 && age < startTime
 }
 
-// meantToStop reports whether the configuration keeps the instance stopped on purpose.
-func (d *Diagnosis) meantToStop(v *Node) bool {
+// MeantToStop reports whether the configuration keeps the instance stopped on purpose.
+func (d *Diagnosis) MeantToStop(v *Node) bool {
 	return v.member.Standby || !d.hasFailed(v.Name) && (d.Bans(v.Name) || d.KeptOffBy(v.Name) != "" || d.ToldToStop())
 }
 
@@ -390,14 +390,14 @@ func (d *Diagnosis) failedTooOften(v *Node) []Case {
 		why, _ := d.ExitReason(f)
 		text += strings.TrimSuffix(fmt.Sprintf("; %s exited with %d at %s: %s", f.Task, f.Code, console.Time(f.At), why), ": ")
 	}
-	return report(text, "", "repair the cause, then "+Cleanup(d.Resource.Name, v.Name))
+	return Report(text, "", "repair the cause, then "+Cleanup(d.Resource.Name, v.Name))
 }
 
 // restartedAfterCrash reports a crash that the agent has recovered by itself: Pacemaker has a fail count for it, but no
 // failed action.
 func (d *Diagnosis) restartedAfterCrash(v *Node) []Case {
 	count := d.CIB.FailCount(v.Name, d.Resource.Name)
-	return reportIf(count > 0 && len(d.failuresOf(v.Name)) == 0 && len(d.failedTooOften(v)) == 0,
+	return ReportIf(count > 0 && len(d.failuresOf(v.Name)) == 0 && len(d.failedTooOften(v)) == 0,
 		"PostgreSQL has crashed ("+console.Plural(count, "time")+") and was started again", "", "find the cause in PostgreSQL's log and in the kernel's; then "+Cleanup(d.Resource.Name, v.Name))
 }
 
@@ -417,11 +417,11 @@ const wasRefused = "a promotion or a switchover of it was refused, and it has no
 var scoreConditions = []Condition{
 	ofScore("no-score", LevelError, func(_ *Diagnosis, v *Node) bool { return v.Score == nil },
 		"it cannot be promoted, and a primary without one is demoted", "wait for the primary's next monitors"),
-	ofScore("score-banned", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() <= election.ScoreBanned },
+	ofScore("score-banned", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() <= election.ScoreBanned },
 		wasRefused, "repair its streaming: pgsqlms status, on the node"),
-	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() == election.ScoreHeld },
+	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreHeld },
 		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it"),
-	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool { return v.score() == election.ScoreNotReady },
+	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreNotReady },
 		"it lags more than maxlag, or is being set up", "wait until it has caught up"),
 	ofScore("score-of-not-streaming", LevelError, func(_ *Diagnosis, v *Node) bool { return v.unseenByPrimary() && v.State != StateStreaming },
 		"the primary did not find it streaming", "wait for the primary's next monitor; if it stays, read PostgreSQL's log on the node"),
@@ -437,10 +437,10 @@ var scoreConditions = []Condition{
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			meaning := "the primary did not find it streaming"
-			if v.score() == election.ScoreBanned || v.score() == election.ScoreBannedHeld {
+			if v.ScoreOrNegative() == election.ScoreBanned || v.ScoreOrNegative() == election.ScoreBannedHeld {
 				meaning = wasRefused
 			}
-			return reportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.score() < 0 && v.Description.MayBePrimary,
+			return ReportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.ScoreOrNegative() < 0 && v.Description.MayBePrimary,
 				"promotion score "+v.scoreText()+": "+meaning, "", "")
 		}},
 }
@@ -460,7 +460,7 @@ func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo str
 // the agent publishes no status of its own.
 func (v *Node) explainScore(is bool, meaning, todo string) []Case {
 	alone := v.Role != RoleNone && v.State != StateNotStreaming && v.State != stateDiverged
-	found := reportIf(is && v.present && v.ScoreKnown && alone, "promotion score "+v.scoreText()+": "+meaning, "", todo)
+	found := ReportIf(is && v.present && v.ScoreKnown && alone, "promotion score "+v.scoreText()+": "+meaning, "", todo)
 	if len(found) > 0 && v.status == "" {
 		found[0].Blocks = BlocksPromotion
 	}
@@ -475,8 +475,8 @@ func (v *Node) unseenByPrimary() bool {
 	return v.Score != nil && *v.Score < 0 && *v.Score > election.ScoreBanned && *v.Score != election.ScoreHeld && *v.Score != election.ScoreNotReady
 }
 
-// score returns the node's promotion score. Without one it returns a negative value that has no special meaning.
-func (v *Node) score() int {
+// ScoreOrNegative returns the node's promotion score. Without one it returns a negative value that has no special meaning.
+func (v *Node) ScoreOrNegative() int {
 	if v.Score == nil {
 		return -1 << 10
 	}
@@ -507,31 +507,31 @@ var targetConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			switch {
 			case v.Role == RolePrimary && v.State == StateRunning:
-				return asExpected(v.Name + " is running")
+				return AsExpected(v.Name + " is running")
 			case !v.present:
 				return nil
 			}
-			return report("state: "+string(v.State), string(StateRunning), "pgsqlms status")
+			return Report("state: "+string(v.State), string(StateRunning), "pgsqlms status")
 		}},
 	{Code: "target-not-streaming", Check: "streaming", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if v.State == StateStreaming {
-				return asExpected(v.Name + " is streaming")
+				return AsExpected(v.Name + " is streaming")
 			}
-			return report("state: "+string(v.State), string(StateStreaming), d.RemedyOnPrimary("pgsqlms status"))
+			return Report("state: "+string(v.State), string(StateStreaming), d.RemedyOnPrimary("pgsqlms status"))
 		}},
 	{Code: "target-lags", Check: "lag", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			lag := "not known"
 			switch {
 			case v.LagBytes != nil && *v.LagBytes <= maxTargetLag:
-				return asExpected(console.Bytes(*v.LagBytes))
+				return AsExpected(console.Bytes(*v.LagBytes))
 			case v.LagBytes != nil:
 				lag = console.Bytes(*v.LagBytes)
 			case v.State != StateStreaming: // target-not-streaming says more
 				return nil
 			}
-			return report("lag: "+lag, "at most "+console.Bytes(maxTargetLag), d.RemedyOnPrimary("wait, or write less, until it has caught up"))
+			return Report("lag: "+lag, "at most "+console.Bytes(maxTargetLag), d.RemedyOnPrimary("wait, or write less, until it has caught up"))
 		}},
 	{Code: "target-without-score", Check: "score", Level: LevelError, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -539,9 +539,9 @@ var targetConditions = []Condition{
 			case v.Score == nil || *v.Score < 0: // another condition reports that
 				return nil
 			case *v.Score > 0:
-				return asExpected(text)
+				return AsExpected(text)
 			default:
-				return report(text, "above 0", "pgsqlms explain "+shell.Word(v.Name))
+				return Report(text, "above 0", "pgsqlms explain "+shell.Word(v.Name))
 			}
 		}},
 }
@@ -559,7 +559,7 @@ func (d *Diagnosis) RemedyOnPrimary(todo string) string {
 // pausedReplay returns why a standby's replay is paused, and the remedy. PostgreSQL pauses replay by itself if a setting
 // is lower than the primary's. Resuming then shuts the standby down, and it cannot start until the setting is raised.
 func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
-	found, resume := "replay is paused", psql(d.Resource, v.Name, "select pg_wal_replay_resume()")
+	found, resume := "replay is paused", Psql(d.Resource, v.Name, "select pg_wal_replay_resume()")
 	standby, primary := v.report, d.upstream
 	switch {
 	case pg.Major(standby.Version) < pg.SizesMajor:
@@ -576,5 +576,5 @@ func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
 		return found, resume
 	}
 	return found + " by PostgreSQL: " + strings.Join(low, ", "),
-		"set " + strings.Join(raise, ", ") + " or more, on " + v.Name + "; then " + restartOn(v.Name) + "; pg_wal_replay_resume() would shut it down"
+		"set " + strings.Join(raise, ", ") + " or more, on " + v.Name + "; then " + RestartOn(v.Name) + "; pg_wal_replay_resume() would shut it down"
 }

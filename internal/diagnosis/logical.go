@@ -14,18 +14,18 @@ import (
 )
 
 const (
-	logicalCheck = "logical slots"
+	LogicalCheck = "logical slots"
 
-	slotLeftBehind Code = "logical-slot-left-behind"
+	SlotLeftBehind Code = "logical-slot-left-behind"
 )
 
 // logicalConditions concern the logical slots that a change of the primary has lost, or would lose.
 var logicalConditions = []Condition{
-	{Code: slotLeftBehind, Check: logicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
-	{Code: "logical-failover-unused", Check: logicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
+	{Code: "logical-failover-unused", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
-			return reportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
+			return ReportIf(survey.Parameters(d.Resource).LogicalFailover && why != "",
 				"the parameter "+metadata.LogicalFailover+" is true, and the agent does not keep "+logical.Setting+": "+why,
 				"that setting kept by the agent: otherwise the consumers of logical slots may get ahead of the next primary, or wait for a lost node", todo)
 		}},
@@ -49,8 +49,8 @@ func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	return "", ""
 }
 
-// keepsStandbySlots reports whether the agent keeps synchronized_standby_slots.
-func (d *Diagnosis) keepsStandbySlots() bool {
+// KeepsStandbySlots reports whether the agent keeps synchronized_standby_slots.
+func (d *Diagnosis) KeepsStandbySlots() bool {
 	why, _ := d.whyNoLogicalFailover()
 	return survey.Parameters(d.Resource).LogicalFailover && why == ""
 }
@@ -74,30 +74,30 @@ func (l LostSlots) Has(slot string) bool {
 type SlotLoss string
 
 const (
-	lossVersion    SlotLoss = "version"
-	lossNoFailover SlotLoss = "no failover"
-	lossNoCopy     SlotLoss = "no copy"
-	lossNotReady   SlotLoss = "not ready"
-	lossUnknown    SlotLoss = "unknown"
+	LossVersion    SlotLoss = "version"
+	LossNoFailover SlotLoss = "no failover"
+	LossNoCopy     SlotLoss = "no copy"
+	LossNotReady   SlotLoss = "not ready"
+	LossUnknown    SlotLoss = "unknown"
 )
 
 // lossTexts has the explanation and the remedy of each loss.
 var lossTexts = map[SlotLoss]struct{ why, todo string }{
-	lossVersion:    {"PostgreSQL before 17 copies no slots", "stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
-	lossNoFailover: {"it was made without failover=true", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
-	lossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
-	lossNotReady:   {"the copy on that node is not ready yet", "run the command again when the consumer has read some more"},
-	lossUnknown:    {"that node has not said whether it has a copy", "pgsqlms status"},
+	LossVersion:    {"PostgreSQL before 17 copies no slots", "stop the writes and let its consumer catch up first; afterwards re-create the slot on the new primary"},
+	LossNoFailover: {"it was made without failover=true", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"},
+	LossNoCopy:     {"that node has no valid copy of it", "pgsqlms check, which says what the standby lacks"},
+	LossNotReady:   {"the copy on that node is not ready yet", "run the command again when the consumer has read some more"},
+	LossUnknown:    {"that node has not said whether it has a copy", "pgsqlms status"},
 }
 
 // Finding returns the warning that a plan shows.
 func (l LostSlot) Finding() Finding {
 	verb, text := " is lost", lossTexts[l.Reason]
-	if l.Reason == lossUnknown {
+	if l.Reason == LossUnknown {
 		verb = " may be lost"
 	}
 	return Finding{
-		Check: logicalCheck, Level: LevelWarning, Found: "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
+		Check: LogicalCheck, Level: LevelWarning, Found: "logical slot " + l.Slot + verb + " when " + l.Target + " becomes the primary: " + text.why,
 		Expected: "a synchronized copy: without one, its consumer receives nothing more", ToDo: text.todo,
 	}
 }
@@ -125,17 +125,17 @@ func (d *Diagnosis) SlotsLostBy(from, target string) (lost LostSlots) {
 func lossOf(slot pg.Slot, major int, standby *pg.Report) SlotLoss {
 	switch {
 	case major < pg.SlotSyncMajor:
-		return lossVersion
+		return LossVersion
 	case !slot.Failover:
-		return lossNoFailover
+		return LossNoFailover
 	case standby == nil:
-		return lossUnknown
+		return LossUnknown
 	}
 	switch n := slices.IndexFunc(standby.Slots, func(s pg.Slot) bool { return s.Name == slot.Name && s.Synced && !s.Lost() }); {
 	case n < 0:
-		return lossNoCopy
+		return LossNoCopy
 	case standby.Slots[n].Temporary:
-		return lossNotReady
+		return LossNotReady
 	}
 	return ""
 }
@@ -151,8 +151,8 @@ func (d *Diagnosis) slotsLeftBehind(v *Node) (found []Case) {
 	}
 	for _, slot := range v.report.Slots {
 		if d.isLeftBehind(v, slot) {
-			found = append(found, report("logical slot "+slot.Name+" is left from when this node was the primary: "+d.costOf(slot, v.report.SlotLimit),
-				"no slot without a consumer", dropSlot(d.Resource, v.Name, slot.Name))...)
+			found = append(found, Report("logical slot "+slot.Name+" is left from when this node was the primary: "+d.costOf(slot, v.report.SlotLimit),
+				"no slot without a consumer", DropSlot(d.Resource, v.Name, slot.Name))...)
 		}
 	}
 	return found

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
@@ -32,14 +33,14 @@ func TestSlotsLostByASwitchover(t *testing.T) {
 	for name, c := range map[string]struct {
 		version          string
 		primary, standby pg.Slot
-		want             SlotLoss
+		want             diagnosis.SlotLoss
 	}{
-		"before 17":           {"16.4", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, lossVersion},
-		"without failover":    {"17.2", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, lossNoFailover},
-		"another slot's copy": {"17.2", slot, pg.Slot{Name: "other", Synced: true}, lossNoCopy},
-		"a slot in the way":   {"17.2", slot, slot, lossNoCopy},
-		"an invalid copy":     {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Status: pg.SlotLost}, lossNoCopy},
-		"a temporary copy":    {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Temporary: true}, lossNotReady},
+		"before 17":           {"16.4", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, diagnosis.LossVersion},
+		"without failover":    {"17.2", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, diagnosis.LossNoFailover},
+		"another slot's copy": {"17.2", slot, pg.Slot{Name: "other", Synced: true}, diagnosis.LossNoCopy},
+		"a slot in the way":   {"17.2", slot, slot, diagnosis.LossNoCopy},
+		"an invalid copy":     {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Status: pg.SlotLost}, diagnosis.LossNoCopy},
+		"a temporary copy":    {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Temporary: true}, diagnosis.LossNotReady},
 		"a copy":              {"17.2", slot, pg.Slot{Name: "cdc", Synced: true}, ""},
 		"a physical slot":     {"15.6", pg.Slot{Name: "cdc"}, pg.Slot{}, ""},
 		"a temporary slot":    {"15.6", pg.Slot{Name: "cdc", Logical: true, Temporary: true}, pg.Slot{}, ""},
@@ -49,18 +50,18 @@ func TestSlotsLostByASwitchover(t *testing.T) {
 		f.runs(c.version)
 		f.hasSlots("n1", c.primary)
 		f.hasSlots("n3", c.standby)
-		var want LostSlots
+		var want diagnosis.LostSlots
 		if c.want != "" {
-			want = LostSlots{{"cdc", "n3", c.want}}
+			want = diagnosis.LostSlots{{"cdc", "n3", c.want}}
 		}
-		assert.Equal(t, want, Of(f.Survey).SlotsLostBy("n1", "n3"), name)
+		assert.Equal(t, want, diagnosis.Of(f.Survey).SlotsLostBy("n1", "n3"), name)
 	}
 
 	f := healthy(t)
 	f.runs("17.2")
 	f.hasSlots("n1", slot)
 	f.Others["n3"] = survey.Answer{Err: survey.ErrNotAsked}
-	assert.Equal(t, LostSlots{{"cdc", "n3", lossUnknown}}, Of(f.Survey).SlotsLostBy("n1", "n3"))
+	assert.Equal(t, diagnosis.LostSlots{{"cdc", "n3", diagnosis.LossUnknown}}, diagnosis.Of(f.Survey).SlotsLostBy("n1", "n3"))
 }
 
 func TestSlotLeftBehind(t *testing.T) {
@@ -87,6 +88,6 @@ func TestSlotLeftBehind(t *testing.T) {
 		f.CIB.Properties[crm.PropertyName(f.Resource.Name)] = record.String()
 		f.runs(c.version)
 		f.hasSlots("n3", c.slot)
-		assert.Equal(t, c.want, Of(f.Survey).Has(slotLeftBehind), name)
+		assert.Equal(t, c.want, diagnosis.Of(f.Survey).Has(diagnosis.SlotLeftBehind), name)
 	}
 }

@@ -17,9 +17,9 @@ func (d *Diagnosis) nameUnfit(v *Node) []Case {
 	case d.KeptOffBy(v.Name) != "":
 		return nil
 	case len(v.Name) > longestName:
-		return report(fmt.Sprintf("the name is too long for PostgreSQL, which cuts an application_name of %d bytes to %d", len(v.Name), longestName)+result,
+		return Report(fmt.Sprintf("the name is too long for PostgreSQL, which cuts an application_name of %d bytes to %d", len(v.Name), longestName)+result,
 			fmt.Sprintf("at most %d bytes", longestName), todo)
 	}
-	return reportIf(strings.ContainsFunc(v.Name, func(r rune) bool { return r < ' ' || r > '~' }),
+	return ReportIf(strings.ContainsFunc(v.Name, func(r rune) bool { return r < ' ' || r > '~' }),
 		"the name has characters that PostgreSQL replaces in an application_name"+result, "printable ASCII characters only", todo)
 }

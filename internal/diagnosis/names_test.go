@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"strings"
@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 )
 
 func (f *cluster) renamed(name string) {
@@ -19,7 +20,7 @@ func TestANameThatPostgreSQLChanges(t *testing.T) {
 	for name, says := range map[string]string{strings.Repeat("n", 63): "", strings.Repeat("n", 64): "64 bytes to 63", "köln": "replaces"} {
 		f := healthy(t)
 		f.renamed(name)
-		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "node-name" })
+		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "node-name" })
 		if says == "" {
 			assert.Empty(t, found)
 		} else if assert.Len(t, found, 1, name) {

@@ -15,18 +15,18 @@ func (d *Diagnosis) startRefused() []Case {
 	case err != nil || !d.Local.OK():
 		return nil
 	case trial.Settings != "":
-		return reportOn(d.Node, report(result+trial.Settings, "settings that PostgreSQL accepts",
+		return ReportOn(d.Node, Report(result+trial.Settings, "settings that PostgreSQL accepts",
 			"correct that in PostgreSQL's configuration, or in the parameter "+metadata.StartOpts))
 	}
-	return reportOn(d.Node, reportIf(trial.Named && d.Node != "" && trial.ApplicationName != d.Node,
+	return ReportOn(d.Node, ReportIf(trial.Named && d.Node != "" && trial.ApplicationName != d.Node,
 		result+"primary_conninfo has application_name="+console.OrUnset(trial.ApplicationName), "the node's own name",
 		"set application_name="+shell.Word(d.Node)+" in primary_conninfo, on "+d.Node))
 }
 
 // startUntried reports a trial start that did not finish.
 func (d *Diagnosis) startUntried() []Case {
-	if !d.Local.OK() || d.Has(wrongParameter) { // a wrong bindir or start_opts is the cause then
+	if !d.Local.OK() || d.Has(WrongParameter) { // a wrong bindir or start_opts is the cause then
 		return nil
 	}
-	return unanswered("whether PostgreSQL could be started again on this node", d.Start.Failure(), "run the command again")
+	return Unanswered("whether PostgreSQL could be started again on this node", d.Start.Failure(), "run the command again")
 }

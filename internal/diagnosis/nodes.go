@@ -32,32 +32,32 @@ var machineConditions = []Condition{
 	{Code: "pacemaker-down", Check: "node", Level: LevelWarning, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			m := v.member
-			return reportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining, "Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
+			return ReportIf(d.Live() && !m.Unclean && !m.Online && v.State != StateOffline && v.State != StateJoining, "Pacemaker does not run on the node, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-joining", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.Live() && !v.member.Unclean && v.member.Pending && v.State == StateJoining,
+			return ReportIf(d.Live() && !v.member.Unclean && v.member.Pending && v.State == StateJoining,
 				"Corosync runs on the node, but Pacemaker does not, or is still starting", "online", startNodes(v.Name))
 		}},
 	{Code: "node-in-standby", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", unstandby(v.Name))
+			return ReportIf(v.present && v.member.Standby && !v.Description.OnlyVotes, "the node is in standby mode: it runs nothing", "online", Unstandby(v.Name))
 		}},
 	{Code: "node-in-maintenance", Check: "node", Level: LevelWarning, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
+			return ReportIf(v.present && v.member.Maintenance && !d.InMaintenanceMode(), "the node is in maintenance mode: Pacemaker watches and recovers nothing there",
 				"off", "pcs node unmaintenance "+shell.Word(v.Name))
 		}},
 	{Code: "node-leaving", Check: "node", Level: LevelWarning, Blocks: blocksUse,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.present && v.member.Shutdown, "the node is leaving the cluster", "online", "pgsqlms status, once it is back")
+			return ReportIf(v.present && v.member.Shutdown, "the node is leaving the cluster", "online", "pgsqlms status, once it is back")
 		}},
 	{Code: "node-online", Check: "node", Blocks: blocksUse,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.Live() || !survey.RunsResources(v.member) {
 				return nil
 			}
-			return asExpected(v.Name + " is online")
+			return AsExpected(v.Name + " is online")
 		}},
 }
 
@@ -69,10 +69,10 @@ func (d *Diagnosis) offlineNode(node string) []Case {
 	todo := "check the machine; then " + startNodes(node)
 	for _, f := range d.State.Fencings {
 		if ago := d.Taken.Sub(f.Completed); f.Target == node && f.Status == "success" && f.Action == "reboot" && ago < rebootTime {
-			return report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online", "wait for its reboot; if it stays away, "+todo)
+			return Report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online", "wait for its reboot; if it stays away, "+todo)
 		}
 	}
-	return report("the node is not in the cluster: it is down, cut off, or Pacemaker does not run there", "online", todo)
+	return Report("the node is not in the cluster: it is down, cut off, or Pacemaker does not run there", "online", todo)
 }
 
 // NodeLost is the code of a node that waits to be fenced.
@@ -82,7 +82,7 @@ const NodeLost Code = "node-lost"
 // succeeds.
 func (d *Diagnosis) lostNode(node string) []Case {
 	if !d.CIB.Fencing() {
-		return report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
+		return Report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
 	}
 	text := "the node is lost and not fenced yet: it may still write, so no other node is promoted"
 	todo := "wait for the fencing: " + fencingHistory(node)
@@ -102,5 +102,5 @@ func (d *Diagnosis) lostNode(node string) []Case {
 		}
 		todo = "repair the fence device; or, only if you have seen that it is off: pcs stonith confirm " + shell.Word(node)
 	}
-	return report(text, "online", todo)
+	return Report(text, "online", todo)
 }

@@ -31,56 +31,56 @@ const (
 	// UnarchivedNotKept is the code of a standby that lacks WAL which the primary has not archived.
 	UnarchivedNotKept Code = "unarchived-not-kept"
 
-	archivingFails Code = "archiving-fails"
+	ArchivingFails Code = "archiving-fails"
 )
 
 var outsiderConditions = []Condition{
 	{Code: ArchivingStuck, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, false) }},
-	{Code: archivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: ArchivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, true) }},
 	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo, OfNode: (*Diagnosis).unarchivedNotKept},
 	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			gaps, err := d.ArchiveGaps.Get()
 			from, to, _ := strings.Cut(gaps[v.Name], " ")
-			return reportIf(err == nil && gaps[v.Name] != "", "the archive lacks WAL from "+from+" to before "+to+", which the last primary had not archived",
+			return ReportIf(err == nil && gaps[v.Name] != "", "the archive lacks WAL from "+from+" to before "+to+", which the last primary had not archived",
 				"no gap: no restore from an older backup gets past it",
 				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
 		}},
-	{Code: "receiver-silent", Check: "receivers", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
+	{Code: "receiver-silent", Check: "receivers", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			waits, err := d.Waits[v.Name].Get()
 			if err != nil || v.Name != d.Primary {
 				return nil
 			}
 			for _, l := range waits.Silent {
-				found = append(found, report(fmt.Sprintf("%s (user %s, from %s) is connected to receive WAL, and does not read it", l.Name, l.User, cmp.Or(l.Address, v.Name)),
+				found = append(found, Report(fmt.Sprintf("%s (user %s, from %s) is connected to receive WAL, and does not read it", l.Name, l.User, cmp.Or(l.Address, v.Name)),
 					"a client that reads: a shutdown waits for it for some seconds", "check that client; process "+fmt.Sprint(l.PID)+" on "+v.Name+" serves it")...)
 			}
 			return found
 		}},
-	{Code: "restore-slow", Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
+	{Code: "restore-slow", Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case { // the nodes share one archive, so this concerns any target
 			waits, err := d.Waits[d.Node].Get()
 			if err != nil {
 				return nil
 			}
 			slow, err := waits.SlowRestore.Get()
-			return reportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreTimeout),
+			return ReportIf(err == nil && slow, "restore_command on "+d.Node+" has not answered within "+console.Duration(pg.RestoreTimeout),
 				"a quick answer: a promotion asks it several times, and does without it after some seconds",
 				"check whether the archive can be reached: run restore_command by hand there, as PostgreSQL's user")
 		}},
-	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: warnsSwitchover,
+	{Code: "query-holds-replay", Check: "queries", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			waits, err := d.Waits[v.Name].Get()
 			if err != nil || v.Name == d.Primary {
 				return nil
 			}
 			for _, q := range waits.Queries {
-				found = append(found, report(fmt.Sprintf("a query of %s (user %s, from %s) holds up replay; it has run for %s",
+				found = append(found, Report(fmt.Sprintf("a query of %s (user %s, from %s) holds up replay; it has run for %s",
 					console.OrUnset(q.Name), q.User, cmp.Or(q.Address, v.Name), console.Duration(q.Since)),
-					"none: a promotion waits for it for some seconds, and ends it", psql(d.Resource, v.Name, fmt.Sprintf("select pg_cancel_backend(%d)", q.PID)))...)
+					"none: a promotion waits for it for some seconds, and ends it", Psql(d.Resource, v.Name, fmt.Sprintf("select pg_cancel_backend(%d)", q.PID)))...)
 			}
 			return found
 		}},
@@ -100,7 +100,7 @@ func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 	if fails {
 		text += ": archive_command fails"
 	}
-	found := report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack what no standby has kept",
+	found := Report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack what no standby has kept",
 		"read PostgreSQL's log on "+v.Name+", and check with ps there what hangs below its archiver")
 	if b.Since > archiveLate {
 		found[0].Level = LevelError
@@ -124,9 +124,9 @@ func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
 	todo := "repair archiving on " + d.Primary + " (PostgreSQL's log there says what fails), and wait until the archive has caught up"
 	from, err := d.keepsFrom(v.Name)
 	if err != nil {
-		return report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)
+		return Report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)
 	}
-	return reportIf(pg.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
+	return ReportIf(pg.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
 }
 
 func (d *Diagnosis) keepsFrom(node string) (string, error) {

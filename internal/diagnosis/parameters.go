@@ -16,18 +16,18 @@ import (
 	"pgsqlms/metadata"
 )
 
-// wrongParameter is the code of a parameter whose value cannot be used.
-const wrongParameter Code = "wrong-parameter"
+// WrongParameter is the code of a parameter whose value cannot be used.
+const WrongParameter Code = "wrong-parameter"
 
-const parametersCheck = "parameters"
+const ParametersCheck = "parameters"
 
 // parameterConditions concern mistakes in the resource's configuration.
 var parameterConditions = []Condition{
-	{Code: wrongParameter, Check: parametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+	{Code: WrongParameter, Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case { return append(d.onEachNode(wrongValues), d.wrongBinDir()...) }},
-	{Code: "unknown-parameter", Check: parametersCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: "unknown-parameter", Check: ParametersCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case { return d.onEachNode(unknownNames) }},
-	{Code: "wrong-meta-attribute", Check: parametersCheck, Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover, Find: (*Diagnosis).wrongMeta},
+	{Code: "wrong-meta-attribute", Check: ParametersCheck, Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover, Find: (*Diagnosis).wrongMeta},
 	{Code: "start-refused", Check: "next start", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover, Find: (*Diagnosis).startRefused},
 	{Code: "start-untried", Check: "next start", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover, Find: (*Diagnosis).startUntried},
 	{Code: "node-name", Check: "application_name", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksPromotion, OfNode: (*Diagnosis).nameUnfit},
@@ -60,12 +60,12 @@ func wrongValues(r crm.Resource) (found []Case) {
 			result = noStart
 		}
 		if r.Params[w.Name] != "" { // otherwise it is wrong because pgdata is
-			found = append(found, report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
+			found = append(found, Report(fmt.Sprintf("parameter %s is %q: until it is corrected, %s", w.Name, w.Value, result),
 				parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+parameters.Expected(w.Name))...)
 		}
 	}
 	if _, err := pg.SplitOptions(p.StartOpts); err != nil { // the value may hold a password
-		found = append(found, report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts, err, noStart),
+		found = append(found, Report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts, err, noStart),
 			"options of postgres, quoted as for a shell", SetParameter(r, metadata.StartOpts, "VALUE"))...)
 	}
 	return found
@@ -77,7 +77,7 @@ func (d *Diagnosis) wrongBinDir() []Case {
 	if !errors.Is(d.BinariesErr, pg.ErrBinary) {
 		return nil
 	}
-	return reportOn(d.Node, report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again", metadata.BinDir, console.FirstLine(d.BinariesErr)),
+	return ReportOn(d.Node, Report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again", metadata.BinDir, console.FirstLine(d.BinariesErr)),
 		expected, SetParameter(d.Resource, metadata.BinDir, "VALUE")+", where VALUE is "+expected+"; or install PostgreSQL's server there"))
 }
 
@@ -91,7 +91,7 @@ func unknownNames(r crm.Resource) (found []Case) {
 		for _, p := range metadata.Parameters() {
 			names = append(names, p.Name)
 		}
-		found = append(found, report(fmt.Sprintf("parameter %q has no effect: the agent has none of that name", name), "one of "+strings.Join(names, ", "),
+		found = append(found, Report(fmt.Sprintf("parameter %q has no effect: the agent has none of that name", name), "one of "+strings.Join(names, ", "),
 			shell.Line("crm_resource", "-r", r.Name, "--delete-parameter", name)+"; if it is misspelt, set the right one")...)
 	}
 	return found
@@ -104,10 +104,10 @@ func (d *Diagnosis) wrongMeta() (found []Case) {
 		return nil
 	}
 	j := Collector{Diagnosis: d}
-	j.clone()
-	for _, one := range j.all {
+	j.CheckClone()
+	for _, one := range j.Cases {
 		if one.Level == LevelError && one.Check != "promoted-node-max" {
-			found = append(found, report("the clone has "+one.Found+": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
+			found = append(found, Report("the clone has "+one.Found+": the next start of any instance fails, and Pacemaker then stops all", one.Expected, one.ToDo)...)
 		}
 	}
 	return found

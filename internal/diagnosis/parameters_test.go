@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"fmt"
@@ -8,26 +8,27 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
 )
 
 func init() {
-	maps.Copy(examples, map[Code]func(*cluster){
-		wrongParameter:         func(f *cluster) { f.Resource.Params["sync"] = "stirct" },
-		"unknown-parameter":    func(f *cluster) { f.Resource.Params["max_lag"] = "1" },
-		"bindir-unknown":       func(f *cluster) { f.BinariesErr = errSilent },
-		"start-refused":        func(f *cluster) { f.Start = probe.Answered(pg.StartTrial{Settings: "syntax error"}) },
-		"start-untried":        func(f *cluster) { f.Start = probe.Failed[pg.StartTrial](errSilent) },
-		"node-name":            func(f *cluster) { f.renamed("köln") },
-		"wrong-meta-attribute": func(f *cluster) { f.Resource.Meta["notify"] = "ture" },
+	maps.Copy(examples, map[diagnosis.Code]func(*cluster){
+		diagnosis.WrongParameter: func(f *cluster) { f.Resource.Params["sync"] = "stirct" },
+		"unknown-parameter":      func(f *cluster) { f.Resource.Params["max_lag"] = "1" },
+		"bindir-unknown":         func(f *cluster) { f.BinariesErr = errSilent },
+		"start-refused":          func(f *cluster) { f.Start = probe.Answered(pg.StartTrial{Settings: "syntax error"}) },
+		"start-untried":          func(f *cluster) { f.Start = probe.Failed[pg.StartTrial](errSilent) },
+		"node-name":              func(f *cluster) { f.renamed("köln") },
+		"wrong-meta-attribute":   func(f *cluster) { f.Resource.Meta["notify"] = "ture" },
 	})
 }
 
 // refusals are the errors of status for which a switchover or restart is refused.
-func refusals(f *cluster) []Case {
-	return Of(f.Survey).Select(func(one Case) bool {
-		return one.Level == LevelError && one.Shown&InStatus != 0 && one.StopsSwitchover("", "")
+func refusals(f *cluster) []diagnosis.Case {
+	return diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+		return one.Level == diagnosis.LevelError && one.Shown&diagnosis.InStatus != 0 && one.StopsSwitchover("", "")
 	})
 }
 
@@ -42,11 +43,11 @@ func TestAWrongValueIsAnErrorAndRefusesARestart(t *testing.T) {
 		require.Len(t, found, 1, name)
 		assert.Contains(t, found[0].Found, "parameter "+name+" ")
 		assert.Contains(t, found[0].ToDo, "crm_resource -r pgsqld --set-parameter "+name+" --parameter-value VALUE")
-		assert.NotZero(t, found[0].Shown&InCheck)
+		assert.NotZero(t, found[0].Shown&diagnosis.InCheck)
 	}
 	f := healthy(t)
 	maps.Copy(f.Resource.Params, map[string]string{"maxlag": "16MB", "sync": "Strict", "repair": "false", "trace_ra": "1"})
-	assert.Empty(t, Of(f.Survey).Select(func(one Case) bool { return one.Check == parametersCheck }))
+	assert.Empty(t, diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Check == diagnosis.ParametersCheck }))
 }
 
 func TestABinDirWithoutProgramsRefusesARestart(t *testing.T) {
@@ -56,7 +57,7 @@ func TestABinDirWithoutProgramsRefusesARestart(t *testing.T) {
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "parameter bindir is not usable as PostgreSQL's programs: /usr/lib/postgresql/51/bin")
 	assert.Equal(t, f.Node, found[0].Node)
-	assert.False(t, Of(f.Survey).Has("bindir-unknown"))
+	assert.False(t, diagnosis.Of(f.Survey).Has("bindir-unknown"))
 }
 
 func TestAWrongValueOfAnotherNodeIsReported(t *testing.T) {

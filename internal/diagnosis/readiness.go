@@ -23,22 +23,22 @@ var readinessConditions = []Condition{
 	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, Find: (*Diagnosis).refusedLogins},
 	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLocales},
 	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLibraries},
-	{Code: "nodes-differ-in-sort-order", Check: nodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: warnsSwitchover,
+	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return append(d.sortOrders(readiness.Libc, "the C library"), d.sortOrders(readiness.ICU, "ICU")...)
 		}},
-	{Code: "not-self-tested", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: warnsSwitchover,
+	{Code: "not-self-tested", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, err := d.Readiness.Published.Get()
 			tested := v.Here || d.SelfTestOf(v.Name).Libraries != nil
-			return reportIf(err == nil && !tested && v.serves() && v.instance.Managed, "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
+			return ReportIf(err == nil && !tested && v.serves() && v.instance.Managed, "its agent has not reported the node's disk space, libraries and logins: it is older, or was just started",
 				"a report", "pgsqlms check, on "+v.Name)
 		}},
 	{Code: "readiness-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksService,
 		Find: func(d *Diagnosis) []Case {
 			return slices.Concat(
-				unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(), lookAtAttributes),
-				unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger))
+				Unanswered("the disk space, libraries and logins of the other nodes", d.Readiness.Published.Failure(), LookAtAttributes),
+				Unanswered("the disk space, libraries and logins of this node", d.Readiness.OwnErr, askLonger))
 		}},
 	{Code: "libraries-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -46,13 +46,13 @@ var readinessConditions = []Condition{
 			if len(lacking) == 0 {
 				return nil
 			}
-			return unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")", d.Readiness.Needs.Failure(),
+			return Unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")", d.Readiness.Needs.Failure(),
 				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
 		}},
-	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: warnsSwitchover, OfNode: (*Diagnosis).unansweredLogins},
+	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).unansweredLogins},
 	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
+			return Unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
 		}},
 }
 
@@ -63,11 +63,11 @@ func (v *Node) serves() bool {
 	return v.present && (v.State == StateRunning || v.State == StateStreaming || v.State == StateCatchingUp)
 }
 
-// refusedLogin is a refusal, with the nodes that get it.
-type refusedLogin struct {
+// RefusedLogin is a refusal, with the nodes that get it.
+type RefusedLogin struct {
 	pg.LoginRefusal
 	at   string // the node that refuses; empty for all
-	from []string
+	From []string
 }
 
 // refusedLogins reports the nodes that could not log in as a standby again. One that does not stream now is reported as that.
@@ -77,7 +77,7 @@ func (d *Diagnosis) refusedLogins() (found []Case) {
 		if r.at == "" {
 			where = "as a standby after a switchover, a failover or a restart"
 		}
-		one := report(strings.Join(r.from, ", ")+" would be unable to log in "+where+": "+r.Message, "a login at each node that may be the primary", d.loginToDo(r))[0]
+		one := Report(strings.Join(r.From, ", ")+" would be unable to log in "+where+": "+r.Message, "a login at each node that may be the primary", d.LoginToDo(r))[0]
 		if one.About = r.at; r.at == "" || r.at == d.Primary { // no standby could be restarted either
 			one.Blocks = BlocksSwitchover
 		}
@@ -87,19 +87,19 @@ func (d *Diagnosis) refusedLogins() (found []Case) {
 }
 
 // groupedRefusals returns the refusals, one for each cause and node that refuses.
-func (d *Diagnosis) groupedRefusals() (all []refusedLogin) {
+func (d *Diagnosis) groupedRefusals() (all []RefusedLogin) {
 	for _, from := range d.Nodes {
 		for _, at := range d.Nodes {
-			r := refusedLogin{LoginRefusal: d.refusalOf(&from, &at), from: []string{from.Name}}
+			r := RefusedLogin{LoginRefusal: d.refusalOf(&from, &at), From: []string{from.Name}}
 			if !r.Cause.OfAllNodes() {
 				r.at = at.Name
 			}
-			switch n := slices.IndexFunc(all, func(known refusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
+			switch n := slices.IndexFunc(all, func(known RefusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
 			case r.Cause == "", r.Cause == pg.LoginUnanswered:
 			case n < 0:
 				all = append(all, r)
 			default:
-				all[n].from = slices.Compact(append(all[n].from, from.Name))
+				all[n].From = slices.Compact(append(all[n].From, from.Name))
 			}
 		}
 	}
@@ -113,7 +113,7 @@ const testedWithin = time.Minute
 func (d *Diagnosis) unansweredLogins(at *Node) (found []Case) {
 	age, _ := d.startedAgo(at)
 	for _, from := range d.Nodes {
-		found = append(found, reportIf(age > testedWithin && d.refusalOf(&from, at).Cause == pg.LoginUnanswered,
+		found = append(found, ReportIf(age > testedWithin && d.refusalOf(&from, at).Cause == pg.LoginUnanswered,
 			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer", "pgsqlms check, on "+from.Name)...)
 	}
 	return found
@@ -131,26 +131,26 @@ func (d *Diagnosis) refusalOf(from, at *Node) pg.LoginRefusal {
 // isDisconnected reports whether the instance is known not to serve. A refused login keeps a command from knowing the other nodes' state.
 func (v *Node) isDisconnected() bool { return !v.serves() && (v.State != StateUnknown || !v.runs) }
 
-func (d *Diagnosis) loginToDo(r refusedLogin) string {
+func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 	switch r.Cause {
 	case pg.LoginPassword:
 		if r.Role == pg.ReplicationRole {
 			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms join --password-file FILE, on each standby"
 		}
-		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.from, ", ") + "; check its VALID UNTIL"
+		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.From, ", ") + "; check its VALID UNTIL"
 	case pg.LoginRole:
-		return psql(d.Resource, d.Primary, "alter role "+pg.RoleInSQL(r.Role)+" login replication")
+		return Psql(d.Resource, d.Primary, "alter role "+pg.RoleInSQL(r.Role)+" login replication")
 	case pg.LoginCertificate:
-		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " + strings.Join(r.from, ", ")
+		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " + strings.Join(r.From, ", ")
 	}
-	return "correct pg_hba.conf on " + r.at + "; then " + psql(d.Resource, r.at, "select pg_reload_conf()")
+	return "correct pg_hba.conf on " + r.at + "; then " + Psql(d.Resource, r.at, "select pg_reload_conf()")
 }
 
 func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
 	l := d.SelfTestOf(v.Name).Locales
 	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
-		found = append(found, report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
-			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+restartOn(v.Name))...)
+		found = append(found, Report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
+			"the locales of all databases", "install that locale on "+v.Name+" (locale -a lists them); if this stays: "+RestartOn(v.Name))...)
 	}
 	return found
 }
@@ -162,7 +162,7 @@ func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
 	}
 	for _, library := range d.LibrariesLacking(v.Name) {
 		if databases := needs.Libraries[library]; len(databases) > 0 {
-			found = append(found, report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
+			found = append(found, Report(fmt.Sprintf("the library %q is missing, which is used in %s", library, databasesText(databases)),
 				"the libraries that the databases use", "install its package on "+v.Name+", as on "+d.PromotedNode())...)
 		}
 	}
@@ -188,9 +188,9 @@ func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case 
 	}
 	var all []string
 	for _, version := range slices.Sorted(maps.Keys(versions)) {
-		all = append(all, whoHas(versions[version])+" "+version)
+		all = append(all, WhoHas(versions[version])+" "+version)
 	}
-	found := report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
+	found := Report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
 		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
 	if d.Details.Asked {
 		found[0].Level = LevelError

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,7 +6,9 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/probe"
@@ -84,10 +86,10 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 	} {
 		f := healthy(t)
 		c.change(f)
-		d := Of(f.Survey)
+		d := diagnosis.Of(f.Survey)
 		var refused []string
 		for _, target := range []string{"", "n2", "n3"} {
-			if len(d.Select(func(one Case) bool { return one.StopsSwitchover("n1", target) })) > 0 {
+			if len(d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover("n1", target) })) > 0 {
 				refused = append(refused, target)
 			}
 		}
@@ -99,7 +101,7 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 func TestTheBestStandbyIsOneThatCouldServe(t *testing.T) {
 	f := healthy(t)
 	f.lacksLocale("n2")
-	_, move := OfSwitchover(f.Survey, "")
+	_, move := switchover.Diagnose(f.Survey, "")
 	assert.Equal(t, "n3", move.Target)
 }
 
@@ -107,6 +109,6 @@ func TestOnlyCollationsInUseMustAgree(t *testing.T) {
 	for used, differs := range map[readiness.Provider]bool{readiness.ICU: true, readiness.Libc: false} {
 		f := healthy(t)
 		f.differsInICU(used)
-		assert.Equal(t, differs, Of(f.Survey).Has("nodes-differ-in-sort-order"))
+		assert.Equal(t, differs, diagnosis.Of(f.Survey).Has("nodes-differ-in-sort-order"))
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -13,9 +12,9 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// changeOfOwner returns the remedy for a path in the instance's directories that another user owns. It has no chown to paste: the
+// ChangeOfOwner returns the remedy for a path in the instance's directories that another user owns. It has no chown to paste: the
 // system user can turn any part of such a path into a link to a directory of the system.
-func changeOfOwner(user, path string) string {
+func ChangeOfOwner(user, path string) string {
 	return "move it out of the instance's directories; or make " + user + " its owner, if it is the instance's and no link leads elsewhere: namei -l " + shell.Word(path)
 }
 
@@ -35,18 +34,18 @@ func Cleanup(resource, node string) string {
 // MoveDataAway returns the steps that empty a data directory which Pacemaker may use. An instance whose files are moved while it
 // runs cannot be stopped, and its node is fenced.
 func MoveDataAway(node, dir string) string {
-	return standbyAndWait(node) + "; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + unstandby(node)
+	return StandbyAndWait(node) + "; once PostgreSQL has stopped, move all that is in " + dir + " away, and leave the empty directory; " + Unstandby(node)
 }
 
-func standbyAndWait(node string) string { return "pcs node standby " + shell.Word(node) + " --wait" }
+func StandbyAndWait(node string) string { return "pcs node standby " + shell.Word(node) + " --wait" }
 
-func unstandby(nodes ...string) string { return "pcs node unstandby " + shell.Line(nodes...) }
+func Unstandby(nodes ...string) string { return "pcs node unstandby " + shell.Line(nodes...) }
 
 func startNodes(nodes ...string) string { return "pcs cluster start " + shell.Line(nodes...) }
 
 func fencingHistory(node string) string { return "pcs stonith history show " + shell.Word(node) }
 
-func setProperty(name, value string) string { return "pcs property set " + shell.Word(name+"="+value) }
+func SetProperty(name, value string) string { return "pcs property set " + shell.Word(name+"="+value) }
 
 // Deletion returns the command that deletes a constraint which crm_resource did not create.
 func Deletion(id string) string {
@@ -56,8 +55,8 @@ func Deletion(id string) string {
 // manageInstances returns the command that makes Pacemaker manage the resource again, wherever is-managed was set.
 func manageInstances(r crm.Resource) string { return r.UnsetCommand("is-managed") }
 
-// psql returns the command with which a person runs sql on a node's instance.
-func psql(r crm.Resource, node, sql string) string {
+// Psql returns the command with which a person runs sql on a node's instance.
+func Psql(r crm.Resource, node, sql string) string {
 	p := survey.Parameters(r)
 	text := fmt.Sprintf(`psql -h %s -p %d -d postgres -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Double(sql), p.SystemUser)
 	if node != "" {
@@ -71,42 +70,33 @@ const KeepFromNow = ", true"
 
 // MakeSlot returns the command that creates a slot on a node. more is empty, or KeepFromNow.
 func MakeSlot(r crm.Resource, node, slot, more string) string {
-	return psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", pg.Literal(slot), more))
+	return Psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", pg.Literal(slot), more))
 }
 
 // RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
 func RecreateSlot(r crm.Resource, node, slot, more string) string {
-	return psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", pg.Literal(slot), more))
+	return Psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", pg.Literal(slot), more))
 }
 
 // fencingOn returns the command that switches fencing on.
 func fencingOn(c crm.CIB) string {
-	return setProperty(c.FencingProperty(), "true")
+	return SetProperty(c.FencingProperty(), "true")
 }
 
-// grantMonitor returns the command that lets a role see which standbys stream.
-func grantMonitor(r crm.Resource, primary, role string) string {
-	text := psql(r, primary, "grant pg_monitor to "+pg.RoleInSQL(role))
+// GrantMonitor returns the command that lets a role see which standbys stream.
+func GrantMonitor(r crm.Resource, primary, role string) string {
+	text := Psql(r, primary, "grant pg_monitor to "+pg.RoleInSQL(role))
 	if primary == "" {
 		text += ", on the primary's node"
 	}
 	return text
 }
 
-const lowerLetters = "abcdefghijklmnopqrstuvwxyz"
-
-// consistsOf reports whether name has only the given letters, underscores and, except in the first place, digits. It then
-// needs no quotation marks (PostgreSQL, "Identifiers and Key Words"; syncrep_scanner.l).
-func consistsOf(name, letters string) bool {
-	const digits = "0123456789"
-	return strings.Trim(name, letters+"_"+digits) == "" && name != "" && !strings.Contains(digits, name[:1])
-}
-
 // QuickStart is where the package installs the page on setting up a cluster.
 const QuickStart = "docs/quickstart.md (/usr/share/doc/pgsqlms)"
 
-// manualSetup is where it installs the page that shows each part of a setup.
-const manualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
+// ManualSetup is where it installs the page that shows each part of a setup.
+const ManualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
 
 // keepOff returns the command that permanently keeps the resource, and its probes, off a node.
 func keepOff(r crm.Resource, node string) string {
@@ -115,8 +105,8 @@ func keepOff(r crm.Resource, node string) string {
 		shell.Word(fmt.Sprintf(`<rsc_location id="%s-not-on-%s" rsc="%[1]s" node="%[2]s" score="-INFINITY" resource-discovery="never"/>`, of, node))
 }
 
-func dropSlot(r crm.Resource, node, slot string) string {
-	return psql(r, node, "select pg_drop_replication_slot("+pg.Literal(slot)+")")
+func DropSlot(r crm.Resource, node, slot string) string {
+	return Psql(r, node, "select pg_drop_replication_slot("+pg.Literal(slot)+")")
 }
 
 // Removal returns the remedy for a constraint. crm_resource can clear those that it created. A ban by a rule, as for an
@@ -139,8 +129,8 @@ func Removal(l crm.Location, r crm.Resource) string {
 	return Deletion(l.ID)
 }
 
-// restartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts all.
-func restartOn(node string) string {
+// RestartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts all.
+func RestartOn(node string) string {
 	if node == "" {
 		return "pgsqlms restart"
 	}
@@ -209,19 +199,19 @@ func noQuorum(s *survey.Survey) string {
 	return fmt.Sprintf("this part of the cluster has no quorum, %s (%s=%s)", text, crm.NoQuorumProperty, policy)
 }
 
-// quorumToDo returns the remedy for lost quorum. Clusters that ignore quorum usually have two nodes, and for those
+// QuorumToDo returns the remedy for lost quorum. Clusters that ignore quorum usually have two nodes, and for those
 // Corosync can let one continue by itself.
-func quorumToDo(s *survey.Survey) string {
+func QuorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
-		return twoNode + "; then " + quorumMatters
+		return TwoNode + "; then " + QuorumMatters
 	}
 	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all"
 }
 
 const (
-	twoNodesPage  = ": docs/topologies.md, Two nodes"
-	twoNode       = "two_node: 1" + twoNodesPage
-	quorumMatters = "pcs property set " + crm.NoQuorumProperty + "=" + crm.NoQuorumStop
+	TwoNodesPage  = ": docs/topologies.md, Two nodes"
+	TwoNode       = "two_node: 1" + TwoNodesPage
+	QuorumMatters = "pcs property set " + crm.NoQuorumProperty + "=" + crm.NoQuorumStop
 )
 
 // pacemakerToDo returns the remedy for a Pacemaker that is down, or for one that hangs.

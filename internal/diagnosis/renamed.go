@@ -30,9 +30,9 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 // still decide.
 func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.unknownRecordNodes()
-	return reportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
+	return ReportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
 		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+SetParameter(d.Resource, metadata.SyncGuard, "false")+
-			"; as soon as there is a primary: "+SetParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.declareOutsiders(names))
+			"; as soon as there is a primary: "+SetParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.DeclareOutsiders(names))
 }
 
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
@@ -76,7 +76,7 @@ func (d *Diagnosis) BringBack(awaited []string) string {
 		}
 	}
 	if len(inStandby) > 0 {
-		steps = append(steps, unstandby(inStandby...))
+		steps = append(steps, Unstandby(inStandby...))
 	}
 	if len(offline) > 0 {
 		steps = append(steps, "boot "+strings.Join(offline, ", ")+" with the data it had; then "+startNodes(offline...))

@@ -7,8 +7,8 @@ import (
 	"pgsqlms/internal/past"
 )
 
-// commitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
-const commitsAtRisk Code = "commits-at-risk"
+// CommitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
+const CommitsAtRisk Code = "commits-at-risk"
 
 // RiskText returns the message for a node with that risk.
 func RiskText(risk past.Risk) string {
@@ -26,7 +26,7 @@ func (d *Diagnosis) riskOf(v *Node) past.Risk {
 		return ""
 	}
 	if d.IsStandbySite() {
-		return siteRisk
+		return SiteRisk
 	}
 	return d.ClusterSources().RiskOf(v.Name)
 }
@@ -50,36 +50,5 @@ func (d *Diagnosis) diverged(v *Node) []Case {
 
 func (d *Diagnosis) commitsAtRisk(v *Node) []Case {
 	risk := d.riskOf(v)
-	return reportIf(risk != "", RiskText(risk), "", SaveFirst(v.Name))
-}
-
-// risk warns of commits that a rejoin would discard. It refuses nothing: a person decides.
-func (j *rejoinChecker) risk() {
-	if j.diverged == nil {
-		return
-	}
-	sources, d := j.Diagnosis.ClusterSources(), past.Divergence{Left: j.diverged.Left, Bytes: j.diverged.Bytes, Alone: j.Alone}
-	if j.Risk = sources.Risk(j.Node, d); j.IsStandbySite() {
-		j.Risk = siteRisk
-	}
-	if j.Risk != "" {
-		j.warn(commitsAtRisk, "commits", j.Node, RiskText(j.Risk), "only WAL that no client was told of", SaveFirst(j.Node))
-		return
-	}
-	if unseen := j.possiblyDiverged(); !sources.IsProvedHarmless(j.Node, d) && sources.AreMost(slices.Concat(sources.CountAsDiverged(j.Node, d), unseen)) {
-		j.Unseen = unseen
-	}
-}
-
-// possiblyDiverged returns the other nodes that may yet turn out to have diverged: they should run a standby, but none streams
-// there.
-func (j *rejoinChecker) possiblyDiverged() (nodes []string) {
-	for n := range j.Nodes {
-		v := &j.Nodes[n]
-		known := v.Name == j.Node || v.Name == j.Source || v.Follows() || v.State == StateCatchingUp || v.IsDiverged()
-		if !known && !j.meantToStop(v) {
-			nodes = append(nodes, v.Name)
-		}
-	}
-	return nodes
+	return ReportIf(risk != "", RiskText(risk), "", SaveFirst(v.Name))
 }

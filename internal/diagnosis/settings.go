@@ -8,31 +8,31 @@ import (
 	"pgsqlms/metadata"
 )
 
-const configCheck = "configuration"
+const ConfigCheck = "configuration"
 
 // settingConditions concern the settings that `pgsqlms config` has set for all nodes.
 var settingConditions = []Condition{
-	{Code: "settings-unreadable", Check: configCheck, Level: LevelError, Shown: InStatus | InCheck,
+	{Code: "settings-unreadable", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			if _, err := d.Wanted(); err != nil {
-				return report("no node applies the parameter "+metadata.Settings+": "+err.Error(), "what pgsqlms config set writes",
+				return Report("no node applies the parameter "+metadata.Settings+": "+err.Error(), "what pgsqlms config set writes",
 					SetParameter(d.Resource, metadata.Settings, "VALUE")+", where VALUE is like 'work_mem=64MB max_connections=200'")
 			}
 			return nil
 		}},
-	{Code: "setting-refused", Check: configCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: "setting-refused", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			refused, _ := d.missingSettings(v)
 			for _, name := range settings.Names(refused) {
-				found = append(found, report("the cluster's setting "+name+" is not applied: "+refused[name], "the same value on all nodes",
+				found = append(found, Report("the cluster's setting "+name+" is not applied: "+refused[name], "the same value on all nodes",
 					"repair that on "+v.Name+", where each monitor tries again; or pgsqlms config unset "+shell.Word(name))...)
 			}
 			return found
 		}},
-	{Code: "setting-not-applied", Check: configCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: warnsSwitchover,
+	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, waiting := d.missingSettings(v)
-			return reportIf(len(waiting) > 0, "the cluster's change of "+strings.Join(waiting, ", ")+" is not applied", "within seconds of the change",
+			return ReportIf(len(waiting) > 0, "the cluster's change of "+strings.Join(waiting, ", ")+" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
 }
@@ -55,16 +55,16 @@ func (d *Diagnosis) missingSettings(v *Node) (refused settings.List, waiting []s
 // OfSettings returns what `pgsqlms config show` says below its table: what a node has not applied, and what could not be read.
 func (d *Diagnosis) OfSettings() (all Findings) {
 	for _, one := range d.Select(func(one Case) bool {
-		return one.Check == configCheck || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"
+		return one.Check == ConfigCheck || one.Code == "pacemaker-silent" || one.Code == "cib-unknown"
 	}) {
 		all = append(all, one.Finding)
 	}
 	for _, v := range d.Nodes {
-		for _, one := range d.notCompared(v.Name) {
+		for _, one := range d.NotCompared(v.Name) {
 			all = append(all, one.Finding)
 		}
 		if v.report == nil && v.Role != RoleNone {
-			all.Add(configCheck, v.Name, false, LevelUnknown, "PostgreSQL has not answered", "an answer", "pgsqlms config show, on "+v.Name)
+			all.Add(ConfigCheck, v.Name, false, LevelUnknown, "PostgreSQL has not answered", "an answer", "pgsqlms config show, on "+v.Name)
 		}
 	}
 	return all

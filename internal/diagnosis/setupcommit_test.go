@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -13,14 +15,14 @@ import (
 
 func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
-	c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{commitSetting: "remote_write"}, CommitDefaults: []pg.SessionDefault{
+	c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"}, CommitDefaults: []pg.SessionDefault{
 		{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
 	}}}
 	f.Checkups = map[string]survey.Checkup{"n1": c, "n2": c}
 	assert.Empty(t, f.checked("commit-default"), "an asynchronous cluster promises nothing")
 
 	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
-	assert.Len(t, f.checked("setting-"+commitSetting), 2)
+	assert.Len(t, f.checked("setting-"+check.CommitSetting), 2)
 	found := f.checked("commit-default")
 	require.Len(t, found, 2)
 	assert.Contains(t, found[0].ToDo, "alter role app reset synchronous_commit")
@@ -33,5 +35,5 @@ func TestAlterSystemMustBeAllowed(t *testing.T) {
 	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
 	found := f.checked("setting-allow_alter_system")
 	require.Len(t, found, 1)
-	assert.Equal(t, LevelError, found[0].Level)
+	assert.Equal(t, diagnosis.LevelError, found[0].Level)
 }

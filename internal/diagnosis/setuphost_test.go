@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,12 +6,14 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/systemd"
 )
 
-func (f *cluster) checked(code Code) []Case {
-	return OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Code == code })
+func (f *cluster) checked(code diagnosis.Code) []diagnosis.Case {
+	return check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Code == code })
 }
 
 func TestInstanceInAnotherUnit(t *testing.T) {

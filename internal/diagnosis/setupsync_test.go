@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,19 +6,21 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/probe"
 )
 
 // A Pacemaker under which the list cannot be loosened is an error before a standby is lost.
 func TestPacemakerWithoutQueryOfNode(t *testing.T) {
 	f := healthy(t)
-	told := func() []Case {
-		return OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Code == "no-query-of-node" })
+	told := func() []diagnosis.Case {
+		return check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Code == "no-query-of-node" })
 	}
 	f.OwnCopy = probe.Answered("")
 	require.Empty(t, told())
 	f.OwnCopy = probe.Failed[string](crm.ErrNoQueryOfNode)
 	require.Len(t, told(), 1)
-	require.Equal(t, LevelError, told()[0].Level)
+	require.Equal(t, diagnosis.LevelError, told()[0].Level)
 	require.Equal(t, crm.NoQueryOfNodeToDo, told()[0].ToDo)
 }

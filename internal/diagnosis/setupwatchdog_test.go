@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -7,8 +7,9 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/probe"
-	"pgsqlms/internal/survey"
 )
 
 func TestWatchdogTimeouts(t *testing.T) {
@@ -17,7 +18,7 @@ func TestWatchdogTimeouts(t *testing.T) {
 		sbd         crm.SBD
 		token, sync time.Duration
 		wait        string
-		want        Code
+		want        diagnosis.Code
 	}{
 		"the quick start":        {crm.SBD{Timeout: 5 * s}, 3 * s, 0, "10", ""},
 		"a short wait":           {crm.SBD{Timeout: 5 * s}, 3 * s, 0, "9s", "watchdog-wait-short"},
@@ -33,9 +34,9 @@ func TestWatchdogTimeouts(t *testing.T) {
 		f := healthy(t)
 		f.CIB.Properties["have-watchdog"], f.CIB.Properties["stonith-watchdog-timeout"] = "true", c.wait
 		f.Detection = probe.Answered(crm.Detection{Token: c.token})
-		f.Watchdog = survey.Watchdog{SBD: probe.Answered(c.sbd), QdeviceSync: probe.Answered(c.sync)}
-		var found Code
-		for _, one := range OfCheck(f.CheckFacts).Select(func(one Case) bool { return one.Check == watchdogCheck }) {
+		f.Watchdog = check.Watchdog{SBD: probe.Answered(c.sbd), QdeviceSync: probe.Answered(c.sync)}
+		var found diagnosis.Code
+		for _, one := range check.Diagnose(f.Facts).Select(func(one diagnosis.Case) bool { return one.Check == check.WatchdogCheck }) {
 			found += one.Code
 		}
 		assert.Equal(t, c.want, found, name)

@@ -18,14 +18,14 @@ const (
 	SiteNoPrimary   Code = "site-without-primary"
 )
 
-// siteRisk is the risk of each diverged node of a standby site: no commit has to wait for the other site.
-const siteRisk past.Risk = "the other site was promoted without them"
+// SiteRisk is the risk of each diverged node of a standby site: no commit has to wait for the other site.
+const SiteRisk past.Risk = "the other site was promoted without them"
 
 // siteConditions concern a cluster that is the standby of a primary at another site.
 var siteConditions = []Condition{
 	{Code: "standby-site", Check: "primary", Level: LevelWarning, Blocks: BlocksFailover,
-		Find: ofStandbySite(func(_ *Diagnosis, address string) []Case {
-			return report("this cluster is the standby of the site at "+address, "", "nothing, unless it is to be the active site: pgsqlms site promote")
+		Find: OfStandbySite(func(_ *Diagnosis, address string) []Case {
+			return Report("this cluster is the standby of the site at "+address, "", "nothing, unless it is to be the active site: pgsqlms site promote")
 		})},
 	{Code: "site-change-unfinished", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
@@ -34,26 +34,26 @@ var siteConditions = []Condition{
 			if banned == "" && d.Primary != "" {
 				todo = "if this is the active site: crm_resource -r " + shell.Word(d.Resource.Name) + " --delete-parameter " + metadata.RemotePrimary
 			}
-			return reportIf(banned != led,
+			return ReportIf(banned != led,
 				fmt.Sprintf("a change of sites is under way, or was interrupted: the constraint names %s, and the parameter %s names %s",
 					console.OrUnknown(banned, true), metadata.RemotePrimary, console.OrUnknown(led, true)),
 				"the same site", todo)
 		}},
 	{Code: SiteNoPrimary, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
-		Find: ofStandbySite(func(d *Diagnosis, _ string) []Case {
+		Find: OfStandbySite(func(d *Diagnosis, _ string) []Case {
 			switch {
 			case d.Site.IsPrimary():
-				return asExpected("the other site's primary answers at " + d.Site.Host)
+				return AsExpected("the other site's primary answers at " + d.Site.Host)
 			case d.Site.IsAstray():
-				return report(d.Site.Host+": "+console.FirstLine(d.Site.Err), "the other site's primary", "check where that address leads; pgsqlms site follow HOST changes it")
+				return Report(d.Site.Host+": "+console.FirstLine(d.Site.Err), "the other site's primary", "check where that address leads; pgsqlms site follow HOST changes it")
 			}
-			return reportIf(d.Site.Host != "" && d.Site.OK(), "the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
+			return ReportIf(d.Site.Host != "" && d.Site.OK(), "the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
 				"pgsqlms site promote, at the site that is to be the active one")
 		})},
-	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck, Find: ofStandbySite((*Diagnosis).siteUnreachable)},
+	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck, Find: OfStandbySite((*Diagnosis).siteUnreachable)},
 	{Code: "site-not-followed", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
+			return ReportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
 				"it streams from "+v.Upstream+", and the primary at "+d.Site.Host+" has no connection from it", "a standby of the other site",
 				"pgsqlms status again, since the servers were asked one after the other; if it stays, upgrade the agent on "+v.Name+", and read its log")
 		}},
@@ -62,19 +62,19 @@ var siteConditions = []Condition{
 			if !d.IsPastSite(v.Name) {
 				return nil
 			}
-			return report(fmt.Sprintf("it has WAL that the primary at %s lacks, which has written up to %s on timeline %s", d.Site.Host, d.Site.Report.End.LSN, d.Site.Report.End.Timeline),
+			return Report(fmt.Sprintf("it has WAL that the primary at %s lacks, which has written up to %s on timeline %s", d.Site.Host, d.Site.Report.End.LSN, d.Site.Report.End.Timeline),
 				"a primary with this node's history", "make sure that this is the other site's current primary; then pgsqlms rejoin, on "+v.Name)
 		}},
 	{Code: "site-confirms-commits", Check: "site", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return reportIf(d.Site.IsPrimary() && slices.Contains([]string{"sync", "quorum", "potential"}, v.Sync),
+			return ReportIf(d.Site.IsPrimary() && slices.Contains([]string{"sync", "quorum", "potential"}, v.Sync),
 				"the other site's primary counts it as a synchronous standby: a failover there may lose the commits that it has acknowledged, or wait for it",
 				"an asynchronous standby", "give the nodes of the two sites different names, and list only that site's own nodes in its synchronous_standby_names")
 		}},
 }
 
-// ofStandbySite wraps a check so that it runs only at a standby site. It gets the other site's address.
-func ofStandbySite(look func(*Diagnosis, string) []Case) func(*Diagnosis) []Case {
+// OfStandbySite wraps a check so that it runs only at a standby site. It gets the other site's address.
+func OfStandbySite(look func(*Diagnosis, string) []Case) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) []Case {
 		if !d.IsStandbySite() {
 			return nil
@@ -110,15 +110,15 @@ func (d *Diagnosis) siteUnreachable(address string) []Case {
 	}
 	why := console.FirstLine(cmp.Or(d.Site.Err, survey.ErrNotAsked))
 	if !d.anyNodeAnswered() {
-		found := report("the lag behind the other site's primary at "+address+" cannot be determined from here: "+why, "", "pgsqlms status, on a node where PostgreSQL runs")
+		found := Report("the lag behind the other site's primary at "+address+" cannot be determined from here: "+why, "", "pgsqlms status, on a node where PostgreSQL runs")
 		found[0].Level, found[0].NotAsked = LevelUnknown, true
 		return found
 	}
 	if len(d.StreamingFromOutside()) == 0 {
-		return report("the other site's primary at "+address+" does not answer, and no WAL arrives: "+why, "a primary",
+		return Report("the other site's primary at "+address+" does not answer, and no WAL arrives: "+why, "a primary",
 			"repair the link; only if that primary is lost or stopped: pgsqlms site promote")
 	}
-	found := report("the lag behind the other site's primary at "+address+" cannot be told: "+why, "an answer",
+	found := Report("the lag behind the other site's primary at "+address+" cannot be told: "+why, "an answer",
 		"check the link; pg_hba.conf there must let this node's replication role into the database postgres, too")
 	found[0].Level = LevelUnknown
 	return found

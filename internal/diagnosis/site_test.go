@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"strings"
@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -18,8 +19,8 @@ func init() {
 	examples["standby-site"] = (*cluster).standbySite
 	examples["switchover-at-standby-site"] = (*cluster).standbySite
 	examples["site-change-unfinished"] = at(func(f *cluster) { delete(f.Resource.Params, metadata.RemotePrimary) })
-	examples[SiteNoPrimary] = at(func(f *cluster) { f.Site.Answer = follows() })
-	examples[SiteUnreachable] = at(func(f *cluster) { f.Site.Err = errSilent })
+	examples[diagnosis.SiteNoPrimary] = at(func(f *cluster) { f.Site.Answer = follows() })
+	examples[diagnosis.SiteUnreachable] = at(func(f *cluster) { f.Site.Err = errSilent })
 	examples["site-not-followed"] = at(func(f *cluster) { f.Site.Report.Standbys = f.Site.Report.Standbys[1:] })
 	examples["site-behind"] = at(func(f *cluster) { f.Site.Report.End.Timeline = 1 })
 	examples["site-confirms-commits"] = at(func(f *cluster) { f.Site.Answer = leads("n1", "n2", "n3") })
@@ -43,9 +44,9 @@ func (f *cluster) standbySite() {
 	}
 }
 
-func (f *cluster) shownCodes() map[Code]Level {
-	found := map[Code]Level{}
-	for _, one := range Of(f.Survey).Select(func(one Case) bool { return one.Shown&InStatus != 0 }) {
+func (f *cluster) shownCodes() map[diagnosis.Code]diagnosis.Level {
+	found := map[diagnosis.Code]diagnosis.Level{}
+	for _, one := range diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown&diagnosis.InStatus != 0 }) {
 		found[one.Code] = one.Level
 	}
 	return found
@@ -55,7 +56,7 @@ func TestAStandbySiteIsHealthy(t *testing.T) {
 	f := healthy(t)
 	f.standbySite()
 	assert.Empty(t, f.shownCodes())
-	for _, v := range Of(f.Survey).Nodes {
+	for _, v := range diagnosis.Of(f.Survey).Nodes {
 		assert.Equal(t, uint64(100), *v.LagBytes, v.Name)
 		assert.True(t, f.ReadTopology().Node(v.Name).MayBePrimary(), v.Name)
 	}
@@ -68,26 +69,26 @@ func TestTroubleOfAStandbySite(t *testing.T) {
 	f.standbySite()
 	f.Site.Report.Standbys = f.Site.Report.Standbys[:2]
 	f.report("n3", func(r *pg.Report) { r.Receiver = nil })
-	assert.Equal(t, map[Code]Level{"not-streaming": LevelError}, f.shownCodes())
+	assert.Equal(t, map[diagnosis.Code]diagnosis.Level{"not-streaming": diagnosis.LevelError}, f.shownCodes())
 
 	f.report("n3", func(r *pg.Report) { r.End.LSN += 101 })
-	assert.Contains(t, f.shownCodes(), Code("site-behind"))
-	assert.Nil(t, Of(f.Survey).Nodes[2].LagBytes)
+	assert.Contains(t, f.shownCodes(), diagnosis.Code("site-behind"))
+	assert.Nil(t, diagnosis.Of(f.Survey).Nodes[2].LagBytes)
 
 	f.Site.Err = syscall.ETIMEDOUT
-	assert.Equal(t, LevelUnknown, f.shownCodes()[SiteUnreachable], "two nodes still stream")
+	assert.Equal(t, diagnosis.LevelUnknown, f.shownCodes()[diagnosis.SiteUnreachable], "two nodes still stream")
 	f.report("n1", func(r *pg.Report) { r.Receiver = nil })
 	f.Local.Report.Receiver = nil
-	assert.Equal(t, LevelError, f.shownCodes()[SiteUnreachable])
+	assert.Equal(t, diagnosis.LevelError, f.shownCodes()[diagnosis.SiteUnreachable])
 
 	f.tells("diverged: left timeline 2")
-	assert.Contains(t, f.shownCodes(), commitsAtRisk)
+	assert.Contains(t, f.shownCodes(), diagnosis.CommitsAtRisk)
 }
 
 func TestAnUndeclaredStandbySiteIsToldTheCommand(t *testing.T) {
 	f := healthy(t)
 	f.demoted()
 	f.ByAddress = leads("n1", "n2", "n3")
-	found := Of(f.Survey).Select(func(one Case) bool { return one.Code == "no-primary" })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == "no-primary" })
 	assert.Contains(t, found[0].ToDo, "pgsqlms site follow HOST")
 }

@@ -14,17 +14,17 @@ const (
 	diskSpace Code = "disk-space"
 	inodes    Code = "inodes"
 
-	spaceCheck = "free space"
+	SpaceCheck = "free space"
 )
 
 var spaceConditions = []Condition{
-	{Code: diskSpace, Check: spaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: warnsSwitchover,
+	{Code: diskSpace, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			if v.Here && d.Details.Asked { // check has measured it just now
 				return nil
 			}
 			for _, s := range d.SelfTestOf(v.Name).LowSpace {
-				found = append(found, shortages(s)...)
+				found = append(found, Shortages(s)...)
 			}
 			return found
 		}},
@@ -35,27 +35,27 @@ func (d *Diagnosis) HasFullVolume(node string) bool {
 	return slices.ContainsFunc(d.SelfTestOf(node).LowSpace, pg.Space.IsFull)
 }
 
-func spaceText(s pg.Space) string {
+func SpaceText(s pg.Space) string {
 	return fmt.Sprintf("%s of %s free at %s", console.Bytes(s.Free), console.Bytes(s.Total), s.Path)
 }
 
-// shortages returns the findings about one volume; none if it has enough space and inodes.
-func shortages(s pg.Space) (found []Case) {
+// Shortages returns the findings about one volume; none if it has enough space and inodes.
+func Shortages(s pg.Space) (found []Case) {
 	state, blocks := "a volume is nearly full: ", Blocks(0)
 	if s.IsFull() {
 		state, blocks = "a volume is full: ", BlocksService
 	}
 	add := func(code Code, level Level, text string, percent int, todo string) {
 		found = append(found, Case{Code: code, Blocks: blocks, Finding: Finding{
-			Check: spaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo,
+			Check: SpaceCheck, Level: level, Found: text, Expected: fmt.Sprintf("%d %% or more", percent), ToDo: todo,
 		}})
 	}
 	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) + "; in pg_wal remove nothing by hand"
 	switch {
 	case s.HasLessThan(pg.NearlyFullPercent):
-		add(diskSpace, LevelError, state+spaceText(s), pg.LowPercent, todo)
+		add(diskSpace, LevelError, state+SpaceText(s), pg.LowPercent, todo)
 	case s.HasLessThan(pg.LowPercent):
-		add(diskSpace, LevelWarning, "disk space is low: "+spaceText(s), pg.LowPercent, todo)
+		add(diskSpace, LevelWarning, "disk space is low: "+SpaceText(s), pg.LowPercent, todo)
 	}
 	if s.LacksInodes() {
 		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path), pg.NearlyFullPercent, "df -i "+shell.Word(s.Path))

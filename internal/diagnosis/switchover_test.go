@@ -1,10 +1,12 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
 )
@@ -36,8 +38,8 @@ func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
 			f.Next = probe.Answered(map[string]pg.NextStart{"n1": {Sizes: map[string]int{"max_connections": c.next}}})
 		}
 		var todo string
-		judged, _ := OfSwitchover(f.Survey, "n3")
-		for _, one := range judged.Select(func(one Case) bool { return one.Code == "shrinks" && one.StopsSwitchover("n1", "n3") }) {
+		judged, _ := switchover.Diagnose(f.Survey, "n3")
+		for _, one := range judged.Select(func(one diagnosis.Case) bool { return one.Code == "shrinks" && one.StopsSwitchover("n1", "n3") }) {
 			todo += one.ToDo
 		}
 		assert.Equal(t, c.todo, todo, name)

@@ -14,11 +14,11 @@ import (
 	"pgsqlms/metadata"
 )
 
-// listFixed is the code of a synchronous_standby_names that the agent should manage, but cannot change.
-const listFixed Code = "sync-fixed"
+// ListFixed is the code of a synchronous_standby_names that the agent should manage, but cannot change.
+const ListFixed Code = "sync-fixed"
 
 var listConditions = []Condition{
-	{Code: listFixed, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+	{Code: ListFixed, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			const name = "synchronous_standby_names"
 			mode := survey.Parameters(d.Resource).Sync
@@ -28,37 +28,37 @@ var listConditions = []Condition{
 			found := metadata.StartOpts + " sets " + name + ", which " + metadata.Sync + "=" + mode + " leaves to the agent: that setting cannot be changed"
 			const expected = "no such option: commits wait for a lost standby until synchronous_standby_names is changed"
 			if rest, set := withoutOption(d.Resource.Params[metadata.StartOpts], name); set {
-				return report(found, expected, changeStartOpts(d.Resource, rest)+"; then "+restartOn(""))
+				return Report(found, expected, changeStartOpts(d.Resource, rest)+"; then "+RestartOn(""))
 			}
 			for _, c := range d.Details.Checkups { // the option was removed, but a server still runs with it
 				if c.Err == nil && c.Places[name] == metadata.StartOpts {
-					return report(found, expected, restartOn(""))
+					return Report(found, expected, RestartOn(""))
 				}
 			}
 			return nil
 		}},
-	{Code: badSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
+	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
 }
 
-// badSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.
-const badSyncStandbys Code = "sync-standbys"
+// BadSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.
+const BadSyncStandbys Code = "sync-standbys"
 
 func (d *Diagnosis) syncStandbysProblem() []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], append(d.NodeNames(), d.Outsiders()...)
 	found, todo := metadata.SyncStandbys+"='"+text+"'", SetParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
 	spec, err := election.ParseSyncSpec(text)
-	switch strangers := nonNodeNames(spec.Names, nodes); {
+	switch strangers := NonNodeNames(spec.Names, nodes); {
 	case text == "":
 		return nil
 	case survey.Parameters(d.Resource).Sync == "":
-		return report(found+" has no effect", "the parameter "+metadata.Sync+", too", SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
+		return Report(found+" has no effect", "the parameter "+metadata.Sync+", too", SetParameter(d.Resource, metadata.Sync, metadata.SyncStrict))
 	case err != nil:
 		return invalidSyncStandbys(found+" cannot be read: synchronous_standby_names may stay as it is, even if a standby is lost", "a list such as ANY 2 (*) or FIRST 1 (n1, n2)", todo)
 	case len(strangers) > 0:
-		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo+"; or, "+d.declareOutsiders(strangers))
+		return invalidSyncStandbys(found+": "+strings.Join(strangers, ", ")+" is no node", "some of "+strings.Join(nodes, ", "), todo+"; or, "+d.DeclareOutsiders(strangers))
 	}
 	servers := slices.DeleteFunc(nodes, func(node string) bool { return !slices.Contains(d.Outsiders(), node) && d.KeptOffBy(node) != "" })
-	return reportIf(spec.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
+	return ReportIf(spec.Need >= len(servers), found+" asks for more standbys than there are", "a number below that of the nodes that run PostgreSQL", todo)
 }
 
 // invalidSyncStandbys reports an invalid sync_standbys, with the same severity as any other invalid parameter.
@@ -66,8 +66,8 @@ func invalidSyncStandbys(found, expected, todo string) []Case {
 	return []Case{{Finding: Finding{Level: LevelError, Found: found, Expected: expected, ToDo: todo}, Blocks: BlocksSwitchover}}
 }
 
-// nonNodeNames returns the names in a list of standbys that are not node names.
-func nonNodeNames(names, nodes []string) []string {
+// NonNodeNames returns the names in a list of standbys that are not node names.
+func NonNodeNames(names, nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		return name == "*" || slices.ContainsFunc(nodes, func(node string) bool { return strings.EqualFold(node, name) })
 	})

@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"testing"
@@ -6,6 +6,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
@@ -23,7 +25,9 @@ func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 	} {
 		f := healthy(t)
 		f.Resource.Params["sync"], f.Resource.Params["start_opts"] = "prefer", opts
-		found := Of(f.Survey).Select(func(one Case) bool { return one.Code == listFixed && one.Shown&InStatus != 0 })
+		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool {
+			return one.Code == diagnosis.ListFixed && one.Shown&diagnosis.InStatus != 0
+		})
 		if todo == "" {
 			assert.Empty(t, found, opts)
 			continue
@@ -39,10 +43,10 @@ func TestAListIsFixedUntilTheRestart(t *testing.T) {
 	f.Resource.Params["sync"] = "strict"
 	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: pg.Checkup{Places: map[string]string{"synchronous_standby_names": "start_opts"}}}}
 	said := 0
-	for _, one := range OfCheck(f.CheckFacts).Found {
+	for _, one := range check.Diagnose(f.Facts).Found {
 		if one.Check == "synchronous" {
 			said++
-			assert.Equal(t, listFixed, one.Code, one.Found)
+			assert.Equal(t, diagnosis.ListFixed, one.Code, one.Found)
 			assert.Equal(t, "pgsqlms restart", one.ToDo)
 		}
 	}
@@ -53,9 +57,9 @@ func TestAWishThatDoesNotDoWhatItSays(t *testing.T) {
 	for wish, amiss := range map[string]bool{"": false, "ANY 2 (*)": false, "N2, n3": false, "ANY 3 (*)": true, "n2, db9": true, "ANY (": true} {
 		f := healthy(t)
 		f.Resource.Params["sync_standbys"] = wish
-		assert.Equal(t, wish != "", Of(f.Survey).Has(badSyncStandbys), "%s without sync", wish)
+		assert.Equal(t, wish != "", diagnosis.Of(f.Survey).Has(diagnosis.BadSyncStandbys), "%s without sync", wish)
 		f.Resource.Params["sync"] = "prefer"
-		assert.Equal(t, amiss, Of(f.Survey).Has(badSyncStandbys), wish)
+		assert.Equal(t, amiss, diagnosis.Of(f.Survey).Has(diagnosis.BadSyncStandbys), wish)
 		assert.Equal(t, amiss && wish != "ANY 3 (*)", len(refusals(f)) > 0, "%s is a wrong value", wish)
 	}
 }

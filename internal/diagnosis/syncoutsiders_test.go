@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"context"
@@ -8,21 +8,23 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 )
 
 func TestTheDeclarationOfAnOutsiderIsTried(t *testing.T) {
-	for want, tried := range map[Level][]probe.Result[restored.Segment]{
-		LevelOK:      {probe.Answered(restored.Segment{End: end})},
-		LevelError:   {probe.Answered(restored.Segment{End: end - 8}), probe.Of(restored.Segment{}, restored.ErrAbsent)},
-		LevelUnknown: {probe.Of(restored.Segment{}, context.DeadlineExceeded)},
+	for want, tried := range map[diagnosis.Level][]probe.Result[restored.Segment]{
+		diagnosis.LevelOK:      {probe.Answered(restored.Segment{End: end})},
+		diagnosis.LevelError:   {probe.Answered(restored.Segment{End: end - 8}), probe.Of(restored.Segment{}, restored.ErrAbsent)},
+		diagnosis.LevelUnknown: {probe.Of(restored.Segment{}, context.DeadlineExceeded)},
 	} {
 		for _, result := range tried {
 			f := healthy(t)
 			f.Resource.Params["sync_outsiders"], f.Others["n1"] = "barman", leads("n2", "n3", "barman")
 			f.OutsiderWAL = map[string]probe.Result[restored.Segment]{"barman": result}
-			found := slices.DeleteFunc(OfCheck(f.CheckFacts).Found, func(one Case) bool { return !strings.HasPrefix(string(one.Code), "outsider-wal") })
+			found := slices.DeleteFunc(check.Diagnose(f.Facts).Found, func(one diagnosis.Case) bool { return !strings.HasPrefix(string(one.Code), "outsider-wal") })
 			if assert.Len(t, found, 1) {
 				assert.Equal(t, want, found[0].Level)
 			}

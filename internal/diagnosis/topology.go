@@ -21,11 +21,11 @@ var topologyConditions = []Condition{
 	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: (*Diagnosis).neverPrimary},
 	{Code: "awaits-delay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.AwaitsDelay, "the delayed standby streams when it has replayed the WAL that it holds, within "+console.Duration(v.Description.Delay()), "", "")
+			return ReportIf(v.AwaitsDelay, "the delayed standby streams when it has replayed the WAL that it holds, within "+console.Duration(v.Description.Delay()), "", "")
 		}},
 	{Code: "delay-on-primary", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return reportIf(v.hasAnswered() && !v.report.InRecovery && v.report.ApplyDelay > 0,
+			return ReportIf(v.hasAnswered() && !v.report.InRecovery && v.report.ApplyDelay > 0,
 				"the primary has a recovery_min_apply_delay: after its next start it is a delayed standby, and is not promoted again",
 				"0 on a node that may be the primary", "set recovery_min_apply_delay = 0 on "+v.Name+", then reload")
 		}},
@@ -33,7 +33,7 @@ var topologyConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, m := range d.Topology.Node(v.Name).Mistakes {
 				attribute := shell.Line("crm_attribute", "-t", "nodes", "-N", v.Name, "-n", m.Attribute)
-				found = append(found, report(fmt.Sprintf("node attribute %s is %q, and counts as not set", m.Attribute, m.Found), m.Expected,
+				found = append(found, Report(fmt.Sprintf("node attribute %s is %q, and counts as not set", m.Attribute, m.Found), m.Expected,
 					attribute+" -v VALUE, where VALUE is "+m.Expected+"; or "+attribute+" -D")...)
 			}
 			return found
@@ -59,7 +59,7 @@ func unknownAttributes(d *Diagnosis, v *Node) (found []Case) {
 			value, _ := d.CIB.Attribute(v.Name, one.Name)
 			text, todo = text+"; it is probably meant to be "+one.Likely, todo+"; "+attribute(one.Likely, "-v", value)
 		}
-		found = append(found, report(text, "one of "+strings.Join(known, ", "), todo)...)
+		found = append(found, Report(text, "one of "+strings.Join(known, ", "), todo)...)
 	}
 	return found
 }
@@ -76,7 +76,7 @@ func (d *Diagnosis) neverPrimary(v *Node) []Case {
 	default:
 		return nil
 	}
-	return report("it is never the primary: "+n.whyNeverPrimary(), "a node that may be the primary", todo)
+	return Report("it is never the primary: "+n.whyNeverPrimary(), "a node that may be the primary", todo)
 }
 
 // noSuccessor reports a cluster without any failover. A node that has yet to join has a notice of its own.
@@ -88,7 +88,7 @@ func (d *Diagnosis) noSuccessor() []Case {
 	if d.Primary == "" {
 		found = "no node may be the primary: "
 	}
-	return report(found+d.whyNoSuccessor(d.Primary), "two nodes that may be the primary", "remove a ban or a delay, or add a node")
+	return Report(found+d.WhyNoSuccessor(d.Primary), "two nodes that may be the primary", "remove a ban or a delay, or add a node")
 }
 
 // tooFewMayConfirm reports that nosync or a delay leaves the managed list fewer standbys than it needs, see election.StandbySet.
@@ -111,7 +111,7 @@ func (d *Diagnosis) tooFewMayConfirm() []Case {
 	if mode == metadata.SyncPrefer {
 		result = "commits wait for fewer standbys, or for none"
 	}
-	return reportIf(len(primaries) > 0,
+	return ReportIf(len(primaries) > 0,
 		fmt.Sprintf("with the primary on %s, too few standbys are left without %s (nosync or delayed): %s", strings.Join(primaries, " or "), strings.Join(excluded, ", "), result),
 		"enough standbys that may acknowledge commits", "remove a nosync or a delay, or add a node")
 }
@@ -128,7 +128,7 @@ func (d *Diagnosis) unfitStandbyListed(v *Node) []Case {
 	if !n.NoSync {
 		why = "it is delayed: after a restart or a change of the primary it acknowledges nothing for up to " + console.Duration(n.Delay())
 	}
-	return reportIf(listed, where+" lets commits wait for it, though "+why, "a list of the other nodes, by name", "take "+v.Name+" out of "+where)
+	return ReportIf(listed, where+" lets commits wait for it, though "+why, "a list of the other nodes, by name", "take "+v.Name+" out of "+where)
 }
 
 // listedIn returns the list that the administrator has written, and whether commits may wait for a node by it.
@@ -143,26 +143,4 @@ func (d *Diagnosis) listedIn(node string, noSync bool) (where string, listed boo
 		listed = listed || name != node && d.Topology.Node(name).MayBePrimary() && (spec.HasName(node) || spec.HasName("*"))
 	}
 	return setting, listed
-}
-
-// nodesToList returns the nodes that a list written by hand should name.
-func (j *checker) nodesToList() []string {
-	return election.SyncSpec{Need: 2}.Eligible(j.nodes(), j.Topology.Unsynchronized(func(string) bool { return false }))
-}
-
-// possiblePrimaries returns the nodes whose settings clients may get. A standby for reports may well have others.
-func (j *checker) possiblePrimaries() []string { return slices.DeleteFunc(j.nodes(), j.staysStandby) }
-
-func (j *checker) staysStandby(node string) bool {
-	return node != j.Primary && !j.Topology.Node(node).MayBePrimary()
-}
-
-// withoutNeverPrimary removes the nodes that stay standbys from a result of byValue.
-func (j *checker) withoutNeverPrimary(values map[string][]string) map[string][]string {
-	for value, nodes := range values {
-		if values[value] = slices.DeleteFunc(nodes, j.staysStandby); len(values[value]) == 0 {
-			delete(values, value)
-		}
-	}
-	return values
 }

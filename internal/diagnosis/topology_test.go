@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"regexp"
@@ -10,6 +10,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
@@ -47,8 +50,8 @@ func (f *cluster) lists(setting string) {
 }
 
 // shown returns the codes that status and check list, without those of the setup.
-func (f *cluster) shown() (codes []Code) {
-	for _, one := range Of(f.Survey).Select(func(one Case) bool { return one.Shown != 0 }) {
+func (f *cluster) shown() (codes []diagnosis.Code) {
+	for _, one := range diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown != 0 }) {
 		codes = append(codes, one.Code)
 	}
 	return codes
@@ -57,22 +60,22 @@ func (f *cluster) shown() (codes []Code) {
 func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(*cluster)
-		want   []Code
+		want   []diagnosis.Code
 	}{
 		"never the primary": {func(f *cluster) { f.neverPrimary("n3"); f.scored("-1000002") }, nil},
 		"banned by crm_resource": {func(f *cluster) {
 			f.write("</constraints>", `<rsc_location id="cli-ban-pgsqld-clone-on-n3" rsc="pgsqld-clone" node="n3" role="Promoted" score="-INFINITY"/>`)
-		}, []Code{"constraint"}},
+		}, []diagnosis.Code{"constraint"}},
 		"only votes":          {func(f *cluster) { f.onlyVotes("n3") }, nil},
 		"only votes, standby": {func(f *cluster) { f.onlyVotes("n3"); f.member("n3", func(n *crm.Node) { n.Standby = true }) }, nil},
-		"only votes, lost":    {func(f *cluster) { f.onlyVotes("n3"); f.gone(func(n *crm.Node) { n.Online = false }) }, []Code{"node-offline"}},
+		"only votes, lost":    {func(f *cluster) { f.onlyVotes("n3"); f.gone(func(n *crm.Node) { n.Online = false }) }, []diagnosis.Code{"node-offline"}},
 		"delayed":             {func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s"); f.behind() }, nil},
-		"delayed, restarted":  {func(f *cluster) { f.awaitsDelay(); f.scored("-1000") }, []Code{"awaits-delay"}},
+		"delayed, restarted":  {func(f *cluster) { f.awaitsDelay(); f.scored("-1000") }, []diagnosis.Code{"awaits-delay"}},
 		"delayed, has replayed all": {func(f *cluster) {
 			f.awaitsDelay()
 			f.report("n3", func(r *pg.Report) { r.Receive = r.Replay })
-		}, []Code{"not-streaming"}},
-		"delayed, refused": {func(f *cluster) { f.awaitsDelay(); f.tells("does not stream: refused") }, []Code{agentStatus}},
+		}, []diagnosis.Code{"not-streaming"}},
+		"delayed, refused": {func(f *cluster) { f.awaitsDelay(); f.tells("does not stream: refused") }, []diagnosis.Code{diagnosis.AgentStatus}},
 		"others have joined": {func(f *cluster) {
 			f.write("</constraints>", `<rsc_location id="pgsqld-clone-joined-by-n1" rsc="pgsqld-clone" node="n1" score="0" resource-discovery="exclusive"/>
 				<rsc_location id="pgsqld-clone-joined-by-n2" rsc="pgsqld-clone" node="n2" score="0" resource-discovery="exclusive"/>`)
@@ -83,15 +86,15 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 				<rsc_location id="b" rsc="pgsqld-clone" node="n2" score="0" resource-discovery="exclusive"/>`)
 			f.stopped()
 		}, nil},
-		"on the voter": {(*cluster).onVoter, []Code{"no-instance-here", "instances-unasked"}},
+		"on the voter": {(*cluster).onVoter, []diagnosis.Code{"no-instance-here", "instances-unasked"}},
 		"on the voter, a standby does not stream": {func(f *cluster) {
 			f.cib = strings.Replace(f.cib, `name="master-pgsqld" value="1000"`, `name="master-pgsqld" value="-1000"`, 1)
 			f.onVoter()
-		}, []Code{CommitsHang, "not-streaming", "no-instance-here", "instances-unasked"}},
+		}, []diagnosis.Code{diagnosis.CommitsHang, "not-streaming", "no-instance-here", "instances-unasked"}},
 		"on the voter, no standby": {func(f *cluster) {
 			f.onVoter()
 			f.instance("pgsqld", "n2", func(i *crm.Instance) { i.Role = crm.RoleStopped })
-		}, []Code{CommitsHang, "stopped", "no-instance-here", "instances-unasked"}},
+		}, []diagnosis.Code{diagnosis.CommitsHang, "stopped", "no-instance-here", "instances-unasked"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)
@@ -116,9 +119,9 @@ func TestTheTargetGoesByTheTopology(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := healthy(t)
 			c.change(f)
-			d, move := OfSwitchover(f.Survey, "")
+			d, move := switchover.Diagnose(f.Survey, "")
 			assert.Equal(t, c.best, move.Target)
-			refusals := d.Select(func(one Case) bool { return one.StopsSwitchover("n1", "n2") })
+			refusals := d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover("n1", "n2") })
 			if c.refusal == "" {
 				assert.Empty(t, refusals)
 				return
@@ -134,14 +137,14 @@ func TestAListByHandThatNamesAnUnfitStandby(t *testing.T) {
 		f := healthy(t)
 		f.attribute("n3", "apply-delay", "1h0m0s")
 		f.lists(setting)
-		assert.Equal(t, want, OfCheck(f.CheckFacts).Has("unfit-standby-listed"), setting)
+		assert.Equal(t, want, check.Diagnose(f.Facts).Has("unfit-standby-listed"), setting)
 	}
 }
 
 func TestAMisspelledAttributeIsNamedWithItsRemedy(t *testing.T) {
 	f := healthy(t)
 	f.attribute("n3", "priorty", "10")
-	found := Of(f.Survey).Select(func(one Case) bool { return one.Shown == InStatus|InCheck })
+	found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Shown == diagnosis.InStatus|diagnosis.InCheck })
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "meant to be pgsqld-priority")
 	assert.Equal(t, "crm_attribute -t nodes -N n3 -n pgsqld-priorty -D; crm_attribute -t nodes -N n3 -n pgsqld-priority -v 10", found[0].ToDo)

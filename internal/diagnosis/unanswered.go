@@ -26,15 +26,15 @@ var unansweredConditions = []Condition{
 		}},
 	{Code: "corosync-unknown", Check: "quorum", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return unanswered("whether a quorum remains without the primary's node", d.Corosync.Failure(), "corosync-quorumtool -s")
+			return Unanswered("whether a quorum remains without the primary's node", d.Corosync.Failure(), "corosync-quorumtool -s")
 		}},
 	{Code: "archive-gap-unknown", Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
-			return unanswered("whether the archive has a gap", d.ArchiveGaps.Failure(), lookAtAttributes)
+			return Unanswered("whether the archive has a gap", d.ArchiveGaps.Failure(), LookAtAttributes)
 		}},
-	{Code: "diverged-unknown", Check: "commits", Level: LevelUnknown, Shown: InStatus, Blocks: shownBeforeRejoin,
+	{Code: "diverged-unknown", Check: "commits", Level: LevelUnknown, Shown: InStatus, Blocks: ShownBeforeRejoin,
 		Find: func(d *Diagnosis) []Case {
-			return unanswered("whether a diverged node may hold acknowledged commits", d.DivergedErr, lookAtAttributes)
+			return Unanswered("whether a diverged node may hold acknowledged commits", d.DivergedErr, LookAtAttributes)
 		}},
 	{Code: "synchronous-unknown", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -42,35 +42,35 @@ var unansweredConditions = []Condition{
 				return nil
 			}
 			_, err := election.ParseSynchronousStandbyNames(d.upstream.SynchronousStandbyNames)
-			return reportOn(d.Primary, unanswered("whether commits hang", err, "write synchronous_standby_names as in ANY 1 (n1, n2), then reload"))
+			return ReportOn(d.Primary, Unanswered("whether commits hang", err, "write synchronous_standby_names as in ANY 1 (n1, n2), then reload"))
 		}},
 	{Code: "votes-unknown", Level: LevelUnknown, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			return unanswered("which nodes have voted", d.Votes.Failure(), lookAtAttributes)
+			return Unanswered("which nodes have voted", d.Votes.Failure(), LookAtAttributes)
 		}},
-	{Code: "next-start-unknown", Check: "settings", Level: LevelUnknown, Blocks: warnsSwitchover,
+	{Code: "next-start-unknown", Check: "settings", Level: LevelUnknown, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return unanswered("what the next start of each instance changes", d.Next.Failure(), lookAtAttributes)
+			return Unanswered("what the next start of each instance changes", d.Next.Failure(), LookAtAttributes)
 		}},
-	{Code: "bindir-unknown", Check: parametersCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
+	{Code: "bindir-unknown", Check: ParametersCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			if errors.Is(d.BinariesErr, pg.ErrBinary) { // that is an answer, not a failed probe
 				return nil
 			}
-			return reportOn(d.Node, unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr, "check for storage that hangs, in the kernel's log"))
+			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr, "check for storage that hangs, in the kernel's log"))
 		}},
 	{Code: BacklogUnknown, Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom, OfNode: (*Diagnosis).backlogUnknown},
-	{Code: "waits-unknown", Check: "waits", Level: LevelUnknown, Shown: InCheck, Blocks: warnsSwitchover, OfNode: (*Diagnosis).waitsUnknown},
+	{Code: "waits-unknown", Check: "waits", Level: LevelUnknown, Shown: InCheck, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).waitsUnknown},
 }
 
-const lookAtAttributes = "run the command again; if it stays, read Pacemaker's log for pacemaker-attrd"
+const LookAtAttributes = "run the command again; if it stays, read Pacemaker's log for pacemaker-attrd"
 
-// unanswered returns a finding that names what is unknown, if err is the failure of a probe.
-func unanswered(what string, err error, todo string) []Case {
+// Unanswered returns a finding that names what is unknown, if err is the failure of a probe.
+func Unanswered(what string, err error, todo string) []Case {
 	if probe.Failure(err) == nil {
 		return nil
 	}
-	return report(what+" cannot be told: "+console.FirstLine(err), "an answer", todo)
+	return Report(what+" cannot be told: "+console.FirstLine(err), "an answer", todo)
 }
 
 // unansweredByPacemaker is like unanswered, but reports nothing if Pacemaker does not answer at all, which is reported
@@ -79,7 +79,7 @@ func (d *Diagnosis) unansweredByPacemaker(what string, err error, todo string) [
 	if !d.Live() {
 		return nil
 	}
-	return unanswered(what, err, todo)
+	return Unanswered(what, err, todo)
 }
 
 // backlogUnknown reports that the archive backlog is unknown. That is an error if archive_command fails and counting timed
@@ -91,9 +91,9 @@ func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 	err := v.report.Backlog.Failure()
 	todo := "read PostgreSQL's log on " + v.Name + ", and count the files *.ready in pg_wal/archive_status there"
 	if v.report.UnprivilegedRole != "" {
-		todo = "run the command on " + v.Name + "; or " + grantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole)
+		todo = "run the command on " + v.Name + "; or " + GrantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole)
 	}
-	found := unanswered("how much WAL is not archived", err, todo)
+	found := Unanswered("how much WAL is not archived", err, todo)
 	if errors.Is(err, pg.ErrArchiveFails) && pg.IsTimeout(err) {
 		found[0].Level = LevelError
 	}
@@ -103,26 +103,6 @@ func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 func (d *Diagnosis) waitsUnknown(v *Node) []Case {
 	waits, err := d.Waits[v.Name].Get()
 	todo := "pgsqlms check, on " + v.Name
-	return append(unanswered("what a shutdown or a promotion there would wait for", cmp.Or(err, waits.SlowRestore.Failure()), todo),
-		unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
-}
-
-// unanswered adds the finding for a failed probe that only a check makes.
-func (j *checker) unanswered(c Code, check, what string, err error, todo string) {
-	for _, one := range unanswered(what, err, todo) {
-		j.unknown(c, check, j.Node, one.Found, todo)
-	}
-}
-
-// notAsked adds an unknown finding for which no probe has failed: only another node, or a person, can tell.
-func (j *checker) notAsked(c Code, check, node, found, todo string) {
-	j.unknown(c, check, node, found, todo)
-	j.all[len(j.all)-1].NotAsked = true
-}
-
-// unknownOf adds an unknown finding for something that a node's instance has not reported. No answer is expected from one
-// that does not run.
-func (j *checker) unknownOf(c Code, check, node, found string) {
-	j.unknown(c, check, node, found, j.checkOn(node))
-	j.all[len(j.all)-1].NotAsked = !j.runsOn(node)
+	return append(Unanswered("what a shutdown or a promotion there would wait for", cmp.Or(err, waits.SlowRestore.Failure()), todo),
+		Unanswered("from where on it has kept WAL", waits.KeepsFrom.Failure(), todo)...)
 }

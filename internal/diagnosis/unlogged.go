@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/probe"
 )
 
-const unloggedCheck = "unlogged"
+const UnloggedCheck = "unlogged"
 
 // mostNamed is how many relations or databases a finding names.
 const mostNamed = 10
@@ -69,12 +69,12 @@ func (u *Unlogged) Findings(empties string) (found Findings) {
 	}
 	const expected = "none whose rows are needed: they are in no WAL, so no standby has them"
 	if u.Count > 0 {
-		found.Add(unloggedCheck, "", false, LevelWarning,
+		found.Add(UnloggedCheck, "", false, LevelWarning,
 			fmt.Sprintf("%s %s: %s", empties, console.Plural(u.Count, "unlogged relation"), relationNames(u.Relations, u.Count)),
 			expected, "to keep the rows of a table, first run ALTER TABLE ... SET LOGGED on the primary")
 	}
 	if u.Unknown != "" {
-		found.Add(unloggedCheck, "", false, LevelWarning, empties+" unlogged tables, and not all of them are known: "+u.Unknown,
+		found.Add(UnloggedCheck, "", false, LevelWarning, empties+" unlogged tables, and not all of them are known: "+u.Unknown,
 			expected, "run the command on the primary's node; or ask in each database: select relname from pg_class where relpersistence = 'u'")
 	}
 	return found

@@ -21,11 +21,11 @@ func (d *Diagnosis) unopened(v *Node) []Case {
 	}
 	found := "nothing is known of its instance: " + console.FirstLine(why)
 	if why.Parameter == "" {
-		return report(found, "parameters whose values are known", "pgsqlms status, on another node")
+		return Report(found, "parameters whose values are known", "pgsqlms status, on another node")
 	}
 	expected := parameters.Expected(why.Parameter)
 	if why.Parameter == metadata.SystemUser {
 		expected = "the Unix user who owns the data directory"
 	}
-	return report(found, expected, "correct the parameter: "+SetParameter(d.Resource, why.Parameter, "VALUE")+", where VALUE is "+expected)
+	return Report(found, expected, "correct the parameter: "+SetParameter(d.Resource, why.Parameter, "VALUE")+", where VALUE is "+expected)
 }

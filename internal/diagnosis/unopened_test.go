@@ -1,4 +1,4 @@
-package diagnosis
+package diagnosis_test
 
 import (
 	"fmt"
@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/survey"
 )
 
@@ -25,8 +26,8 @@ func TestAnInstanceThatWasNotOpenedHasNotCrashed(t *testing.T) {
 			f := healthy(t)
 			f.Node = node
 			f.unopened(parameter)
-			d := Of(f.Survey)
-			assert.Equal(t, StateUnknown, d.Nodes[n].State)
+			d := diagnosis.Of(f.Survey)
+			assert.Equal(t, diagnosis.StateUnknown, d.Nodes[n].State)
 			assert.False(t, d.Has("crashed") || d.Has("silent-here"))
 			found := refusals(f)
 			require.Len(t, found, 1)

@@ -15,7 +15,7 @@ import (
 var voterConditions = []Condition{
 	{Code: "no-instance-here", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return reportOn(d.Node, reportIf(d.NoInstance, "this node has no PostgreSQL, and shows only what Pacemaker and the agents know", "",
+			return ReportOn(d.Node, ReportIf(d.NoInstance, "this node has no PostgreSQL, and shows only what Pacemaker and the agents know", "",
 				"for lag, slots, archiving and settings: pgsqlms status, on another node"))
 		}},
 	{Code: "instances-unasked", Check: "settings", Level: LevelUnknown, Shown: InCheck,
@@ -28,15 +28,9 @@ var voterConditions = []Condition{
 	{Code: "voter-undeclared", Check: topologyCheck, Level: LevelWarning, Shown: InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			optedOut := d.KeptOffBy(v.Name) != "" && !d.Bans(v.Name) && !v.Description.OnlyVotes
-			return reportIf(optedOut && survey.Parameters(d.Resource).Sync != "", "it runs no PostgreSQL, but may have data: an election may wait for its vote",
+			return ReportIf(optedOut && survey.Parameters(d.Resource).Sync != "", "it runs no PostgreSQL, but may have data: an election may wait for its vote",
 				"a constraint with resource-discovery=never, if it has no data", keepOff(d.Resource, v.Name))
 		}},
-}
-
-// withoutInstance are the checks of the setup that need no instance on this node.
-var withoutInstance = []Code{
-	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations", "colocations",
-	"orders", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }
 
 // stateByScore returns a standby's state by its promotion score, which the primary's monitors set from pg_stat_replication. The score
@@ -65,6 +59,6 @@ func (d *Diagnosis) hangingByRecord() []Case {
 			return v.Name == name && (v.Role != RoleStandby || v.State == StateNotStreaming || v.State == StateUnknown && v.status != "")
 		})
 	})
-	return reportIf(len(left) < rule.Need, fmt.Sprintf("commits hang: they wait for %d of %s, and at most %d of these stream", rule.Need, strings.Join(rule.Of, ", "), len(left)),
+	return ReportIf(len(left) < rule.Need, fmt.Sprintf("commits hang: they wait for %d of %s, and at most %d of these stream", rule.Need, strings.Join(rule.Of, ", "), len(left)),
 		"", "bring standbys back: pgsqlms status, on "+d.Primary)
 }

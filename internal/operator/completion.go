@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/survey"
 )
 
@@ -20,8 +21,8 @@ const completionName = "completion"
 var completionWords = []string{completionName, cobra.ShellCompRequestCmd, cobra.ShellCompNoDescRequestCmd}
 
 // complete prints a completion script, or answers one.
-func complete(ctx context.Context, p Process) ExitCode {
-	root := newCall(p).tree(commands()...)
+func complete(ctx context.Context, p cli.Process) cli.ExitCode {
+	root := tree(cli.NewCall(p), commands()...)
 	root.SetHelpCommand(&cobra.Command{Hidden: true})
 	var err error
 	switch line := strings.Join(p.Args, " "); {
@@ -41,13 +42,13 @@ func complete(ctx context.Context, p Process) ExitCode {
 	}
 	if err != nil {
 		fmt.Fprintf(p.Stderr, "pgsqlms %s: %s\n", p.Args[0], console.Clean(err.Error()))
-		return ExitUsage
+		return cli.ExitUsage
 	}
-	return ExitWell
+	return cli.ExitWell
 }
 
 // offerCompletions has the shell offer a command's output formats, and the nodes if its arguments are nodes.
-func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
+func offerCompletions(c *cli.Call, cmd cli.Command, branch *cobra.Command) {
 	if f := branch.Flags().Lookup("output"); f != nil {
 		var forms []string
 		if o, ours := f.Value.(outputFlag); ours {
@@ -58,9 +59,9 @@ func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
 		// This fails only for an unknown flag, or the second time.
 		_ = branch.RegisterFlagCompletionFunc(f.Name, cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp))
 	}
-	if strings.Contains(cmd.args, "NODE") {
+	if strings.Contains(cmd.Args, "NODE") {
 		branch.ValidArgsFunction = func(b *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-			return c.completeNodes(b.Context()), cobra.ShellCompDirectiveNoFileComp
+			return completeNodes(b.Context(), c), cobra.ShellCompDirectiveNoFileComp
 		}
 	}
 }
@@ -69,9 +70,9 @@ func (c *call) offerCompletions(cmd subcommand, branch *cobra.Command) {
 const completionWait = 3 * time.Second
 
 // completeNodes returns the cluster's nodes, or none if Pacemaker does not answer.
-func (c *call) completeNodes(ctx context.Context) []string {
+func completeNodes(ctx context.Context, c *cli.Call) []string {
 	ctx, cancel := context.WithTimeout(ctx, completionWait)
 	defer cancel()
-	nodes, _ := survey.NewSurveyor(c.Environ, c.resource).Cluster.KnownNodes(ctx)
+	nodes, _ := survey.NewSurveyor(c.Environ, c.Resource).Cluster.KnownNodes(ctx)
 	return nodes
 }

@@ -6,25 +6,17 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
-)
 
-// output is an output format.
-type output string
-
-const (
-	outputText       output = "text"
-	outputJSON       output = "json"
-	outputPrometheus output = "prometheus" // of status only
-	outputNagios     output = "nagios"     // the same
+	"pgsqlms/internal/operator/cli"
 )
 
 // defaultFormats are the formats of a command that lists none of its own.
-var defaultFormats = []output{outputText, outputJSON}
+var defaultFormats = []cli.Output{cli.OutputText, cli.OutputJSON}
 
 // outputFlag implements --output.
 type outputFlag struct {
-	to      *output
-	formats []output
+	to      *cli.Output
+	formats []cli.Output
 }
 
 // String implements pflag.Value.
@@ -35,10 +27,10 @@ func (o outputFlag) Type() string { return "form" }
 
 // Set accepts one of the command's formats.
 func (o outputFlag) Set(s string) error {
-	if !slices.Contains(o.formats, output(s)) {
+	if !slices.Contains(o.formats, cli.Output(s)) {
 		return errors.New("expected " + o.list())
 	}
-	*o.to = output(s)
+	*o.to = cli.Output(s)
 	return nil
 }
 
@@ -59,18 +51,18 @@ func (o outputFlag) list() string {
 }
 
 // declareFlags declares all flags of a command, and returns its action.
-func (cmd subcommand) declareFlags(c *call, flags *pflag.FlagSet) action {
-	flags.StringVar(&c.resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
-	flags.DurationVar(&c.patience, "query-timeout", 0, "`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
-	forms := cmd.formats
+func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action {
+	flags.StringVar(&c.Resource, "resource", "", "`name` of the pgsqlms resource, if the cluster has more than one")
+	flags.DurationVar(&c.Patience, "query-timeout", 0, "`time` to wait for each answer of Pacemaker and PostgreSQL on a slow machine, as in 30s")
+	forms := cmd.Formats
 	if forms == nil {
 		forms = defaultFormats
 	}
 	if len(forms) > 0 {
-		o := outputFlag{&c.output, forms}
+		o := outputFlag{&c.Output, forms}
 		flags.Var(o, "output", "`form` of the output, "+o.list())
 	}
-	return cmd.setup(flags)
+	return cmd.Setup(flags)
 }
 
 // respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts rely on.

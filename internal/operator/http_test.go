@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/operator/cli"
 )
 
 func TestHTTPWithoutACluster(t *testing.T) {
@@ -18,8 +20,8 @@ func TestHTTPWithoutACluster(t *testing.T) {
 		"OPTIONS /nothing HTTP/1.0\r\n\r\n": "HTTP/1.0 404 ",
 	} {
 		var out, errout bytes.Buffer
-		code := Run(t.Context(), Process{Args: []string{"http"}, Environ: env, Stdin: strings.NewReader(request), Stdout: &out, Stderr: &errout})
-		require.Equal(t, ExitWell, code, errout.String())
+		code := Run(t.Context(), cli.Process{Args: []string{"http"}, Environ: env, Stdin: strings.NewReader(request), Stdout: &out, Stderr: &errout})
+		require.Equal(t, cli.ExitWell, code, errout.String())
 		require.Regexp(t, "^"+want, out.String(), request)
 	}
 }
@@ -27,16 +29,16 @@ func TestHTTPWithoutACluster(t *testing.T) {
 func TestHTTPCommandLine(t *testing.T) {
 	for _, args := range [][]string{{"http", "8008"}, {"http", "--listen", "8008"}, {"http", "--output", "json"}} {
 		r := runCommand(t, nil, args...)
-		require.Equal(t, ExitUsage, r.code, args)
+		require.Equal(t, cli.ExitUsage, r.code, args)
 		require.Contains(t, r.errout, "to do: pgsqlms http --help", args)
 	}
 	var errout bytes.Buffer
-	require.Equal(t, ExitUsage, Run(t.Context(), Process{Args: []string{"http"}, Asks: true, Stdout: &errout, Stderr: &errout}), "a person would wait for ever")
+	require.Equal(t, cli.ExitUsage, Run(t.Context(), cli.Process{Args: []string{"http"}, Asks: true, Stdout: &errout, Stderr: &errout}), "a person would wait for ever")
 	require.Contains(t, errout.String(), "--listen ADDRESS")
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	defer taken.Close()
 	r := runCommand(t, nil, "http", "--listen", taken.Addr().String())
-	require.Equal(t, ExitUnknown, r.code)
+	require.Equal(t, cli.ExitUnknown, r.code)
 	require.Contains(t, r.errout, "address already in use")
 }

@@ -15,20 +15,23 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
 // runResult is the exit code and output of a command.
 type runResult struct {
-	code        ExitCode
+	code        cli.ExitCode
 	out, errout string
 }
 
 func runCommand(t *testing.T, environ []string, args ...string) runResult {
 	t.Helper()
 	var out, errout bytes.Buffer
-	code := Run(t.Context(), Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout, Version: "v0"})
+	code := Run(t.Context(), cli.Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout, Version: "v0"})
 	return runResult{code, out.String(), errout.String()}
 }
 
@@ -41,40 +44,40 @@ func TestActionsStayActions(t *testing.T) {
 	require.False(t, Knows([]string{""}))
 	require.False(t, Knows([]string{"Status"}))
 	for _, c := range commands() {
-		require.True(t, Knows([]string{c.name, "--help"}), c.name)
+		require.True(t, Knows([]string{c.Name, "--help"}), c.Name)
 	}
 }
 
 func TestHelp(t *testing.T) {
 	list := runCommand(t, nil, "help")
-	require.Equal(t, ExitWell, list.code)
+	require.Equal(t, cli.ExitWell, list.code)
 	require.Equal(t, list, runCommand(t, nil, "--help"))
 	for _, c := range commands() {
-		require.Contains(t, list.out, "pgsqlms "+c.name)
-		require.Contains(t, list.out, c.purpose)
-		for _, nested := range c.nested {
-			require.Contains(t, runCommand(t, nil, c.name, "--help").out, nested.purpose)
-			long := runCommand(t, nil, c.name, nested.name, "--help")
-			require.Equal(t, long, runCommand(t, nil, "help", c.name, nested.name))
-			require.Contains(t, long.out, "example:\n  pgsqlms "+c.name+" "+nested.name)
+		require.Contains(t, list.out, "pgsqlms "+c.Name)
+		require.Contains(t, list.out, c.Purpose)
+		for _, nested := range c.Nested {
+			require.Contains(t, runCommand(t, nil, c.Name, "--help").out, nested.Purpose)
+			long := runCommand(t, nil, c.Name, nested.Name, "--help")
+			require.Equal(t, long, runCommand(t, nil, "help", c.Name, nested.Name))
+			require.Contains(t, long.out, "example:\n  pgsqlms "+c.Name+" "+nested.Name)
 		}
-		if len(c.nested) > 0 {
+		if len(c.Nested) > 0 {
 			continue
 		}
-		long := runCommand(t, nil, c.name, "--help")
-		require.Equal(t, ExitWell, long.code)
-		require.Equal(t, long, runCommand(t, nil, c.name, "-h"))
-		require.Equal(t, long, runCommand(t, nil, "help", c.name))
+		long := runCommand(t, nil, c.Name, "--help")
+		require.Equal(t, cli.ExitWell, long.code)
+		require.Equal(t, long, runCommand(t, nil, c.Name, "-h"))
+		require.Equal(t, long, runCommand(t, nil, "help", c.Name))
 		require.Empty(t, long.errout)
-		require.Equal(t, c.formats == nil || len(c.formats) > 0, strings.Contains(long.out, "--output FORM"))
-		for _, word := range []string{c.purpose, "--resource NAME", "example:\n  pgsqlms " + c.name, "exit code: 0"} {
+		require.Equal(t, c.Formats == nil || len(c.Formats) > 0, strings.Contains(long.out, "--output FORM"))
+		for _, word := range []string{c.Purpose, "--resource NAME", "example:\n  pgsqlms " + c.Name, "exit code: 0"} {
 			require.Contains(t, long.out, word)
 		}
 		for line := range strings.Lines(long.out) {
 			require.LessOrEqual(t, utf8.RuneCountInString(line), console.MostColumns, line)
 		}
 	}
-	require.Equal(t, ExitUsage, runCommand(t, nil, "help", "nonsense").code)
+	require.Equal(t, cli.ExitUsage, runCommand(t, nil, "help", "nonsense").code)
 }
 
 func TestUsage(t *testing.T) {
@@ -83,7 +86,7 @@ func TestUsage(t *testing.T) {
 		{"status", "--watch", "0.1"}, {"status", "--watch", "NaN"}, {"status", "--watch", "1", "2"}, {"status", "--watch", "x\x1b"},
 	} {
 		got := runCommand(t, nil, args...)
-		require.Equal(t, ExitUsage, got.code, args)
+		require.Equal(t, cli.ExitUsage, got.code, args)
 		require.Empty(t, got.out)
 		require.Contains(t, got.errout, "to do: pgsqlms status --help", args)
 		require.Equal(t, 1, strings.Count(got.errout, "\n"))
@@ -93,12 +96,12 @@ func TestUsage(t *testing.T) {
 
 // Flags may come before and after other arguments.
 func TestFlagsAnywhere(t *testing.T) {
-	c, err := parse(statusCommand(), Process{Args: []string{"status", "--watch", "5", "--output=json", "--resource", "r"}})
+	c, err := parse(status.Command(), cli.Process{Args: []string{"status", "--watch", "5", "--output=json", "--resource", "r"}})
 	require.NoError(t, err)
-	require.Equal(t, []string{"5"}, c.args)
-	require.Equal(t, outputJSON, c.output)
-	require.Equal(t, "r", c.resource)
-	require.True(t, c.flags.Changed("watch"))
+	require.Equal(t, []string{"5"}, c.Operands)
+	require.Equal(t, cli.OutputJSON, c.Output)
+	require.Equal(t, "r", c.Resource)
+	require.True(t, c.Flags.Changed("watch"))
 }
 
 // tools creates the fake tools of a cluster with only this node, and returns their environment.
@@ -111,14 +114,9 @@ func tools(t *testing.T, cib string) []string {
 	for name, script := range map[string]string{
 		"cibadmin": "cat <<'END'\n" + cib + "\nEND", "crm_mon": "exit 102", "crm_node": "echo n1",
 	} {
-		require.NoError(t, writeProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
+		require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
 	return []string{"HA_SBIN_DIR=" + sbin}
-}
-
-func primitive(id, params string) string {
-	return `<primitive id="` + id + `" class="ocf" provider="heartbeat" type="pgsqlms"><instance_attributes>` + params +
-		`</instance_attributes></primitive>`
 }
 
 func TestWhichResource(t *testing.T) {
@@ -126,17 +124,17 @@ func TestWhichResource(t *testing.T) {
 		return `<cib><configuration><nodes><node uname="n1"/></nodes><resources>` + resources + `</resources></configuration></cib>`
 	}
 	got := runCommand(t, tools(t, wrap("")), "status")
-	require.Equal(t, ExitUnknown, got.code)
+	require.Equal(t, cli.ExitUnknown, got.code)
 	require.Equal(t, "pgsqlms status: the cluster has no resource of ocf:heartbeat:pgsqlms; to do: create one with pgsqlms init\n", got.errout)
-	two := tools(t, wrap(primitive("a", "")+primitive("b", `<nvpair name="pgdata" value="data"/>`)))
+	two := tools(t, wrap(operatortest.Primitive("a", "")+operatortest.Primitive("b", `<nvpair name="pgdata" value="data"/>`)))
 	got = runCommand(t, two, "status")
-	require.Equal(t, ExitUsage, got.code)
+	require.Equal(t, cli.ExitUsage, got.code)
 	require.Contains(t, got.errout, "say which with --resource, one of a, b")
 	got = runCommand(t, two, "status", "--watch", "--resource", "c")
-	require.Equal(t, ExitUsage, got.code)
+	require.Equal(t, cli.ExitUsage, got.code)
 	require.Contains(t, got.errout, `has no resource "c" of ocf:heartbeat:pgsqlms, found a, b`)
 	got = runCommand(t, two, "status", "--resource", "b")
-	require.Equal(t, ExitWrong, got.code, "a broken parameter leaves the rest to be shown")
+	require.Equal(t, cli.ExitWrong, got.code, "a broken parameter leaves the rest to be shown")
 	require.Contains(t, strings.Join(strings.Fields(got.out), " "), `parameter pgdata of b: found "data", expected an absolute path`)
 }
 
@@ -146,23 +144,23 @@ func TestSurveyIsBounded(t *testing.T) {
 	environ := tools(t, "")
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	for _, name := range []string{"cibadmin", "crm_mon", "crm_node"} {
-		require.NoError(t, writeProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
+		require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, name), []byte("#!/bin/sh\nexec sleep 1000\n"), 0o755))
 	}
 	began := time.Now()
 	s := survey.NewSurveyor(environ, "")
-	s.CIBFile = capturePath("disk.cib.xml")
+	s.CIBFile = operatortest.CapturePath("disk.cib.xml")
 	f, err := s.Look(t.Context(), began)
 	require.NoError(t, err)
 	require.True(t, f.FromDisk)
 	require.Less(t, time.Since(began), 2*survey.SurveyWait)
-	require.False(t, assess(f).Well)
+	require.False(t, status.Of(f).Well)
 
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	var out bytes.Buffer
 	began = time.Now()
-	code := Run(ctx, Process{Args: []string{"status", "--watch"}, Environ: environ, Stdout: &out, Stderr: &out})
-	require.Equal(t, ExitUnknown, code)
+	code := Run(ctx, cli.Process{Args: []string{"status", "--watch"}, Environ: environ, Stdout: &out, Stderr: &out})
+	require.Equal(t, cli.ExitUnknown, code)
 	require.Less(t, time.Since(began), survey.SurveyWait, "Ctrl-C ends it at once")
 }
 
@@ -173,8 +171,8 @@ func TestInterrupted(t *testing.T) {
 	cancel()
 	for _, args := range [][]string{{"status"}, {"check"}, {"explain"}, {"history"}, {"switchover", "--yes"}} {
 		var out, errout bytes.Buffer
-		code := Run(ctx, Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout})
-		require.Equal(t, ExitUnknown, code, args)
+		code := Run(ctx, cli.Process{Args: args, Environ: environ, Stdout: &out, Stderr: &errout})
+		require.Equal(t, cli.ExitUnknown, code, args)
 		require.Empty(t, out.String(), args)
 		require.Regexp(t, "^pgsqlms "+args[0]+": interrupted(, nothing was done)?\n$", errout.String())
 	}
@@ -183,22 +181,22 @@ func TestInterrupted(t *testing.T) {
 // An interrupted survey does not count: --watch ends with the exit code of the one before.
 func TestWatchEndsAsItsLastLook(t *testing.T) {
 	t.Parallel()
-	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
+	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
 	script := "#!/bin/sh\ncd '" + sbin + "'\nif [ -e looked ]; then touch again; exec sleep 1000; fi\ntouch looked; exit 102\n"
-	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
+	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"), []byte(script), 0o755))
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
-		for !fileExists(filepath.Join(sbin, "again")) && ctx.Err() == nil {
+		for !operatortest.FileExists(filepath.Join(sbin, "again")) && ctx.Err() == nil {
 			time.Sleep(10 * time.Millisecond)
 		}
 		cancel()
 	}()
 	var out, errout bytes.Buffer
-	code := Run(ctx, Process{Args: []string{"status", "--watch", "0.5"}, Environ: environ, Stdout: &out, Stderr: &errout})
-	require.Equal(t, ExitWrong, code, "Pacemaker did not answer, and that was shown")
+	code := Run(ctx, cli.Process{Args: []string{"status", "--watch", "0.5"}, Environ: environ, Stdout: &out, Stderr: &errout})
+	require.Equal(t, cli.ExitWrong, code, "Pacemaker did not answer, and that was shown")
 	require.Equal(t, 1, strings.Count(out.String(), "problem"), out.String())
 	require.Empty(t, errout.String())
 }
@@ -206,13 +204,13 @@ func TestWatchEndsAsItsLastLook(t *testing.T) {
 // The commands wait for slow tools, and longer if they are told to. They say how long they have waited.
 func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	t.Parallel()
-	mon, err := os.ReadFile(capturePath("healthy.mon.xml"))
+	mon, err := os.ReadFile(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
+	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, string(cib))
 	sbin := strings.TrimPrefix(environ[0], "HA_SBIN_DIR=")
-	require.NoError(t, writeProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
+	require.NoError(t, operatortest.WriteProgram(filepath.Join(sbin, "crm_mon"), []byte("#!/bin/sh\nsleep 6\ncat <<'END'\n"+string(mon)+"\nEND\n"), 0o755))
 	var hasty, status, check, move, rejoin runResult
 	var all sync.WaitGroup // each of them waits for crm_mon
 	all.Go(func() { hasty = runCommand(t, environ, "status") })
@@ -226,5 +224,5 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 		require.NotContains(t, got.out, "Pacemaker has not answered", name)
 		require.Contains(t, got.out, "quorum yes", name)
 	}
-	require.Equal(t, ExitUsage, runCommand(t, environ, "status", "--query-timeout", "-1s").code)
+	require.Equal(t, cli.ExitUsage, runCommand(t, environ, "status", "--query-timeout", "-1s").code)
 }

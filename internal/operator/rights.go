@@ -5,12 +5,14 @@ import (
 	"context"
 	"slices"
 
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
 // internalCommands are started by Pacemaker, systemd or this program, each as the user that it needs.
-var internalCommands = []string{"alert", "http", keepPoolsName, metadata.RepairProcess}
+var internalCommands = []string{"alert", "http", pause.ProcessName, metadata.RepairProcess}
 
 // pacemakerCommands answer from what Pacemaker knows if PostgreSQL cannot be asked. Alert hooks run them, as hacluster.
 var pacemakerCommands = []string{"history", "explain"}
@@ -21,18 +23,18 @@ func needsRights(name string) bool {
 }
 
 // withRights wraps an action so that it refuses a user who lacks the rights for a complete survey.
-func withRights(run action) action {
-	return func(ctx context.Context, c *call) (ExitCode, error) {
-		switch err := survey.NewSurveyor(c.Environ, c.resource).MayLook(ctx, c.uid()); {
+func withRights(run cli.Action) cli.Action {
+	return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+		switch err := survey.NewSurveyor(c.Environ, c.Resource).MayLook(ctx, c.UID()); {
 		case err == nil:
 			return run(ctx, c)
-		case c.output == outputNagios:
-			return c.nagiosUnknown(err), nil
-		case c.name == "status" && c.output == outputJSON: // a hook can read the roles in it, which are Pacemaker's
+		case c.Output == cli.OutputNagios:
+			return c.NagiosUnknown(err), nil
+		case c.Name == "status" && c.Output == cli.OutputJSON: // a hook can read the roles in it, which are Pacemaker's
 			_, runErr := run(ctx, c)
-			return ExitUnknown, cmp.Or(runErr, err)
+			return cli.ExitUnknown, cmp.Or(runErr, err)
 		default:
-			return ExitUnknown, err
+			return cli.ExitUnknown, err
 		}
 	}
 }

@@ -12,13 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/survey"
 )
 
 // A member of haclient can ask Pacemaker, and not PostgreSQL. No command takes that for a fault of the cluster.
 func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	const member = 54321
-	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
+	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
 	environ := tools(t, strings.Replace(string(cib), `name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`, 1))
 	for _, args := range [][]string{
@@ -27,10 +29,10 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 	} {
 		var out bytes.Buffer
 		cmd, _ := find(args[0])
-		c, err := parse(cmd, Process{Args: args, Environ: environ, Stdout: &out, Stderr: &out})
+		c, err := parse(cmd, cli.Process{Args: args, Environ: environ, Stdout: &out, Stderr: &out})
 		require.NoError(t, err)
-		c.uid = func() int { return member }
-		require.Equal(t, ExitUnknown, c.runAction(t.Context(), cmd.name, c.run), args)
+		c.UID = func() int { return member }
+		require.Equal(t, cli.ExitUnknown, c.RunAction(t.Context(), cmd.Name, c.Run), args)
 		require.Regexp(t, `^[^\n]*uid 54321, expected root or nobody; to do: run it as root\n$`, out.String(), args)
 	}
 
@@ -50,28 +52,28 @@ func TestAnotherUserIsToldToRunItAsRoot(t *testing.T) {
 
 // Alert hooks run as hacluster, and releases have answered them from what Pacemaker knows.
 func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
-	cib, err := os.ReadFile(capturePath("healthy.cib.xml"))
+	cib, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
-	state, err := filepath.Abs(capturePath("healthy.mon.xml"))
+	state, err := filepath.Abs(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
 	nowhere := t.TempDir() // so that no query of PostgreSQL takes time, which would count as a server that does not answer
 	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
 		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
-	w := fakeTools{t, command.Variable(environ, "HA_SBIN_DIR")}
-	w.tool("crm_mon", "cat '"+state+"'")
-	w.tool("crm_node", "echo n2")
-	for line, want := range map[string]ExitCode{
-		"history": ExitWell, "history --output json": ExitWell, "explain": ExitWell, "explain n1": ExitWell, "explain --output json": ExitWell,
-		"status --output json": ExitUnknown,
+	w := operatortest.FakeTools{t, command.Variable(environ, "HA_SBIN_DIR")}
+	w.Tool("crm_mon", "cat '"+state+"'")
+	w.Tool("crm_node", "echo n2")
+	for line, want := range map[string]cli.ExitCode{
+		"history": cli.ExitWell, "history --output json": cli.ExitWell, "explain": cli.ExitWell, "explain n1": cli.ExitWell, "explain --output json": cli.ExitWell,
+		"status --output json": cli.ExitUnknown,
 	} {
 		var stdout, stderr bytes.Buffer
 		args := strings.Fields(line)
 		cmd, _ := find(args[0])
-		c, err := parse(cmd, Process{Args: args, Environ: environ, Stdout: &stdout, Stderr: &stderr})
+		c, err := parse(cmd, cli.Process{Args: args, Environ: environ, Stdout: &stdout, Stderr: &stderr})
 		require.NoError(t, err)
-		c.uid = func() int { return 54321 }
-		require.Equal(t, want, c.runAction(t.Context(), cmd.name, c.run), "%s: %s%s", line, &stdout, &stderr)
+		c.UID = func() int { return 54321 }
+		require.Equal(t, want, c.RunAction(t.Context(), cmd.Name, c.Run), "%s: %s%s", line, &stdout, &stderr)
 		require.Contains(t, stdout.String(), "n1", line)
-		require.Equal(t, want == ExitUnknown, strings.Contains(stderr.String(), "run it as root"), line)
+		require.Equal(t, want == cli.ExitUnknown, strings.Contains(stderr.String(), "run it as root"), line)
 	}
 }

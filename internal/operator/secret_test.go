@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/operator/cli"
 )
 
 func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
@@ -21,8 +23,8 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 		{"password=hunter2"},
 	} {
 		var out bytes.Buffer
-		code := Run(t.Context(), Process{Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &out, Stderr: &out})
-		require.NotEqual(t, ExitWell, code, args)
+		code := Run(t.Context(), cli.Process{Args: args, Environ: []string{"HA_SBIN_DIR=" + t.TempDir()}, Stdout: &out, Stderr: &out})
+		require.NotEqual(t, cli.ExitWell, code, args)
 		require.NotEmpty(t, out.String(), args)
 		require.NotContains(t, out.String(), "hunter2", args)
 	}
@@ -30,7 +32,7 @@ func TestAWrongCommandLineShowsNoPassword(t *testing.T) {
 
 func TestJSONShowsNoPassword(t *testing.T) {
 	var out bytes.Buffer
-	require.NoError(t, writeJSON(&call{Process: Process{Stdout: &out}}, []string{`role "password=hunter2" does not exist`}))
+	require.NoError(t, cli.WriteJSON(&cli.Call{Process: cli.Process{Stdout: &out}}, []string{`role "password=hunter2" does not exist`}))
 	require.True(t, json.Valid(out.Bytes()))
 	require.Contains(t, out.String(), "does not exist")
 	require.NotContains(t, out.String(), "hunter2")

@@ -12,6 +12,9 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/switchover"
 )
 
 // reading is what a command line was understood to say.
@@ -23,11 +26,11 @@ type reading struct {
 
 // readNow parses the words after "switchover".
 func readNow(words []string) reading {
-	c, err := parse(switchoverCommand(), Process{Args: append([]string{"switchover"}, words...), Stdout: io.Discard})
-	if err != nil || c.run == nil {
+	c, err := parse(switchover.Command(), cli.Process{Args: append([]string{"switchover"}, words...), Stdout: io.Discard})
+	if err != nil || c.Run == nil {
 		return reading{Refused: err != nil, Help: err == nil}
 	}
-	return reading{Yes: c.flags.Lookup("yes").Value.String() == "true", Resource: c.resource, Args: append([]string(nil), c.args...)}
+	return reading{Yes: c.Flags.Lookup("yes").Value.String() == "true", Resource: c.Resource, Args: append([]string(nil), c.Operands...)}
 }
 
 // readAsReleased parses them as the released commands do, with Go's package flag.
@@ -84,22 +87,22 @@ func TestEveryLineMeansWhatItMeantInTheReleases(t *testing.T) {
 
 func TestWordsOfTheProgram(t *testing.T) {
 	for _, word := range versionWords {
-		require.Equal(t, runResult{ExitWell, "pgsqlms v0\n", ""}, runCommand(t, nil, word))
+		require.Equal(t, runResult{cli.ExitWell, "pgsqlms v0\n", ""}, runCommand(t, nil, word))
 	}
 	for _, word := range helpWords {
 		require.Equal(t, runCommand(t, nil, "help"), runCommand(t, nil, word))
 	}
 	for _, line := range []string{"status --nonsense -output nagios", "status -output=nagios n1", "status --output nagios --resource"} {
 		got := runCommand(t, nil, strings.Fields(line)...)
-		require.Equal(t, ExitUnknown, got.code, line)
+		require.Equal(t, cli.ExitUnknown, got.code, line)
 		require.Contains(t, got.out, "UNKNOWN", line)
 	}
-	require.Equal(t, ExitUsage, runCommand(t, nil, "completion", "csh").code)
+	require.Equal(t, cli.ExitUsage, runCommand(t, nil, "completion", "csh").code)
 }
 
 func TestNestedCommands(t *testing.T) {
-	group := subcommand{name: "group", nested: []subcommand{
-		{name: "one", purpose: "the first", args: " WORD", setup: func(*pflag.FlagSet) action { return nil }},
+	group := cli.Command{Name: "group", Nested: []cli.Command{
+		{Name: "one", Purpose: "the first", Args: " WORD", Setup: func(*pflag.FlagSet) cli.Action { return nil }},
 	}}
 	for line, want := range map[string]string{
 		"group one a -resource r": "group one [a] r <nil>",
@@ -110,8 +113,8 @@ func TestNestedCommands(t *testing.T) {
 		"group one -h":            "usage: pgsqlms group one [flags] WORD\n",
 	} {
 		var out bytes.Buffer
-		c, err := parse(group, Process{Args: strings.Fields(line), Stdout: &out})
-		fmt.Fprintln(&out, c.name, c.args, c.resource, err)
+		c, err := parse(group, cli.Process{Args: strings.Fields(line), Stdout: &out})
+		fmt.Fprintln(&out, c.Name, c.Operands, c.Resource, err)
 		require.Contains(t, out.String(), want)
 	}
 }

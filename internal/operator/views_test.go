@@ -8,20 +8,27 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/operator/repair"
+	"pgsqlms/internal/operator/check"
+	"pgsqlms/internal/operator/explain"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/rejoin/assess"
+	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/survey"
 )
 
 // No command ignores what another one reports as a problem, because all use the same findings.
 func TestCommandsAgree(t *testing.T) {
-	all := situations(t)
+	all := operatortest.Situations(t)
 	for name, change := range map[string]func(*survey.Survey){
 		"maintenance of one": func(f *survey.Survey) {
-			change(f.State, "n3", func(_ *crm.Instance, n *crm.Node) { n.Maintenance = true })
+			operatortest.Change(f.State, "n3", func(_ *crm.Instance, n *crm.Node) { n.Maintenance = true })
 		},
-		"blocked": func(f *survey.Survey) { change(f.State, "n3", func(i *crm.Instance, _ *crm.Node) { i.Blocked = true }) },
+		"blocked": func(f *survey.Survey) {
+			operatortest.Change(f.State, "n3", func(i *crm.Instance, _ *crm.Node) { i.Blocked = true })
+		},
 		"unmanaged": func(f *survey.Survey) {
-			change(f.State, "n1", func(i *crm.Instance, _ *crm.Node) { i.Managed = false })
+			operatortest.Change(f.State, "n1", func(i *crm.Instance, _ *crm.Node) { i.Managed = false })
 		},
 		"no quorum":  func(f *survey.Survey) { f.State.Quorum = false },
 		"no fencing": func(f *survey.Survey) { f.CIB.Properties["stonith-enabled"] = "false" },
@@ -29,7 +36,7 @@ func TestCommandsAgree(t *testing.T) {
 			f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsqld-clone", Node: "n3", Role: crm.RolePromoted, Score: -crm.Infinity}}
 		},
 	} {
-		f := situation(t, "healthy")
+		f := operatortest.Situation(t, "healthy")
 		change(&f)
 		all[name] = f
 	}
@@ -39,24 +46,24 @@ func TestCommandsAgree(t *testing.T) {
 		wrong := d.Select(func(one diagnosis.Case) bool {
 			return one.Level == diagnosis.LevelError && one.Shown&diagnosis.InStatus != 0
 		})
-		require.Equal(t, len(wrong) == 0 && len(assess(f).Unknown) == 0, assess(f).Well, name)
-		checked := viewCheck(survey.CheckFacts{Survey: f}).Findings
-		require.Equal(t, assess(f).Well, slices.ContainsFunc(checked, func(one diagnosis.Finding) bool { return one.Check == "status" && one.Level == diagnosis.LevelOK }), name)
+		require.Equal(t, len(wrong) == 0 && len(status.Of(f).Unknown) == 0, status.Of(f).Well, name)
+		checked := check.ViewOf(check.Facts{Survey: f}).Findings
+		require.Equal(t, status.Of(f).Well, slices.ContainsFunc(checked, func(one diagnosis.Finding) bool { return one.Check == "status" && one.Level == diagnosis.LevelOK }), name)
 		for _, target := range []string{"n2", "n3"} {
-			plan := planSwitchover(f, target)
+			plan := switchover.NewPlan(f, target)
 			in := d.Select(func(one diagnosis.Case) bool { return one.StopsSwitchover(plan.From, target) })
 			stopped[len(in) > 0]++
 			if len(in) > 0 && plan.From != target {
 				require.True(t, plan.Refused, "%s: %s is no target, as %v", name, target, in)
 			}
-			said := explainAll(survey.Past{Survey: f}, target, 0)
+			said := explain.ViewOf(explain.Facts{Survey: f}, target, 0)
 			if against := d.PromotionBlockers(target); f.StateErr == nil && said.Primary != target {
 				require.Equal(t, len(against) == 0 && said.Primary != "", said.Nodes[0].Could, "%s: %s: %v", name, target, against)
 				require.Equal(t, len(against) > 0, len(said.Nodes[0].Because) > 0, "%s: %s", name, target)
 			}
 		}
 		if in := d.Select(func(one diagnosis.Case) bool { return one.StopsRejoin(f.Node) }); len(in) > 0 {
-			require.True(t, repair.Assess(survey.RejoinFacts{Survey: f}, diagnosis.RejoinOptions{}).Refused, "%s: %v", name, in)
+			require.True(t, assess.Of(assess.Facts{Survey: f}, assess.Options{}).Refused, "%s: %v", name, in)
 		}
 	}
 	require.NotZero(t, stopped[true])

@@ -227,3 +227,8 @@ func (s Survey) ByPacemaker(state crm.State) Survey {
 func (s *Survey) Stopped() bool {
 	return !s.Local.OK() && !errors.Is(s.Local.Err, ErrNotAsked) && s.ProcessesErr == nil && !s.Processes.Running()
 }
+
+// RunsResources reports whether Pacemaker runs and manages instances on a node.
+func RunsResources(n crm.Node) bool {
+	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
+}

@@ -14,11 +14,15 @@ import (
 )
 
 // droppedLast returns the calls in a package whose last result is assigned to _, by source position.
-func droppedLast(t *testing.T, dir string) map[string]string {
+func droppedLast(t *testing.T, patterns ...string) map[string]string {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-	require.NoError(t, err)
-	require.NotEmpty(t, files)
+	var files []string
+	for _, pattern := range patterns {
+		matches, err := filepath.Glob(pattern)
+		require.NoError(t, err)
+		require.NotEmpty(t, matches, pattern)
+		files = append(files, matches...)
+	}
 	found, set := map[string]string{}, token.NewFileSet()
 	for _, name := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
 		file, err := parser.ParseFile(set, name, nil, 0)
@@ -47,16 +51,14 @@ func nameOf(e ast.Expr) string {
 // A survey keeps the error of each probe, and no condition or command takes an answer without it.
 func TestNoErrorOfAProbeIsDropped(t *testing.T) {
 	noErrors := []string{"Cut", "Deadline", "Node", "On", "OutsiderRow", "Streams"} // their last result says something else
-	noErrors = append(noErrors, "ask")                                              // in StoppedEnd, whose zero position is not compared
-	for place, call := range droppedLast(t, ".") {
-		if strings.HasPrefix(place, "healthsocket.go:") && (call == "SetDeadline" || call == "ReadAll") {
+	noErrors = append(noErrors, "Ask")                                              // in StoppedEnd, whose zero position is not compared
+	for place, call := range droppedLast(t, "*.go", "../operator/*/facts*.go", "../operator/*/*/facts*.go") {
+		if strings.Contains(place, "factshealth.go:") && (call == "SetDeadline" || call == "ReadAll") {
 			continue // the status code is the answer, and its error is kept
 		}
 		assert.Contains(t, noErrors, call, "%s: keep the error, with probe.Of", place)
 	}
-	for _, dir := range []string{"../diagnosis", "../operator"} {
-		for place, call := range droppedLast(t, dir) {
-			assert.NotEqual(t, "Get", call, "%s: without an answer the value is zero, which reads as healthy", place)
-		}
+	for place, call := range droppedLast(t, "../diagnosis/*.go", "../operator/*.go", "../operator/*/*.go", "../operator/*/*/*.go") {
+		assert.NotEqual(t, "Get", call, "%s: without an answer the value is zero, which reads as healthy", place)
 	}
 }

@@ -66,14 +66,14 @@ func (h *Hanging) Err() error {
 	return h.why
 }
 
-// ask runs a query on the instance, for as long as ctx plus LateAnswer allow. If it is abandoned, the error wraps
+// Ask runs a query on the instance, for as long as ctx plus LateAnswer allow. If it is abandoned, the error wraps
 // ErrHangs.
-func ask[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
-	return within(ctx, i.Hanging, i.DataDir, func() (T, error) { return question(i.Instance) })
+func Ask[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
+	return Within(ctx, i.Hanging, i.DataDir, func() (T, error) { return question(i.Instance) })
 }
 
-// within is like ask for any storage. where names that storage in the error.
-func within[T any](ctx context.Context, h *Hanging, where string, question func() (T, error)) (T, error) {
+// Within is like ask for any storage. where names that storage in the error.
+func Within[T any](ctx context.Context, h *Hanging, where string, question func() (T, error)) (T, error) {
 	var nothing T
 	if err := h.Err(); err != nil {
 		return nothing, err
@@ -96,27 +96,27 @@ func within[T any](ctx context.Context, h *Hanging, where string, question func(
 	return nothing, err
 }
 
-// look is like ask for a query that takes no context, and needs only a few system calls.
-func look[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
+// Look is like ask for a query that takes no context, and needs only a few system calls.
+func Look[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
 	ctx, cancel := command.WithTimeout(ctx, InstanceWait)
 	defer cancel()
-	return ask(ctx, i, question)
+	return Ask(ctx, i, question)
 }
 
 // askWith is like ask for a method that takes a context; askOf is for one that also takes an argument.
 func askWith[T any](ctx context.Context, i Instance, question func(*pg.Instance, context.Context) (T, error)) (T, error) {
-	return ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx) })
+	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx) })
 }
 
 func askOf[S, T any](ctx context.Context, i Instance, question func(*pg.Instance, context.Context, S) (T, error), subject S) (T, error) {
-	return ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx, subject) })
+	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx, subject) })
 }
 
 // The methods below wrap those of the same name in package pg. All queries of the instance must go through them, because
 // one without a bound could block forever.
 
 func (i Instance) PostmasterStatus(ctx context.Context) (pg.PostmasterStatus, error) {
-	return look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
+	return Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
 }
 func (i Instance) Report(ctx context.Context) (pg.Report, error) {
 	return askWith(ctx, i, (*pg.Instance).Report)
@@ -137,13 +137,13 @@ func (i Instance) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
 	return askWith(ctx, i, (*pg.Instance).RejoinControl)
 }
 func (i Instance) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
-	return ask(ctx, i, func(of *pg.Instance) (pg.Conninfo, error) { return rejoin.Of(of).Conninfo(ctx) })
+	return Ask(ctx, i, func(of *pg.Instance) (pg.Conninfo, error) { return rejoin.Of(of).Conninfo(ctx) })
 }
 func (i Instance) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
-	return ask(ctx, i, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
+	return Ask(ctx, i, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
 }
 func (i Instance) Files(ctx context.Context) (rejoin.Files, error) {
-	return ask(ctx, i, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) })
+	return Ask(ctx, i, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) })
 }
 func (i Instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	return askWith(ctx, i, (*pg.Instance).AskPrimary)
@@ -172,62 +172,62 @@ func (i Instance) WaitsAt(ctx context.Context, c pg.Conninfo) (pg.Waits, error) 
 }
 
 func (i Instance) TryStart(ctx context.Context) (pg.StartTrial, error) {
-	return ask(ctx, i, func(of *pg.Instance) (pg.StartTrial, error) { return of.TryStart(ctx) })
+	return Ask(ctx, i, func(of *pg.Instance) (pg.StartTrial, error) { return of.TryStart(ctx) })
 }
 
 func (i Instance) HistoryFiles(ctx context.Context) ([]pg.HistoryFile, error) {
-	return ask(ctx, i, (*pg.Instance).HistoryFiles)
+	return Ask(ctx, i, (*pg.Instance).HistoryFiles)
 }
 func (i Instance) Processes(ctx context.Context) (pg.Processes, error) {
-	return look(ctx, i, (*pg.Instance).Processes)
+	return Look(ctx, i, (*pg.Instance).Processes)
 }
 func (i Instance) Version(ctx context.Context) (int, error) {
-	return look(ctx, i, (*pg.Instance).Version)
+	return Look(ctx, i, (*pg.Instance).Version)
 }
 func (i Instance) RejoinVersion(ctx context.Context) (int, error) {
-	return look(ctx, i, (*pg.Instance).RejoinVersion)
+	return Look(ctx, i, (*pg.Instance).RejoinVersion)
 }
 func (i Instance) OldData(ctx context.Context) ([]rejoin.Kept, error) {
-	return look(ctx, i, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() })
+	return Look(ctx, i, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() })
 }
 func (i Instance) Space(ctx context.Context) ([]pg.Space, error) {
-	return look(ctx, i, (*pg.Instance).Space)
+	return Look(ctx, i, (*pg.Instance).Space)
 }
 
 func (i Instance) CheckBinaries(ctx context.Context) error {
-	_, err := look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckBinaries() })
+	_, err := Look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckBinaries() })
 	return err
 }
 
 func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error) {
-	return ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
+	return Ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
 }
 
 func (i Instance) Recovery(ctx context.Context) (pg.Recovery, error) {
-	return look(ctx, i, (*pg.Instance).Recovery)
+	return Look(ctx, i, (*pg.Instance).Recovery)
 }
 
 func (i Instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error) {
-	return ask(ctx, i, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
+	return Ask(ctx, i, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
 }
 
 func (i Instance) CheckpointAt(ctx context.Context, c pg.Conninfo) error {
-	_, err := ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckpointAt(ctx, c) })
+	_, err := Ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckpointAt(ctx, c) })
 	return err
 }
 
 func (i Instance) TryBackup(ctx context.Context, c pg.Conninfo) error {
-	_, err := ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.TryBackup(ctx, c) })
+	_, err := Ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.TryBackup(ctx, c) })
 	return err
 }
 
 func (i Instance) RunBackupTrial(ctx context.Context, t pg.BackupTrial, c pg.Conninfo) error {
-	_, err := ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of, c) })
+	_, err := Ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of, c) })
 	return err
 }
 
 func (i Instance) StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed, end wal.Position) {
-	ends, _ := ask(ctx, i, func(of *pg.Instance) (ends [2]wal.Position, err error) {
+	ends, _ := Ask(ctx, i, func(of *pg.Instance) (ends [2]wal.Position, err error) {
 		ends[0], ends[1] = of.StoppedEnd(ctx, c)
 		return ends, nil
 	})
@@ -235,14 +235,14 @@ func (i Instance) StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed,
 }
 
 func (i Instance) RejoinSettings(ctx context.Context, names ...string) (map[string]string, error) {
-	return ask(ctx, i, func(of *pg.Instance) (map[string]string, error) { return rejoin.Of(of).Settings(ctx, names...) })
+	return Ask(ctx, i, func(of *pg.Instance) (map[string]string, error) { return rejoin.Of(of).Settings(ctx, names...) })
 }
 
 func (i Instance) HasRejoinTools(ctx context.Context) error {
-	_, err := look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, rejoin.Of(of).HasTools() })
+	_, err := Look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, rejoin.Of(of).HasTools() })
 	return err
 }
 
 func (i Instance) LockRejoin() (*rejoin.Rejoin, error) {
-	return look(context.Background(), i, func(of *pg.Instance) (*rejoin.Rejoin, error) { return rejoin.Of(of).Lock() })
+	return Look(context.Background(), i, func(of *pg.Instance) (*rejoin.Rejoin, error) { return rejoin.Of(of).Lock() })
 }

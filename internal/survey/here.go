@@ -41,7 +41,7 @@ func (s Surveyor) Open(ctx context.Context, r crm.Resource) (Instance, error) {
 
 // Status runs the same query as the agent's monitor.
 func (i Instance) Status(ctx context.Context) (pg.Status, error) {
-	return ask(ctx, i, func(of *pg.Instance) (pg.Status, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (pg.Status, error) {
 		c, err := of.Connect(ctx)
 		if err != nil {
 			return pg.Status{}, err
@@ -53,5 +53,5 @@ func (i Instance) Status(ctx context.Context) (pg.Status, error) {
 
 // History reads a timeline's history file.
 func (i Instance) History(ctx context.Context, t wal.Timeline) (wal.History, error) {
-	return ask(ctx, i, func(of *pg.Instance) (wal.History, error) { return of.History(t) })
+	return Ask(ctx, i, func(of *pg.Instance) (wal.History, error) { return of.History(t) })
 }

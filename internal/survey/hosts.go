@@ -46,7 +46,7 @@ func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) 
 	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == "" || len(r.addressesOf(host)) > 0 })
 	all := Resolved{}
 	maps.Copy(all, r)
-	maps.Copy(all, ofEach(missing, func(host string) probe.Result[[]netip.Addr] {
+	maps.Copy(all, OfEach(missing, func(host string) probe.Result[[]netip.Addr] {
 		return probe.Of(pg.LookupHost(ctx, host))
 	}))
 	return all

@@ -19,7 +19,7 @@ type Instance struct {
 	User      command.User
 	DataDir   string
 	BinDir    string
-	startOpts string
+	StartOpts string
 	Hanging   *Hanging // shared with the Surveyor
 }
 
@@ -65,7 +65,7 @@ func openInstance(ctx context.Context, r crm.Resource) (Instance, error) {
 	instance := pg.New(pg.Config{
 		BinDir: p.BinDir, PGData: p.PGData, DataDir: p.DataDir, Host: p.Host, Port: p.Port, StartOpts: p.StartOpts, User: user,
 	})
-	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, startOpts: p.StartOpts}, nil
+	return Instance{Instance: instance, User: user, DataDir: p.DataDir, BinDir: p.BinDir, StartOpts: p.StartOpts}, nil
 }
 
 // locatingParameters are the parameters that locate an instance.

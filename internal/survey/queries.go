@@ -19,8 +19,8 @@ func Bounded[T any](ctx context.Context, wait time.Duration, ask func(context.Co
 	return ask(ctx)
 }
 
-// ofEach calls ask for all nodes concurrently, and returns the results by node.
-func ofEach[T any](nodes []string, ask func(node string) T) map[string]T {
+// OfEach calls ask for all nodes concurrently, and returns the results by node.
+func OfEach[T any](nodes []string, ask func(node string) T) map[string]T {
 	answers := make([]T, len(nodes))
 	var asked sync.WaitGroup
 	for n, node := range nodes {
@@ -36,7 +36,7 @@ func ofEach[T any](nodes []string, ask func(node string) T) map[string]T {
 
 // AskVotes reads the ballots of the online nodes from the local attrd into f.Votes.
 func (s Surveyor) AskVotes(ctx context.Context, f *Survey) {
-	ballots, err := s.privateAttribute(ctx, crm.BallotAttribute(f.Resource.Name))
+	ballots, err := s.PrivateAttribute(ctx, crm.BallotAttribute(f.Resource.Name))
 	maps.DeleteFunc(ballots, func(name, _ string) bool {
 		node, _ := f.State.Node(name)
 		return !node.Online || node.Remote
@@ -57,13 +57,13 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 	if s.Local.OK() {
 		nodes = append(nodes, s.Node)
 	}
-	conninfo, err := s.conninfo(ctx)
+	conninfo, err := s.PrimaryConninfo(ctx)
 	for node, other := range s.Others {
 		if other.OK() {
 			nodes = append(nodes, node)
 		}
 	}
-	return ofEach(nodes, func(node string) probe.Result[pg.Waits] {
+	return OfEach(nodes, func(node string) probe.Result[pg.Waits] {
 		switch {
 		case node == s.Node:
 			return probe.Of(s.Instance.Waits(local))
@@ -74,8 +74,8 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 	})
 }
 
-// conninfo returns this node's primary_conninfo. An empty one is an error.
-func (s *Survey) conninfo(ctx context.Context) (pg.Conninfo, error) {
+// PrimaryConninfo returns this node's primary_conninfo. An empty one is an error.
+func (s *Survey) PrimaryConninfo(ctx context.Context) (pg.Conninfo, error) {
 	c, err := s.Instance.Conninfo(ctx)
 	if err == nil && c.Empty() {
 		err = ErrNoConninfo

@@ -42,7 +42,7 @@ func (s Surveyor) askAgents(ctx context.Context, f *Survey, asked *sync.WaitGrou
 }
 
 func reportsIn[T nodereport.Report](ctx context.Context, s Surveyor, attribute string) (map[string]T, error) {
-	values, err := s.privateAttribute(ctx, attribute)
+	values, err := s.PrivateAttribute(ctx, attribute)
 	if err != nil {
 		return nil, err
 	}
@@ -67,8 +67,8 @@ func (s *Survey) askReadiness(ctx context.Context) {
 		asked.Go(func() { s.testOwnNode(ctx) })
 	}
 	answered := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return s.ReportOf(node) == nil })
-	conninfo := sync.OnceValues(func() (pg.Conninfo, error) { return Bounded(ctx, 2*LookWait, s.conninfo) })
-	s.Readiness.Locales = ofEach(answered, func(node string) probe.Result[readiness.Locales] {
+	conninfo := sync.OnceValues(func() (pg.Conninfo, error) { return Bounded(ctx, 2*LookWait, s.PrimaryConninfo) })
+	s.Readiness.Locales = OfEach(answered, func(node string) probe.Result[readiness.Locales] {
 		c, err := conninfo()
 		if err != nil {
 			return probe.Failed[readiness.Locales](err)
@@ -78,7 +78,7 @@ func (s *Survey) askReadiness(ctx context.Context) {
 }
 
 func (i Instance) localesAt(ctx context.Context, c pg.Conninfo, major int) (readiness.Locales, error) {
-	return ask(ctx, i, func(of *pg.Instance) (readiness.Locales, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (readiness.Locales, error) {
 		conn, err := of.ConnectRemote(ctx, c)
 		if err != nil {
 			return readiness.Locales{}, err
@@ -91,7 +91,7 @@ func (i Instance) localesAt(ctx context.Context, c pg.Conninfo, major int) (read
 // testOwnNode runs the agent's self-test, since the published result may be some seconds old.
 func (s *Survey) testOwnNode(ctx context.Context) {
 	reached := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return pg.IsTransient(s.Others[node].Err) })
-	own, err := ask(ctx, s.Instance, func(i *pg.Instance) (readiness.SelfTest, error) { return readiness.Test(ctx, i, reached) })
+	own, err := Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.SelfTest, error) { return readiness.Test(ctx, i, reached) })
 	s.Readiness.Own = &own
 	if s.Local.OK() && !errors.Is(err, pg.ErrConninfo) { // which the queries of the other nodes report
 		s.Readiness.OwnErr = err
@@ -107,7 +107,7 @@ func (s *Survey) askNeeds(ctx context.Context) {
 	}
 	ctx, cancel := command.WithTimeout(ctx, needsWait)
 	defer cancel()
-	s.Readiness.Needs = probe.Of(ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) { return readiness.ReadNeeds(ctx, i) }))
+	s.Readiness.Needs = probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) { return readiness.ReadNeeds(ctx, i) }))
 }
 
 // SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the disk space after a failure.

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
@@ -25,7 +26,7 @@ func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Co
 	if s.Instance.Instance == nil {
 		return nil
 	}
-	ctx, cancel := command.WithTimeout(ctx, checkWait)
+	ctx, cancel := command.WithTimeout(ctx, CheckWait)
 	defer cancel()
 	var nodes []string
 	for _, node := range s.NodeNames() {
@@ -33,7 +34,7 @@ func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Co
 			nodes = append(nodes, node)
 		}
 	}
-	conninfo, err := s.conninfo(ctx)
+	conninfo, err := s.PrimaryConninfo(ctx)
 	connect := func(of *pg.Instance, node string) (*pg.Conn, error) {
 		switch {
 		case node == s.Node:
@@ -43,8 +44,8 @@ func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Co
 		}
 		return of.ConnectRemote(ctx, conninfo.At(node))
 	}
-	return ofEach(nodes, func(node string) probe.Result[T] {
-		return probe.Of(ask(ctx, s.Instance, func(of *pg.Instance) (nothing T, _ error) {
+	return OfEach(nodes, func(node string) probe.Result[T] {
+		return probe.Of(Ask(ctx, s.Instance, func(of *pg.Instance) (nothing T, _ error) {
 			conn, err := connect(of, node)
 			if err != nil {
 				return nothing, err
@@ -76,10 +77,25 @@ const validationWait = SurveyWait
 func (i Instance) ValidateSettings(ctx context.Context, wanted settings.List) (settings.List, error) {
 	ctx, cancel := command.WithTimeout(ctx, validationWait)
 	defer cancel()
-	return ask(ctx, i, func(of *pg.Instance) (settings.List, error) { return settings.Validate(ctx, of.Config(), wanted) })
+	return Ask(ctx, i, func(of *pg.Instance) (settings.List, error) { return settings.Validate(ctx, of.Config(), wanted) })
 }
 
 // AskVersions returns this program's version on the nodes that have published one.
 func (s Surveyor) AskVersions(ctx context.Context, f Survey) probe.Result[map[string]string] {
-	return probe.Of(s.privateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
+	return probe.Of(s.PrivateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
+}
+
+// CheckWait limits the queries that follow the survey. A healthy cluster needs a tenth of it.
+const CheckWait = 3 * time.Second
+
+// Checkup is an instance's report of its settings, slots and clock.
+type Checkup struct {
+	pg.Checkup
+	Err error
+}
+
+// ReplicationTest is the result of a replication connection: the server's system identifier, or an error.
+type ReplicationTest struct {
+	System string
+	Err    error
 }

@@ -82,10 +82,10 @@ func (s *Survey) AskSite(ctx context.Context, address string) []SiteAnswer {
 func (s *Survey) askHosts(ctx context.Context, address string) (all []SiteAnswer) {
 	own, err := pg.Conninfo{}, s.Local.Err
 	if s.Instance.Instance != nil {
-		own, err = s.conninfo(ctx)
+		own, err = s.PrimaryConninfo(ctx)
 	}
 	hosts := SiteHosts(address)
-	answers := ofEach(hosts, func(host string) Answer {
+	answers := OfEach(hosts, func(host string) Answer {
 		if err != nil {
 			return Answer{Err: err}
 		}

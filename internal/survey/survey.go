@@ -111,11 +111,11 @@ type Surveyor struct {
 	Certain      bool     // get the parameters from Pacemaker itself, if it can supply them
 	Hanging      *Hanging // the queries that hung storage has not returned
 
-	trial *rejoin.Trial // remembers from one survey to the next
+	Trial *rejoin.Trial // remembers from one survey to the next
 }
 
-// forWholeSurvey returns the context for all queries of a survey.
-func forWholeSurvey(ctx context.Context) (context.Context, context.CancelFunc) {
+// ForWholeSurvey returns the context for all queries of a survey.
+func ForWholeSurvey(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, max(SurveyWait, queriesInSequence*command.Patience(ctx)))
 }
 
@@ -123,7 +123,7 @@ func forWholeSurvey(ctx context.Context) (context.Context, context.CancelFunc) {
 func NewSurveyor(environment []string, resource string) Surveyor {
 	return Surveyor{
 		Cluster: crm.New(command.Variable(environment, "HA_SBIN_DIR"), environment), resource: resource,
-		CIBFile: crm.CIBFile, CorosyncFile: crm.CorosyncFile, Hanging: &Hanging{}, trial: &rejoin.Trial{},
+		CIBFile: crm.CIBFile, CorosyncFile: crm.CorosyncFile, Hanging: &Hanging{}, Trial: &rejoin.Trial{},
 	}
 }
 
@@ -146,7 +146,7 @@ func (s Surveyor) LookLocked(ctx context.Context, now time.Time) (f Survey, lock
 
 // lookWith is Look, and calls prepare before any query of this node's instance.
 func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Instance)) (Survey, error) {
-	ctx, cancel := forWholeSurvey(ctx)
+	ctx, cancel := ForWholeSurvey(ctx)
 	defer cancel()
 	f, err := s.Begin(ctx, now)
 	if err != nil || !f.NoInstance && !errors.Is(f.Local.Err, ErrNotAsked) {
@@ -154,11 +154,11 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	}
 	var asked sync.WaitGroup
 	if f.StateErr == nil {
-		asked.Go(func() { f.ArchiveGaps = probe.Of(s.privateAttribute(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
+		asked.Go(func() { f.ArchiveGaps = probe.Of(s.PrivateAttribute(ctx, crm.ArchiveGapAttribute(f.Resource.Name))) })
 		s.askAgents(ctx, &f, &asked)
 	}
 	if f.StateErr == nil && len(f.ClusterSources().DivergedNow()) > 0 {
-		asked.Go(func() { f.Diverged, f.DivergedErr = s.askDiverged(ctx, f.Resource.Name) })
+		asked.Go(func() { f.Diverged, f.DivergedErr = s.AskDiverged(ctx, f.Resource.Name) })
 	}
 	if f.NoInstance {
 		asked.Wait()
@@ -234,8 +234,8 @@ func (s Surveyor) askPacemaker(ctx context.Context, f *Survey) {
 	}
 }
 
-// privateAttribute returns the values of a private attribute, by node.
-func (s Surveyor) privateAttribute(ctx context.Context, attribute string) (map[string]string, error) {
+// PrivateAttribute returns the values of a private attribute, by node.
+func (s Surveyor) PrivateAttribute(ctx context.Context, attribute string) (map[string]string, error) {
 	ctx, cancel := command.WithTimeout(ctx, ToolWait)
 	defer cancel()
 	return s.Cluster.PrivateOfAllStrict(ctx, attribute)
@@ -316,7 +316,7 @@ func (s *Survey) askLocal(ctx context.Context) {
 // askOtherNodes queries the other nodes' instances as this node's WAL receiver would connect to a primary: as the same
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askOtherNodes(ctx context.Context) {
-	conninfo, err := Bounded(ctx, LookWait, s.conninfo)
+	conninfo, err := Bounded(ctx, LookWait, s.PrimaryConninfo)
 	if pg.IsTimeout(err) { // of this node, which must not be taken for one of the others
 		err = errors.New(err.Error())
 	}
@@ -326,7 +326,7 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 	if err == nil && (!s.Local.OK() || s.Local.Report.InRecovery) {
 		asked.Go(func() { s.ByAddress = s.Ask(ctx, conninfo) })
 	}
-	s.Others = ofEach(s.QueryableNodes(), func(node string) Answer {
+	s.Others = OfEach(s.QueryableNodes(), func(node string) Answer {
 		if err != nil {
 			return Answer{Err: err}
 		}

@@ -22,15 +22,15 @@ func (s *Survey) AskUnlogged(ctx context.Context) probe.Result[unlogged.List] {
 	other, asked := s.Others[primary]
 	switch {
 	case asked && other.OK() && !s.hasCurrentCatalogs():
-		conninfo, err := s.conninfo(ctx)
+		conninfo, err := s.PrimaryConninfo(ctx)
 		if err != nil {
 			return probe.Failed[unlogged.List](err)
 		}
-		return probe.Of(ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListAt(ctx, i, conninfo.At(primary)) }))
+		return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListAt(ctx, i, conninfo.At(primary)) }))
 	case !s.Local.OK():
 		return probe.Failed[unlogged.List](s.Local.Err)
 	}
-	return probe.Of(ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListLocal(ctx, i) }))
+	return probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (unlogged.List, error) { return unlogged.ListLocal(ctx, i) }))
 }
 
 // hasCurrentCatalogs reports whether this node's standby replays the primary's WAL as it comes.

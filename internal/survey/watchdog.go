@@ -1,9 +1,6 @@
 package survey
 
 import (
-	"context"
-	"time"
-
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/probe"
 )
@@ -22,18 +19,4 @@ func (s Surveyor) askQdevice(f *Survey) {
 	if f.NeedsQdevice() {
 		f.Qdevice = probe.Of(crm.HasQdevice(s.CorosyncFile))
 	}
-}
-
-// Watchdog is what decides when this node's watchdog resets it.
-type Watchdog struct {
-	SBD         probe.Result[crm.SBD]
-	QdeviceSync probe.Result[time.Duration] // 0 without a qdevice
-}
-
-// askWatchdog queries nothing in a cluster without sbd, or on a node that is left out of the fencing by watchdog.
-func (s *Survey) askWatchdog(ctx context.Context, cluster *crm.Cluster) Watchdog {
-	if !s.CIB.HasWatchdog() || s.CIB.WatchdogFencing() && !s.CIB.WatchdogCovers(s.Node) {
-		return Watchdog{}
-	}
-	return Watchdog{SBD: probe.Of(crm.ReadSBD("")), QdeviceSync: probe.Of(cluster.QdeviceSync(ctx))}
 }

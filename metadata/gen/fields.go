@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"path/filepath"
 	"reflect"
 	"slices"
@@ -13,27 +14,31 @@ import (
 	"pgsqlms/metadata"
 )
 
-// viewOf names the type that a command prints as JSON.
+// viewOf names the type that a command prints as JSON. As a rule that is View, in the package of the command's first word.
 func viewOf(command string) string {
 	switch command {
 	case "http":
-		return "document" // of package health
+		return "health.document"
 	case "init", "join":
-		return "setupView"
+		return "setupcmd.View"
+	case "history":
+		return "explain.HistoryView"
 	case "config show":
-		return "configShowView"
-	case "config set", "config unset":
-		return "configView"
-	case "site follow", "site promote":
-		return "siteView"
+		return "config.showView"
 	}
-	return command + "View"
+	return strings.Fields(command)[0] + ".View"
 }
 
 // parts are in many places, and described once.
-var parts = []string{"remark", "Finding"}
+var parts = []string{"cli.Remark", "diagnosis.Finding"}
 
-// source is what packages past, diagnosis, health and operator declare. Its comments at the fields are the reference's text, so that a field and
+// partName returns what the reference calls one of parts.
+func partName(part string) string {
+	_, name, _ := strings.Cut(part, ".")
+	return strings.ToLower(name)
+}
+
+// source is what packages past, diagnosis, health and the commands declare, by qualified name. Its comments at the fields are the reference's text, so that a field and
 // what is said of it stand in one place.
 type source struct {
 	types  map[string]ast.Expr
@@ -53,7 +58,7 @@ func objects(root string, commands []metadata.Command) ([]metadata.Object, error
 		}
 	}
 	for _, p := range parts {
-		all = append(all, metadata.Object{Name: "a " + strings.ToLower(p), Fields: s.fields(p, "")})
+		all = append(all, metadata.Object{Name: "a " + partName(p), Fields: s.fields(p, "")})
 	}
 	return all, nil
 }
@@ -61,7 +66,7 @@ func objects(root string, commands []metadata.Command) ([]metadata.Object, error
 func readSource(root string) (source, error) {
 	s := source{types: map[string]ast.Expr{}, values: map[string][]string{}}
 	var files []string
-	for _, dir := range []string{"past", "diagnosis", "health", "operator"} {
+	for _, dir := range []string{"past", "diagnosis", "health", "operator/*", "operator/*/*"} {
 		found, err := filepath.Glob(filepath.Join(root, "internal", dir, "*.go"))
 		if err != nil {
 			return s, err
@@ -78,11 +83,23 @@ func readSource(root string) (source, error) {
 		}
 		for _, d := range file.Decls {
 			if d, ok := d.(*ast.GenDecl); ok {
+				qualify(d, file.Name.Name)
 				s.add(d)
 			}
 		}
 	}
 	return s, nil
+}
+
+// qualify prefixes the package's name to the identifiers in d that have none, and are not predeclared.
+func qualify(d *ast.GenDecl, pkg string) {
+	ast.Inspect(d, func(n ast.Node) bool {
+		if name, ok := n.(*ast.Ident); ok && types.Universe.Lookup(name.Name) == nil {
+			name.Name = pkg + "." + name.Name
+		}
+		_, qualified := n.(*ast.SelectorExpr)
+		return !qualified
+	})
 }
 
 func (s source) add(d *ast.GenDecl) {
@@ -165,8 +182,8 @@ func (s source) field(f *ast.Field, prefix string) []metadata.Field {
 func (s source) bare(t ast.Expr) (kind ast.Expr, list, absent bool) {
 	switch t := t.(type) {
 	case *ast.SelectorExpr:
-		if s.types[t.Sel.Name] != nil {
-			return s.bare(t.Sel)
+		if name := types.ExprString(t); s.types[name] != nil {
+			return s.bare(ast.NewIdent(name))
 		}
 	case *ast.StarExpr:
 		kind, list, _ = s.bare(t.X)
@@ -199,7 +216,7 @@ func (s source) typeName(kind ast.Expr) string {
 		case "int", "int64", "uint64", "float64":
 			return "number"
 		case parts[0], parts[1]:
-			return strings.ToLower(t.Name)
+			return partName(t.Name)
 		}
 		if under, ok := s.types[t.Name]; ok {
 			return s.typeName(under)

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator"
+	"pgsqlms/internal/operator/status"
 	"pgsqlms/metadata"
 )
 
@@ -44,7 +45,7 @@ func pages(root string) (map[string]string, error) {
 		return nil, err
 	}
 	facts := metadata.Facts{Reasons: reasons(), Scores: scores, Commands: commands, Exits: exits,
-		Metrics: operator.Metrics(), Codes: operator.Codes()}
+		Metrics: status.Metrics(), Codes: status.Codes()}
 	return map[string]string{
 		"docs/reference.md":           metadata.Reference(facts),
 		"docs/reference-json.md":      metadata.JSONReference(documents),

@@ -61,7 +61,7 @@ func TestOutcomesOfTheCommands(t *testing.T) {
 		all = append(all, listed[command]...)
 	}
 	slices.Sort(all)
-	assert.ElementsMatch(t, s.values["outcome"], slices.Compact(all))
+	assert.ElementsMatch(t, s.values["procedure.Outcome"], slices.Compact(all))
 	assert.NotContains(t, listed["switchover"], "stopped")
 	assert.NotContains(t, listed["switchover"], "not streaming")
 }

@@ -46,6 +46,8 @@ func TestViolations(t *testing.T) {
 		{"internal/diagnosis", "pgsqlms/internal/operator", "may not import internal/operator"},
 		{"internal/survey", "pgsqlms/internal/diagnosis", "may not import internal/diagnosis"},
 		{"internal/console", "pgsqlms/internal/crm", "may not import internal/crm"},
+		{"internal/operator/status", "pgsqlms/internal/operator/switchover", "may not import internal/operator/switchover"},
+		{"internal/operator/site", "pgsqlms/internal/operator/check", "may not import internal/operator/check"},
 		{"internal/diagnosis", "os", "may not import os"},
 		{"internal/agent", "pgsqlms/test/lab", "may not import test/lab"},
 		{"internal/agent", "pgsqlms/internal/agent/agenttest", "may not import internal/agent/agenttest"},

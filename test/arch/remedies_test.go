@@ -20,11 +20,11 @@ var changesFiles = regexp.MustCompile(`(?:^|[;:,] |\n|\(|\b(?:then|or|with|run) 
 
 // asRoot lists the files that print such a command for root, and why its path is safe.
 var asRoot = map[string]string{
-	"internal/setup/data.go: install":         "the missing data directory, without a link on the way",
-	"internal/setup/files.go: mkdir":          "a fixed directory of root's",
-	"internal/diagnosis/rejoin.go: rm":        "the last part of the path has a suffix of ours, and rm follows no link there",
-	"internal/diagnosis/setuppostgres.go: rm": "the same",
-	"internal/operator/rejoinview.go: rm":     "the same",
+	"internal/setup/data.go: install":                   "the missing data directory, without a link on the way",
+	"internal/setup/files.go: mkdir":                    "a fixed directory of root's",
+	"internal/operator/rejoin/assess/conditions.go: rm": "the last part of the path has a suffix of ours, and rm follows no link there",
+	"internal/operator/check/postgres.go: rm":           "the same",
+	"internal/operator/rejoin/view.go: rm":              "the same",
 }
 
 // rootCommands returns the programs in the commands of that kind that a file prints without shell.As.

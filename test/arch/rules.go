@@ -16,17 +16,10 @@ const module = "pgsqlms"
 // here is refused: give it a place first.
 var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
-		"internal/agent", "internal/operator", "internal/ocf", "internal/pg", "internal/crm",
+		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf", "internal/pg", "internal/crm",
 		"internal/election", "internal/wal", "internal/command", "metadata",
 	},
 
-	"internal/operator": {
-		"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-		"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
-		"internal/operator/repair", "internal/background", "internal/setup", "internal/topology",
-		"internal/pg/rejoin", "internal/pg/settings", "internal/nodereport",
-	},
-	"internal/operator/repair": {"internal/diagnosis", "internal/survey", "internal/past", "internal/crm", "internal/console", "internal/wal", "metadata"},
 	"internal/health": {
 		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command",
 		"internal/recordfile", "metadata",
@@ -116,7 +109,7 @@ var mayImport = map[string][]string{
 	"metadata":           nil,
 
 	// Writes the reference page, for which it collects the tables of other packages. It is no part of the agent.
-	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator", "internal/election"},
+	"metadata/gen": {"metadata", "internal/ocf", "internal/agent/reason", "internal/operator", "internal/operator/status", "internal/election"},
 }
 
 // forAll names the packages that every other may import. They work on text alone.
@@ -130,16 +123,16 @@ var onlyIn = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/spf13":                {"internal/operator"},
-	"github.com/stretchr/testify":     {agentTest},
+	"github.com/stretchr/testify":     {agentTest, operatorTest},
 	"github.com/rogpeppe/go-internal": nil,
 	"pgregory.net/rapid":              nil,
 }
 
 // never names what a package must do without, for a reason of its own.
 var never = map[string][]string{
-	"internal/operator/repair": {"os", "net"},         // the simulator calls it
-	"internal/election":        {"os", "time", "net"}, // decisions: no input and output, no clock
-	"internal/diagnosis":       {"os", "net"},         // a survey is all that it knows
+	"internal/operator/rejoin/repair": {"os", "net"},         // the simulator calls it
+	"internal/election":               {"os", "time", "net"}, // decisions: no input and output, no clock
+	"internal/diagnosis":              {"os", "net"},         // a survey is all that it knows
 }
 
 // imported is one import as it stands in a file.
@@ -155,7 +148,7 @@ func violation(i imported) string {
 		return violationOfFloors(i, ours)
 	}
 	for path, homes := range onlyIn {
-		if within(i.path, path) && !contains(homes, i.from) {
+		if within(i.path, path) && !contains(homes, i.from) && !isFlagOfCommand(i) {
 			return fmt.Sprintf("%s: %s may not import %s, expected only in %s", i.file, i.from, i.path, orTests(homes))
 		}
 	}
@@ -171,6 +164,9 @@ func violationOfFloors(i imported, ours string) string {
 	allowed, known := mayImport[i.from]
 	if within(i.from, agentRoot) {
 		allowed, known = mayImportInAgent(i.from)
+	}
+	if within(i.from, operatorRoot) {
+		allowed, known = mayImportInOperator(i.from, ours), true
 	}
 	switch {
 	case !known:

@@ -7,10 +7,10 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/operator"
+	"pgsqlms/internal/operator/rejoin"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
@@ -42,8 +42,8 @@ func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 		return
 	}
 	defer lock.Close()
-	operator.RepairOn(p.Context(), operator.RepairSystem{
-		RejoinSystem: operator.RejoinSystem{Cluster: c.pacemaker.ForRejoin(p), Node: r}, Journal: r,
+	rejoin.RepairOn(p.Context(), rejoin.RepairSystem{
+		System: rejoin.System{Cluster: c.pacemaker.ForRejoin(p), Node: r}, Journal: r,
 		Log:     ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false),
 		Request: ocf.ParseRequest([]string{metadata.RepairProcess}, environ, c.world.Now()),
 	})
@@ -71,16 +71,16 @@ func (r *repairNode) data() *postgres.Rejoin {
 	return data
 }
 
-func (r *repairNode) OldData(survey.Instance) operator.OldData { return r.data() }
+func (r *repairNode) OldData(survey.Instance) rejoin.OldData { return r.data() }
 
-func (r *repairNode) Queries(survey.Instance) operator.RejoinQueries {
+func (r *repairNode) Queries(survey.Instance) rejoin.InstanceQueries {
 	return repairQueries{r.data(), r.db}
 }
 
-func (r *repairNode) Lock(survey.Instance) (operator.RejoinWork, error) {
+func (r *repairNode) Lock(survey.Instance) (rejoin.Work, error) {
 	lock, err := r.Host.TryLock(rejoinLock)
 	if err != nil {
-		return nil, errors.Join(rejoin.ErrRejoining, err)
+		return nil, errors.Join(pgrejoin.ErrRejoining, err)
 	}
 	return repairWork{r.data(), lock}, nil
 }
@@ -107,6 +107,6 @@ type repairWork struct {
 	lock io.Closer
 }
 
-func (w repairWork) Close()                        { _ = w.lock.Close() }
-func (w repairWork) InPlace() operator.InPlaceWork { return w }
-func (repairWork) Beside() *rejoin.Rejoin          { panic("the simulated repair works in place") }
+func (w repairWork) Close()                      { _ = w.lock.Close() }
+func (w repairWork) InPlace() rejoin.InPlaceWork { return w }
+func (repairWork) Beside() *pgrejoin.Rejoin      { panic("the simulated repair works in place") }

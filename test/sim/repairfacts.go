@@ -6,10 +6,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/operator"
+	"pgsqlms/internal/operator/rejoin"
+	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/rejoin"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/test/sim/machine"
@@ -45,16 +46,16 @@ func (r *repairNode) Look(ctx context.Context, now time.Time) (s survey.Survey, 
 }
 
 // Survey adds what survey.ForRejoin finds. The programs are always in order.
-func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f survey.RejoinFacts, work operator.RejoinWork, err error) {
+func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f assess.Facts, work rejoin.Work, err error) {
 	const version, list = 15, "synchronous_standby_names"
-	f = survey.RejoinFacts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}
+	f = assess.Facts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}
 	if locked {
 		work, _ = r.Lock(f.Instance) // a later attempt reports why
 	}
 	if f.Survey, err = r.Look(ctx, now); err != nil {
 		return f, work, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, 4*survey.SourceWait)
+	ctx, cancel := context.WithTimeout(ctx, 4*assess.SourceWait)
 	defer cancel()
 	data := r.data()
 	if f.DataDirState, err = data.State(ctx); err != nil {
@@ -64,13 +65,13 @@ func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f 
 	if settings, err := r.db.Settings(ctx, list); r.plan.Setup.Sync != "" {
 		f.Alone = past.AloneBy(settings[list], err)
 	}
-	if f.Source = f.SourceNode(); f.Source != "" && f.Source != f.Node {
+	if f.Source = assess.SourceNode(&f.Survey); f.Source != "" && f.Source != f.Node {
 		r.askSource(ctx, &f)
 	}
 	return f, work, r.process.Sleep(r.process.Context(), 0)
 }
 
-func (r *repairNode) askSource(ctx context.Context, f *survey.RejoinFacts) {
+func (r *repairNode) askSource(ctx context.Context, f *assess.Facts) {
 	data := r.data()
 	held := f.ReadWAL(ctx, data)
 	conninfo, err := r.db.ConfiguredConninfo(ctx)
@@ -78,7 +79,7 @@ func (r *repairNode) askSource(ctx context.Context, f *survey.RejoinFacts) {
 		return
 	}
 	f.From = conninfo.At(f.Source)
-	f.Upstream, f.FromErr = survey.Bounded(ctx, survey.SourceWait, func(ctx context.Context) (pg.Source, error) {
+	f.Upstream, f.FromErr = survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (pg.Source, error) {
 		return held.CompareWith(ctx, data, f.From)
 	})
 	if f.FromErr == nil && f.Upstream.Standby {
@@ -88,16 +89,16 @@ func (r *repairNode) askSource(ctx context.Context, f *survey.RejoinFacts) {
 		f.UpstreamSQL, f.SQLErr = data.AskRewindSource(ctx, f.From)
 	}
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
-		f.Asked, f.AskedErr = survey.Bounded(ctx, survey.SourceWait, r.db.AskPrimary)
+		f.Asked, f.AskedErr = survey.Bounded(ctx, assess.SourceWait, r.db.AskPrimary)
 	}
 }
 
 // TrySource finds no obstacle.
-func (*repairNode) TrySource(context.Context, *survey.RejoinFacts) probe.Result[[]rejoin.Obstacle] {
-	return probe.Answered([]rejoin.Obstacle(nil))
+func (*repairNode) TrySource(context.Context, *assess.Facts) probe.Result[[]pgrejoin.Obstacle] {
+	return probe.Answered([]pgrejoin.Obstacle(nil))
 }
 
-func (r *repairNode) AskSourceReport(ctx context.Context, f survey.RejoinFacts) survey.Answer {
+func (r *repairNode) AskSourceReport(ctx context.Context, f assess.Facts) survey.Answer {
 	return r.ask(ctx, r.of(r.world.Node(f.Source)))
 }
 

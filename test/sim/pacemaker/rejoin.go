@@ -4,13 +4,13 @@ import (
 	"context"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/operator"
+	"pgsqlms/internal/operator/rejoin"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
 // ForRejoin returns the cluster as the process of a rejoin sees it.
-func (c *Cluster) ForRejoin(p *machine.Process) operator.RejoinCluster {
+func (c *Cluster) ForRejoin(p *machine.Process) rejoin.Cluster {
 	return tools{c.nodes[p.Node.Index], p}
 }
 

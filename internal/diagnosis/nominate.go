@@ -1,0 +1,50 @@
+package diagnosis
+
+import (
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/survey"
+)
+
+// Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
+// or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
+func Nominate(d *Diagnosis) election.Nomination {
+	ballots, err := d.Votes.Get()
+	if err != nil {
+		return election.Nomination{}
+	}
+	_, off := d.GuardOff()
+	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync), Nodes: d.CIB.DatabaseNodes(d.Resource.Name)}}
+	v.Setup.NeverPrimary, v.Setup.Priority = d.Topology.NeverPrimary(), d.Topology.Priorities()
+	v.Setup.Outsiders = d.Outsiders()
+	for _, node := range d.State.Nodes {
+		if node.Online && !node.Remote {
+			v.Members = append(v.Members, node.Name)
+		}
+		if vote, err := election.ParseBallot(node.Name, ballots[node.Name]); err == nil {
+			v.Votes = append(v.Votes, vote)
+		}
+	}
+	if r, err := election.ParseRecord(d.CIB.Record(d.Resource.Name)); err == nil {
+		v.Record = &r
+	}
+	if len(v.Votes) == 0 {
+		return election.Nomination{}
+	}
+	n := election.Nominate(v)
+	fetches := n.CatchUp.Node != "" && !n.CatchUp.Optional && len(d.State.Promoted(d.Resource.Name)) == 0
+	if !fetches && (d.Topology.AnyCandidate(promotionScores(d)) || n.Node != "") {
+		return election.Nomination{}
+	}
+	return n
+}
+
+// promotionScores returns the score of each node that has one.
+func promotionScores(d *Diagnosis) map[string]int {
+	scores := map[string]int{}
+	for _, node := range d.State.Nodes {
+		if score, found := d.CIB.Score(node.Name, d.Resource.Name); found {
+			scores[node.Name] = score
+		}
+	}
+	return scores
+}

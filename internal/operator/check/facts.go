@@ -1,0 +1,152 @@
+package check
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/restored"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+)
+
+// Facts are a survey plus what only `pgsqlms check` queries. Maps are by node.
+type Facts struct {
+	survey.Survey
+	Version     string                          // this program's version
+	Versions    probe.Result[map[string]string] // its version on the nodes that have published one
+	AppName     string                          // application_name in this node's primary_conninfo
+	Hosts       string                          // host in primary_conninfo, verbatim
+	Sessions    string                          // target_session_attrs in primary_conninfo
+	Database    string                          // dbname in primary_conninfo
+	ConninfoErr error
+	SelfTried   bool  // a replication connection from this node to itself was tried
+	SelfErr     error // the result of that
+	Checkups    map[string]survey.Checkup
+	Replication map[string]survey.ReplicationTest
+	Space       []pg.Space
+	SpaceErr    error
+	OldData     probe.Result[[]rejoin.Kept] // the old data directories that rejoins have kept
+	Files       probe.Result[rejoin.Files]  // of this node's instance
+	Repair      RepairNeeds
+	Units       probe.Result[map[string]string]   // what systemctl is-enabled says about PostgreSQL's own services
+	Quorum      probe.Result[crm.Quorum]          // queried only with two nodes
+	Fencers     map[string]probe.Result[[]string] // the devices with which this node could fence each other one
+	OwnCopy     probe.Result[string]              // the record in this node's own copy of the CIB; queried only with the parameter sync
+	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
+
+	OutsiderWAL map[string]probe.Result[restored.Segment] // by outsider: the segment that it has last confirmed
+
+	HealthSocket probe.Result[HealthSocket]
+	Host         Host
+	Watchdog     Watchdog
+}
+
+// gather concurrently queries what a check needs beyond the survey.
+func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version string) Facts {
+	f := Facts{Survey: s, Version: version}
+	longer, cancelLonger := command.WithTimeout(ctx, outsiderWait)
+	defer cancelLonger()
+	ctx, cancel := command.WithTimeout(ctx, survey.CheckWait)
+	defer cancel()
+	var asked sync.WaitGroup
+	if s.StateErr == nil {
+		asked.Go(func() { f.Versions = probe.Of(cluster.PrivateOfAllStrict(ctx, crm.VersionAttribute(s.Resource.Name))) })
+	}
+	asked.Go(func() { f.Detection = probe.Of(cluster.Detection(ctx)) })
+	asked.Go(func() {
+		f.Fencers = survey.OfEach(s.NodesToFence(), func(node string) probe.Result[[]string] { return probe.Of(cluster.Fencers(ctx, node)) })
+	})
+	if s.StateErr == nil && s.Node != "" && survey.Parameters(s.Resource).Sync != "" {
+		asked.Go(func() { f.OwnCopy = probe.Of(cluster.PropertyAt(ctx, s.Node, s.Resource.Name)) })
+	}
+	asked.Go(func() { f.Watchdog = askWatchdog(ctx, &s, cluster) })
+	asked.Go(func() { f.HealthSocket = askHealthSocket(ctx) })
+	if s.HasTwoNodes() {
+		asked.Go(func() { f.Quorum = probe.Of(cluster.Quorum(ctx)) })
+	}
+	if s.Instance.Instance == nil { // its parameters are wrong
+		f.ConninfoErr, f.SpaceErr = s.Local.Err, s.Local.Err
+		asked.Wait()
+		return f
+	}
+	asked.Go(func() { f.Space, f.SpaceErr = s.Instance.Space(ctx) })
+	asked.Go(func() { f.OldData = probe.Of(s.Instance.OldData(ctx)) })
+	asked.Go(func() { f.Files = probe.Of(s.Instance.Files(ctx)) })
+	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
+	asked.Go(func() { f.OutsiderWAL = tryOutsiders(longer, &s) })
+	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })
+	conninfo, err := s.PrimaryConninfo(ctx)
+	var there, here []string
+	if f.ConninfoErr = err; err == nil {
+		f.AppName, f.Hosts, f.Sessions, f.Database = conninfo.ApplicationName(), conninfo.Host(), conninfo.TargetSessionAttrs(), conninfo.Database()
+		there = s.QueryableNodes()
+		asked.Go(func() { f.Repair = askRepairNeeds(ctx, &s, conninfo) })
+	}
+	if s.Local.OK() {
+		here = []string{s.Node}
+	}
+	if f.SelfTried = err == nil && s.Local.OK() && s.Node != ""; f.SelfTried {
+		asked.Go(func() { _, f.SelfErr = s.Instance.TryReplication(ctx, conninfo.At(s.Node)) })
+	}
+	asked.Go(func() {
+		f.Checkups = survey.OfEach(append(here, there...), func(node string) survey.Checkup {
+			if node == s.Node {
+				c, err := s.Instance.Checkup(ctx)
+				return survey.Checkup{c, err}
+			}
+			c, err := s.Instance.CheckupAt(ctx, conninfo.At(node))
+			return survey.Checkup{c, err}
+		})
+	})
+	f.Replication = survey.OfEach(there, func(node string) survey.ReplicationTest {
+		system, err := s.Instance.TryReplication(ctx, conninfo.At(node))
+		return survey.ReplicationTest{system, err}
+	})
+	asked.Wait()
+	f.Resolve(context.WithoutCancel(ctx), survey.LookWait, strings.Split(f.Hosts, ",")...)
+	return f
+}
+
+// outsiderWait limits the test of restore_command, which may log in to another machine twice.
+const outsiderWait = 15 * time.Second
+
+// tryOutsiders has this node's restore_command fetch, for each outsider that streams, the segment that it has last confirmed.
+func tryOutsiders(ctx context.Context, s *survey.Survey) map[string]probe.Result[restored.Segment] {
+	confirming := slices.DeleteFunc(s.Outsiders(), func(name string) bool {
+		row, _, _ := s.OutsiderRow(name)
+		return row.Flush == nil || !s.Local.OK()
+	})
+	return survey.OfEach(confirming, func(name string) probe.Result[restored.Segment] {
+		row, timeline, _ := s.OutsiderRow(name)
+		return probe.Of(survey.Ask(ctx, s.Instance, func(i *pg.Instance) (restored.Segment, error) {
+			archive, err := restored.Open(ctx, i)
+			if err != nil {
+				return restored.Segment{}, err
+			}
+			segment, _, err := archive.Segment(ctx, wal.Position{Timeline: timeline, LSN: *row.Flush - 1})
+			return segment, err
+		}))
+	})
+}
+
+// Watchdog is what decides when this node's watchdog resets it.
+type Watchdog struct {
+	SBD         probe.Result[crm.SBD]
+	QdeviceSync probe.Result[time.Duration] // 0 without a qdevice
+}
+
+// askWatchdog queries nothing in a cluster without sbd, or on a node that is left out of the fencing by watchdog.
+func askWatchdog(ctx context.Context, s *survey.Survey, cluster *crm.Cluster) Watchdog {
+	if !s.CIB.HasWatchdog() || s.CIB.WatchdogFencing() && !s.CIB.WatchdogCovers(s.Node) {
+		return Watchdog{}
+	}
+	return Watchdog{SBD: probe.Of(crm.ReadSBD("")), QdeviceSync: probe.Of(cluster.QdeviceSync(ctx))}
+}

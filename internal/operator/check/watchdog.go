@@ -1,0 +1,70 @@
+package check
+
+import (
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+)
+
+const WatchdogCheck = "watchdog"
+
+// feedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io and
+// timeout_loop in sbd-inquisitor.c).
+const feedingMargin = 5 * time.Second
+
+// watchdogTimeouts compares the timeout of this node's watchdog with those of Corosync and Pacemaker.
+func (j *checker) watchdogTimeouts() {
+	sbd, err := j.Watchdog.SBD.Get()
+	sync, syncErr := j.Watchdog.QdeviceSync.Get()
+	j.unanswered("watchdog-unasked", WatchdogCheck, "the watchdog's timeout", err, "pcs stonith sbd config")
+	j.unanswered("qdevice-unasked", WatchdogCheck, "whether a qdevice suits the watchdog", syncErr, "corosync-cmapctl quorum.device.")
+	switch {
+	case err != nil:
+	case !sbd.HasDisk:
+		if sbd.Changed {
+			j.Warn("sbd-changed", WatchdogCheck, j.Node, sbd.File+" was changed after sbd had started", "an sbd that runs with the timeout in that file",
+				"pcs cluster stop; pcs cluster start, on "+j.Node)
+		}
+		j.watchdogAndCorosync(sbd, sync)
+		j.watchdogWait(sbd, sync)
+	case j.CIB.WatchdogCovers(j.Node):
+		j.notAsked("watchdog-on-disk", WatchdogCheck, j.Node, "the watchdog's timeout is on SBD's disk, which is not read", "sbd -d DEVICE dump")
+	}
+}
+
+// watchdogAndCorosync checks that the watchdog outlasts Corosync's waits. sync is a qdevice's sync_timeout, which sbd compares in
+// whole seconds (sbd_cpg_membership_health_update in sbd-cluster.c).
+func (j *checker) watchdogAndCorosync(sbd crm.SBD, sync time.Duration) {
+	if sync.Truncate(time.Second) > sbd.Timeout {
+		j.Fail("qdevice-outlasts-watchdog", WatchdogCheck, j.Node,
+			fmt.Sprintf("the qdevice's sync_timeout is %g s, and the watchdog's timeout %g s: sbd distrusts the quorum, so it resets the node, or keeps Pacemaker from starting", sync.Seconds(), sbd.Timeout.Seconds()),
+			"a watchdog's timeout of at least sync_timeout", diagnosis.FencingPage+", SBD with a qdevice")
+	}
+	if d, err := j.Detection.Get(); err == nil && d.Token >= sbd.Timeout {
+		j.Warn("token-outlasts-watchdog", WatchdogCheck, j.Node,
+			fmt.Sprintf("Corosync's token is %g s, and the watchdog's timeout %g s: a stall that Corosync tolerates resets the node", d.Token.Seconds(), sbd.Timeout.Seconds()),
+			"a watchdog's timeout above the token", "lower the token, or raise SBD_WATCHDOG_TIMEOUT: "+diagnosis.FencingPage+", Timeouts")
+	}
+}
+
+// watchdogWait checks that the other nodes wait until this one has reset itself. With a qdevice, a node that is cut off may learn
+// up to sync later that it has no quorum.
+func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
+	if !j.CIB.WatchdogCovers(j.Node) {
+		return
+	}
+	property, wait := j.CIB.WatchdogWait()
+	if wait < 0 { // pcmk__auto_fencing_watchdog_timeout
+		wait = 2 * sbd.Timeout
+	}
+	least, parts := sbd.Timeout+feedingMargin, "the watchdog's timeout"
+	if sync > 0 {
+		least, parts = least+sync.Round(time.Second), parts+" plus the qdevice's sync_timeout"
+	}
+	j.Add("watchdog-wait-short", WatchdogCheck, j.Node, wait >= least, diagnosis.LevelError,
+		fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(), sbd.Timeout.Seconds()),
+		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, feedingMargin.Seconds()),
+		diagnosis.SetProperty(property, fmt.Sprintf("%g", max(least, 2*sbd.Timeout).Seconds())))
+}

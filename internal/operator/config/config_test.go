@@ -1,0 +1,113 @@
+package config
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+func configurable(t *testing.T) configFacts {
+	f := configFacts{
+		Survey: operatortest.Situation(t, "healthy"), version: "v2", versions: probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v2"}),
+		validate: func(settings.List) (settings.List, error) { return nil, nil },
+	}
+	usual := settings.Setting{Value: "4MB"}
+	operatortest.WithSetting(&f.Survey, "work_mem", usual, usual, usual)
+	return f
+}
+
+func TestConfigPlan(t *testing.T) {
+	for name, c := range map[string]struct {
+		change  func(*configFacts, *configOptions)
+		refused bool
+		says    string
+	}{
+		"well":        {func(*configFacts, *configOptions) {}, false, "work_mem 8MB n1, n2, n3 4MB"},
+		"no quorum":   {func(f *configFacts, _ *configOptions) { f.State.Quorum = false }, true, "quorum"},
+		"maintenance": {func(f *configFacts, _ *configOptions) { f.State.Maintenance = true }, true, "maintenance mode is on"},
+		"no live CIB": {func(f *configFacts, _ *configOptions) { f.LiveCIBErr = operatortest.ErrProbe }, true, "cannot be told"},
+		"unreadable":  {func(f *configFacts, _ *configOptions) { f.Resource.Params[metadata.Settings] = "'" }, true, "no node applies"},
+		"the agent's": {func(_ *configFacts, o *configOptions) { o.set["synchronous_standby_names"] = "" }, true, "the agent manages"},
+		"a secret":    {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "PGPASSWORD=hunter2 put" }, true, "a secret"},
+		"risky":       {func(_ *configFacts, o *configOptions) { o.set["synchronous_commit"] = "local" }, false, "can lose acknowledged commits"},
+		"in quotes":   {func(_ *configFacts, o *configOptions) { o.set["archive_command"] = "'cp %p /x'" }, false, "become part of it"},
+		"few senders": {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "0x2" }, true, "3 or more"},
+		"3 senders":   {func(_ *configFacts, o *configOptions) { o.set["max_wal_senders"] = "3" }, false, "max_wal_senders"},
+		"rejected": {func(f *configFacts, _ *configOptions) {
+			f.validate = func(settings.List) (settings.List, error) { return settings.List{"work_mem": "too much"}, nil }
+		}, true, "too much"},
+		"not validated": {func(f *configFacts, _ *configOptions) {
+			f.validate = func(settings.List) (settings.List, error) { return nil, operatortest.ErrProbe }
+		}, true, "cannot be validated"},
+		"in start_opts": {func(f *configFacts, _ *configOptions) {
+			operatortest.WithSetting(&f.Survey, "work_mem", settings.Setting{OnCommandLine: true})
+		}, true, "command line"},
+		"an older agent": {func(f *configFacts, _ *configOptions) {
+			f.versions = probe.Answered(map[string]string{"n1": "v2", "n2": "v2", "n3": "v1"})
+		}, false, "n3: the agent there is of version v1"},
+		"needs a restart": {func(f *configFacts, _ *configOptions) {
+			operatortest.WithSetting(&f.Survey, "work_mem", settings.Setting{NeedsRestart: true})
+		}, false, "pgsqlms restart --pending"},
+	} {
+		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
+		c.change(&f, &o)
+		v := View{configPlan: planConfig(f, o)}
+		text := v.planText(console.Style{Columns: 200}, o)
+		assert.Equal(t, c.refused, v.Refused, "%s: %s", name, text)
+		assert.Contains(t, strings.Join(strings.Fields(text), " "), c.says, name)
+		document, err := json.Marshal(v)
+		require.NoError(t, err)
+		assert.NotContains(t, text+string(document), "hunter2", name)
+	}
+}
+
+func TestConfigKeepsTheOtherSettings(t *testing.T) {
+	f := configurable(t)
+	f.Resource.Params[metadata.Settings] = "jit=off work_mem=8MB"
+	assert.Equal(t, "jit=off", planConfig(f, configOptions{unset: []string{"work_mem"}}).wanted.String())
+	assert.Equal(t, "jit=off work_mem=9MB", planConfig(f, configOptions{set: settings.List{"work_mem": "9MB"}}).wanted.String())
+}
+
+func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
+	const wanted = "work_mem=8MB"
+	for want, change := range map[procedure.Outcome]func(*survey.Survey){
+		procedure.OutcomeDone: func(*survey.Survey) {},
+		procedure.OutcomeIncomplete: func(f *survey.Survey) {
+			operatortest.ChangeReport(f, "n3", func(r *pg.Report) { r.SettingsApplied = "" })
+		},
+		procedure.OutcomeTimeout: func(f *survey.Survey) { f.Others["n3"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
+	} {
+		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
+		f.Resource.Params[metadata.Settings], f.Local.Report.SettingsApplied = wanted, wanted
+		for _, node := range []string{"n1", "n3"} {
+			operatortest.ChangeReport(&f.Survey, node, func(r *pg.Report) { r.SettingsApplied = wanted })
+		}
+		change(&f.Survey)
+		v := View{Nodes: configProgressOf(&f.Survey, procedure.RunningNodes(&f.Survey), o.set, o.names())}
+		assert.Equal(t, want, v.conclude())
+		assert.Equal(t, want == procedure.OutcomeDone, planConfig(f, o).Done, want)
+	}
+}
+
+func TestConfigShowHidesSecrets(t *testing.T) {
+	f := configurable(t).Survey
+	operatortest.WithSetting(&f, "restore_command", settings.Setting{Value: "get hunter2"}, settings.Setting{Value: "get hunter3", Pending: true, Running: "hunter4"})
+	f.Resource.Params[metadata.Settings] = "archive_command='PGPASSWORD=hunter5 put'"
+	v := viewConfig(f, nil)
+	require.Len(t, v.Settings, 2)
+	document, err := json.Marshal(v)
+	require.NoError(t, err)
+	assert.NotContains(t, v.text(console.Style{})+string(document), "hunter")
+}

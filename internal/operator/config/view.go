@@ -1,0 +1,122 @@
+package config
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/survey"
+)
+
+// View is the result of `pgsqlms config set` and `pgsqlms config unset`, and its JSON.
+type View struct {
+	Taken    time.Time `json:"time"`
+	Resource string    `json:"resource"`
+	configPlan
+	DryRun  bool              `json:"dry_run"`
+	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `timeout`, `interrupted`, `failed`
+	Reason  string            `json:"reason,omitempty"`
+	Nodes   []configProgress  `json:"nodes"`           // afterwards
+	Pending []string          `json:"pending_restart"` // the settings that wait for a restart on any node
+	Seconds float64           `json:"seconds,omitempty"`
+	ToDo    string            `json:"to_do,omitempty"`
+}
+
+// configState is what a node has made of a change.
+type configState string
+
+const (
+	configApplied configState = "applied"
+	configRefused configState = "refused"
+	configWaiting configState = "not applied"
+	configUnknown configState = "unknown"
+	configDown    configState = "down"
+)
+
+// configProgress is one node's state after a change.
+type configProgress struct {
+	Node   string      `json:"node"`
+	State  configState `json:"state"` // a node that is `down` applies it before its next start
+	Reason string      `json:"reason,omitempty"`
+	ToDo   string      `json:"to_do,omitempty"`
+}
+
+// notePending notes the settings that wait for a restart.
+func (v *View) notePending(f *survey.Survey) {
+	v.Pending = []string{}
+	for _, node := range f.NodeNames() {
+		if report := f.ReportOf(node); report != nil {
+			v.Pending = append(v.Pending, report.PendingRestart...)
+		}
+	}
+	slices.Sort(v.Pending)
+	v.Pending = slices.Compact(v.Pending)
+}
+
+// conclude returns the outcome by the nodes' states.
+func (v *View) conclude() procedure.Outcome {
+	switch {
+	case len(v.nodesIn(configRefused, configWaiting)) > 0:
+		return procedure.OutcomeIncomplete
+	case len(v.nodesIn(configUnknown)) > 0:
+		return procedure.OutcomeTimeout
+	}
+	return procedure.OutcomeDone
+}
+
+func (v *View) nodesIn(states ...configState) (names []string) {
+	for _, n := range v.Nodes {
+		if slices.Contains(states, n.State) {
+			names = append(names, n.Node)
+		}
+	}
+	return names
+}
+
+// planText returns the plan as it is shown before the confirmation prompt.
+func (v *View) planText(s console.Style, o configOptions) string {
+	var b strings.Builder
+	cli.WritePlanHead(s, &b, v.Resource, "change of "+strings.Join(o.names(), ", ")+" on all nodes", v.Checks)
+	if !v.Refused {
+		b.WriteString("\n")
+		writeSettings(s, &b, v.Settings, "New value", "by postgresql.conf")
+	}
+	if len(v.Steps) > 0 {
+		s.Steps(&b, v.Steps)
+	}
+	return b.String()
+}
+
+func (v *View) EndText(s console.Style) string {
+	e := s.Ending()
+	switch {
+	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
+		e.Line("refused, nothing was done: %s", v.Reason)
+	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case v.Outcome == procedure.OutcomeNothing:
+		e.Line("nothing to change")
+	case v.Reason != "":
+		e.Line("%s", v.Reason)
+	default:
+		e.Line("applied on: %s, after %.1f s", console.OrNone(v.nodesIn(configApplied)), v.Seconds)
+		for _, n := range v.Nodes {
+			if n.State == configDown {
+				e.Line("%s is down, and applies it before PostgreSQL starts there", n.Node)
+			} else if n.State != configApplied {
+				e.Line("%s: %s: %s", n.Node, n.State, n.Reason)
+				e.ToDo(n.ToDo)
+			}
+		}
+	}
+	e.ToDo(v.ToDo)
+	if len(v.Pending) > 0 {
+		e.Line("waiting for a restart: %s", strings.Join(v.Pending, ", "))
+		if allApplied(v.Nodes) {
+			e.ToDo("pgsqlms restart --pending")
+		}
+	}
+	return e.String()
+}

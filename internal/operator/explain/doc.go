@@ -1,0 +1,2 @@
+// Package explain implements pgsqlms explain and pgsqlms history.
+package explain

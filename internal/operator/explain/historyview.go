@@ -1,0 +1,136 @@
+package explain
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/wal"
+)
+
+// HistoryView is the result of `pgsqlms history`, and its JSON.
+type HistoryView struct {
+	AskedOn    string          `json:"asked_on"`
+	Resource   string          `json:"resource"`
+	Promotions []promotionView `json:"promotions"` // the oldest first
+	Repairs    []RepairView    `json:"repairs"`    // automatic repairs: all of this node and the last five of each other one, the oldest first
+	Crashes    []crashView     `json:"crashes"`    // recovered in place: all of this node and the last ten of the cluster, the oldest first
+	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
+	Notes      []string        `json:"notes"`      // what could not be read, and why
+
+	verbose bool
+}
+
+// logSpan says how far back the journal goes.
+type logSpan struct {
+	Source string     `json:"source"`
+	Since  *time.Time `json:"since"`
+}
+
+// promotionView is a promotion, that is, the start of a timeline.
+type promotionView struct {
+	At        *time.Time   `json:"time"`
+	AtMost    bool         `json:"time_is_a_bound"` // it was at that time or before, when this node heard of it
+	From      string       `json:"from,omitempty"`  // the primary before, empty if not known
+	To        string       `json:"to,omitempty"`    // the promoted node, empty if not known
+	Timeline  wal.Timeline `json:"timeline"`
+	Parent    wal.Timeline `json:"parent,omitempty"` // the timeline before it
+	LSN       string       `json:"lsn,omitempty"`    // where it left the timeline before it
+	Reason    string       `json:"reason,omitempty"`
+	Command   string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
+	LostBytes *uint64      `json:"wal_lost_bytes"`    // of the old primary's log that the new one did not have; null if not known
+	LostOn    string       `json:"wal_lost_on,omitempty"`
+	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not known here
+	Risk      past.Risk    `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
+	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
+	Lineage   *bool        `json:"in_the_clusters_history"`      // null: not known here
+	Skipped   bool         `json:"skipped,omitempty"`            // never begun here: the number was left out, as another node may have begun it
+
+	reason string // Reason for people
+}
+
+// HistoryOf makes the view. It does no I/O.
+func HistoryOf(f Facts) HistoryView {
+	v := HistoryView{AskedOn: f.Node, Resource: f.Resource.Name, Promotions: []promotionView{}, Notes: []string{}}
+	v.Repairs = RepairsOf(past.KnownRepairs(f.CIB, f.Resource.Name, f.Journal))
+	v.Crashes = crashesOf(past.KnownCrashes(f.Crashes, f.Journal))
+	for _, p := range f.Sources().Promotions() {
+		v.Promotions = append(v.Promotions, promotionViewOf(p))
+	}
+	v.Notes = append(v.Notes, v.risks()...)
+	v.addNotes(f)
+	return v
+}
+
+func promotionViewOf(p past.Promotion) promotionView {
+	v := promotionView{
+		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
+		LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
+	}
+	if belongs := p.Belongs == past.InHistory; p.Belongs != past.BelongingUnknown {
+		v.Lineage = &belongs
+	}
+	if p.Skipped {
+		v.Reason = "number left out: another node may have it"
+		return v
+	}
+	v.LSN = p.Parent.End.String()
+	v.Reason, v.reason = past.CauseText(p.Cause, p.Subject, p.From), p.Reason()
+	if p.Lost.Known {
+		v.LostBytes = &p.Lost.Bytes
+	}
+	return v
+}
+
+// risks returns a note for each promotion that a diverged node contradicts. explain shows these notes, too.
+func (v *HistoryView) risks() (notes []string) {
+	for _, p := range v.Promotions {
+		if p.Risk != "" {
+			notes = append(notes, fmt.Sprintf("timeline %d may lack acknowledged commits that %s had when it came back diverged: %s", p.Timeline, p.RiskOn, p.Risk))
+		}
+	}
+	return notes
+}
+
+func (v *HistoryView) addNotes(f Facts) {
+	add := func(format string, args ...any) { v.Notes = append(v.Notes, fmt.Sprintf(format, args...)) }
+	if f.FilesErr != nil {
+		add("the timelines' history files on this node cannot be read: %v", f.FilesErr)
+	}
+	for _, one := range f.Files {
+		if one.Err != nil {
+			add("%s cannot be read: %v", one.History.Timeline.HistoryFile(), one.Err)
+		}
+	}
+	if text := f.CIB.Record(f.Resource.Name); text != "" {
+		if _, err := election.ParseRecord(text); err != nil {
+			add("%v", err)
+		}
+	}
+	if f.FromDisk {
+		add("Pacemaker does not answer on this node: the promotion record is from this node's copy of the CIB in %s, which may be old", crm.CIBFile)
+	}
+	if f.DivergedErr != nil {
+		add("it is not known whether a diverged node contradicts what is shown as lost: %v", f.DivergedErr)
+	}
+	if f.CrashesErr != nil {
+		add("it is not known whether a crash was recovered in place on another node: %v", f.CrashesErr)
+	}
+	if f.JournalErr != nil {
+		add("the agent's journal on this node cannot be read: %v", f.JournalErr)
+	}
+	if len(f.Journal) == 0 {
+		if f.JournalErr == nil {
+			add("the agent has no journal on this node yet (%s): it begins with the first action of this version; what was before is in Pacemaker's log", f.JournalPath)
+		}
+		return
+	}
+	since := f.Journal[0].Time
+	v.Log = &logSpan{f.JournalPath, &since}
+	add("the agent's journal on this node, %s, begins at %s", f.JournalPath, console.Time(since))
+}

@@ -1,0 +1,58 @@
+package explain
+
+import (
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/past"
+)
+
+// RepairView is an automatic repair, or an attempt at one.
+type RepairView struct {
+	At        time.Time `json:"time"`
+	Node      string    `json:"node"`                    // whose data was repaired
+	Way       string    `json:"way"`                     // as in rewind
+	Streams   bool      `json:"streams"`                 // the standby streamed again
+	Reason    string    `json:"reason,omitempty"`        // why it did not
+	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's
+	LostBytes *uint64   `json:"wal_lost_bytes"`          // that only that node had; null if it had not diverged
+	Kept      string    `json:"old_data_kept,omitempty"` // where the old data was put on that node
+	OnlyWAL   bool      `json:"only_wal_kept,omitempty"` // that directory has only the diverged WAL, after a repair in place
+}
+
+func RepairsOf(repairs []past.Entry) []RepairView {
+	all := []RepairView{}
+	for _, e := range repairs {
+		v := RepairView{At: e.Time, Node: e.Node, Way: e.Repair.Way, Streams: e.Repair.Streams, Reason: e.Text, Kept: e.Repair.Kept, OnlyWAL: e.Repair.OnlyWAL}
+		if e.Diverged != nil {
+			v.Left, v.LostBytes = e.Diverged.Left.LSN.String(), &e.Diverged.Bytes
+		}
+		if !e.Repair.Ended {
+			v.Reason = "it was interrupted, or is under way"
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+func (v HistoryView) RepairRemarks() (all []cli.Remark) {
+	for _, one := range v.Repairs {
+		text := console.Time(one.At) + ", " + one.Way + ": "
+		switch {
+		case !one.Streams:
+			text += "failed: " + one.Reason
+		case one.LostBytes != nil:
+			text += console.Bytes(*one.LostBytes) + " of WAL from " + one.Left + " on were not the primary's"
+		default:
+			text += "nothing was lost"
+		}
+		if one.OnlyWAL {
+			text += "; that WAL: " + one.Kept
+		} else if one.Kept != "" {
+			text += "; old data: " + one.Kept
+		}
+		all = append(all, cli.Remark{Node: one.Node, Text: text})
+	}
+	return all
+}

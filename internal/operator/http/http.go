@@ -1,0 +1,119 @@
+package http
+
+import (
+	"context"
+	"net"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/health"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/past"
+	"pgsqlms/internal/survey"
+)
+
+func Command() cli.Command {
+	return cli.Command{
+		Name:    "http",
+		Purpose: "answers load balancers and Prometheus about this node, with Patroni's paths and codes",
+		Example: "pgsqlms http --listen 10.0.0.1:8008          # until Ctrl-C\n" +
+			"systemctl enable --now pgsqlms-http.socket   # instead: systemd runs it on demand\n" +
+			"curl -i http://n1:8008/primary               # 200 on the primary, 503 elsewhere\n",
+		Formats: []cli.Output{},
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			address := f.String("listen", "", "serve at this `address` and port, not at the socket of systemd or standard input")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return serveHTTP(ctx, c, *address) }
+		},
+	}
+}
+
+const (
+	// snapshotMaxAge is the age up to which a cached answer is reused for the next request.
+	snapshotMaxAge = 500 * time.Millisecond
+
+	// metricsMaxAge is the same for the metrics, which query all nodes. Prometheus scrapes every 15 s.
+	metricsMaxAge = 5 * time.Second
+
+	// probeWait is how long a request waits for each of its two probes: a load balancer that checks every second gives up
+	// after one. firstProbeWait applies to the first request after a pause.
+	probeWait      = 400 * time.Millisecond
+	firstProbeWait = 3 * time.Second
+
+	// metricsWait exceeds the time that a survey takes.
+	metricsWait = 8 * time.Second
+)
+
+func serveHTTP(ctx context.Context, c *cli.Call, address string) (cli.ExitCode, error) {
+	if _, _, err := net.SplitHostPort(address); address != "" && err != nil {
+		return cli.ExitUsage, cli.Usagef("--listen %q: expected an address and a port, such as 10.0.0.1:8008 or :8008", address)
+	}
+	h := &health.Handler{Version: c.Version, Now: c.Now}
+	local := localSource(c, c.Resource)
+	h.Source = local
+	if socket := command.Variable(c.Environ, sourceVariable); socket != "" {
+		h.Source = health.Remote{Socket: socket, Resource: c.Resource}
+	}
+	if address != "" {
+		return exitOf(health.Listen(ctx, address, h))
+	}
+	if passed, err := health.ListenForSystemd(ctx, c.Environ, h); passed {
+		return exitOf(err)
+	}
+	if c.Asks {
+		return cli.ExitUsage, cli.Usagef("standard input is a terminal, expected a request, or --listen ADDRESS")
+	}
+	defer local.Finish()
+	return exitOf(health.Once(ctx, c.Stdin, c.Stdout, h))
+}
+
+func exitOf(err error) (cli.ExitCode, error) {
+	if err != nil {
+		return cli.ExitUnknown, err
+	}
+	return cli.ExitWell, nil
+}
+
+// localSource returns the source for a resource on this node. An empty name means the only resource.
+func localSource(c *cli.Call, resource string) *health.Local {
+	s := survey.NewSurveyor(c.Environ, resource)
+	name := "pgsqlms-http"
+	if resource != "" {
+		name += "-" + past.FileName(resource)
+	}
+	shelf := func(of string, fresh, wait time.Duration) *health.Cache {
+		return &health.Cache{Dir: runtimeDir(c), Name: name + "." + of, Fresh: fresh, Wait: wait, First: firstProbeWait}
+	}
+	return &health.Local{
+		Prober:       health.Prober{Surveyor: s, Now: c.Now, Environ: c.Environ},
+		Clusters:     shelf("cluster", snapshotMaxAge, probeWait),
+		Databases:    shelf("database", snapshotMaxAge, probeWait),
+		Measure:      func(ctx context.Context) []byte { return metrics(ctx, c, s) },
+		MetricsCache: shelf("metrics", metricsMaxAge, metricsWait),
+	}
+}
+
+// runtimeDir returns a directory in memory that only this user and root can write to: the service's from systemd, or root's.
+// If there is none, processes do not share their answers.
+func runtimeDir(c *cli.Call) string {
+	dir, _, _ := strings.Cut(command.Variable(c.Environ, "RUNTIME_DIRECTORY"), ":")
+	if dir == "" && c.UID() == 0 {
+		dir = past.DefaultRecentDir
+	}
+	return dir
+}
+
+// metrics returns the output of status for Prometheus; empty without a cluster.
+func metrics(ctx context.Context, c *cli.Call, s survey.Surveyor) []byte {
+	found, err := s.Look(ctx, c.Now())
+	if err != nil {
+		return nil
+	}
+	status.AskForMetrics(ctx, c, s, &found)
+	d := diagnosis.Of(found)
+	return []byte(status.PrometheusText(d, status.ViewOf(d), c.Version))
+}

@@ -1,0 +1,81 @@
+package http
+
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/health"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/survey"
+)
+
+// sourceVariable names the Unix socket from which `pgsqlms http` gets its answers. Without it, the process probes by itself.
+// It is not a flag, so that it survives an administrator's own ExecStart.
+const sourceVariable = "PGSQLMS_HTTP_SOURCE"
+
+// SourceCommand returns the internal command that serves that socket.
+func SourceCommand() cli.Command {
+	return cli.Command{
+		Name:    "http-source",
+		Purpose: "checks this node for pgsqlms http, which lacks the rights",
+		Formats: []cli.Output{},
+		Setup:   func(*pflag.FlagSet) cli.Action { return serveHTTPSource },
+	}
+}
+
+func serveHTTPSource(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+	all := sources{c: c, known: map[string]*health.Local{}}
+	passed, err := health.SupplyForSystemd(ctx, c.Environ, all.find)
+	if !passed {
+		return cli.ExitUsage, cli.Usagef("it is run by pgsqlms-http-source.socket")
+	}
+	return exitOf(err)
+}
+
+// sources holds one source for each resource that was requested.
+type sources struct {
+	c      *cli.Call
+	mu     sync.Mutex
+	known  map[string]*health.Local
+	asking sync.Mutex // held while Pacemaker is asked for a name
+}
+
+// find returns the source of a resource. It accepts only names that the cluster has, because each gets files in /run, and
+// every user can ask.
+func (s *sources) find(ctx context.Context, resource string) (health.Source, error) {
+	s.mu.Lock()
+	known := s.known[resource] != nil
+	s.mu.Unlock()
+	if !known && resource != "" && !s.exists(ctx, resource) {
+		return nil, fmt.Errorf("--resource: no resource %q of ocf:heartbeat:%s is known on this node", resource, crm.AgentType)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.known[resource] == nil {
+		s.known[resource] = localSource(s.c, resource)
+	}
+	return s.known[resource], nil
+}
+
+// exists reports whether the cluster has the resource. It reads the CIB's file first, which is there even if Pacemaker is
+// slow, or stopped in maintenance mode.
+func (s *sources) exists(ctx context.Context, resource string) bool {
+	surveyor := survey.NewSurveyor(s.c.Environ, resource)
+	if cib, err := crm.CIBOnDisk(surveyor.CIBFile); err == nil {
+		if _, found := cib.Resource(resource); found {
+			return true
+		}
+	}
+	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
+	defer cancel()
+	s.asking.Lock()
+	defer s.asking.Unlock()
+	cib, err := surveyor.Cluster.CIB(ctx)
+	_, found := cib.Resource(resource)
+	return err == nil && found
+}

@@ -1,0 +1,2 @@
+// Package operatortest has what the tests of the commands share: surveys of typical situations, fake tools, and golden files.
+package operatortest

@@ -1,0 +1,70 @@
+package operatortest
+
+import (
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+)
+
+// hangingStorage simulates storage that hangs once still is set, until it is released or the test ends.
+type hangingStorage struct {
+	survey.Hanging
+	Still atomic.Bool
+	Stood chan struct{} // receives a value when a call blocks
+	goes  chan struct{}
+}
+
+func NewHangingStorage(t *testing.T) *hangingStorage {
+	h := &hangingStorage{Stood: make(chan struct{}, 1), goes: make(chan struct{})}
+	t.Cleanup(h.GoOn)
+	h.BeforeQuestion = func() {
+		if !h.Still.Load() {
+			return
+		}
+		select {
+		case h.Stood <- struct{}{}:
+		default:
+		}
+		<-h.goes
+	}
+	return h
+}
+
+func (h *hangingStorage) GoOn() {
+	if h.Still.Swap(false) {
+		close(h.goes)
+	}
+}
+
+// InstanceOn returns an instance without a server on that storage.
+func (h *hangingStorage) InstanceOn(t *testing.T, dir string) survey.Instance {
+	t.Helper()
+	me := command.User{Name: "nobody", UID: uint32(os.Geteuid()), Home: dir}
+	return survey.Instance{
+		Instance: pg.New(pg.Config{BinDir: dir, PGData: dir, Host: dir, Port: 5432, User: me}),
+		User:     me, DataDir: dir, BinDir: dir, Hanging: &h.Hanging,
+	}
+}
+
+// NewHangingNode returns node n2 of a healthy cluster, with storage that hangs.
+func NewHangingNode(t *testing.T) (FakeTools, *hangingStorage) {
+	w := FakeTools{T: t, Dir: t.TempDir()}
+	for _, kind := range []string{"mon", "cib"} {
+		text, err := os.ReadFile(CapturePath("healthy." + kind + ".xml"))
+		require.NoError(t, err)
+		w.Write(kind, strings.Replace(string(text), `<nvpair id="pgsqld-params-bindir"`, `<nvpair id="u" name="system_user" value="nobody"/><nvpair id="pgsqld-params-bindir"`, 1))
+	}
+	w.Tool("crm_mon", `cat "$d/mon"`)
+	w.Tool("cibadmin", `cat "$d/cib"`)
+	w.Tool("crm_node", "echo n2")
+	h := NewHangingStorage(t)
+	h.Still.Store(true)
+	return w, h
+}

@@ -1,0 +1,245 @@
+package pause
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/background"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pool"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/systemd"
+)
+
+// checkpointBefore bounds the checkpoint that precedes the pause. Clients can still write during it.
+const checkpointBefore = 5 * time.Minute
+
+const (
+	// keeperWait bounds the start of the process that pauses the pools. No client waits yet.
+	keeperWait = 10 * time.Second
+
+	// keeperWork exceeds the time that the process can take for any of its steps.
+	keeperWork = TransactionWait + Limit + 2*resumeWait
+)
+
+// Flag declares --pool. Its values are parsed later, because package flag would quote a wrong one, password included.
+func Flag(f *pflag.FlagSet, conninfos *[]string, when string) {
+	f.Func("pool", "have the clients of the PgBouncer at `conninfo` wait "+when+"; may be repeated", func(s string) error {
+		*conninfos = append(*conninfos, s)
+		return nil
+	})
+}
+
+// OpenPools parses the connection strings of --pool.
+func OpenPools(conninfos, environ []string) (pools []*pool.Pool, err error) {
+	for _, one := range conninfos {
+		p, err := pool.New(one, environ)
+		if err != nil {
+			return nil, cli.Usagef("--pool: %w", err)
+		}
+		pools = append(pools, p)
+	}
+	return pools, nil
+}
+
+// CheckPools adds a finding for each pool, and returns their names. It refuses a pool at an address that moves with the
+// primary: RESUME would reach another PgBouncer, and this one would stay paused until somebody notices.
+func CheckPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.Pool, moving []string) string {
+	troubles := withEach(pools, func(p *pool.Pool) error {
+		if p.IsAt(ctx, moving) {
+			return errMoves
+		}
+		return p.Check(ctx)
+	})
+	var names []string
+	for n, one := range pools {
+		names = append(names, one.String())
+		found, expected, todo := one.String()+" answers", "", ""
+		if troubles[n] != nil {
+			found, expected, todo = poolTrouble(one, troubles[n])
+		}
+		checks.Add("pool", "", troubles[n] == nil, diagnosis.LevelError, found, expected, todo)
+	}
+	if len(pools) == 1 && troubles[0] == nil && pools[0].SharesPort() {
+		checks.Add("pool", "", false, diagnosis.LevelWarning, names[0]+" has so_reuseport on, and the clients of other processes at its port do not wait",
+			"all processes", eachSocket)
+	}
+	return strings.Join(names, ", ")
+}
+
+var errMoves = errors.New("its address moves with the primary")
+
+// Process is the command's handle on the process that has paused the pools.
+type Process struct {
+	input   *os.File // closing it tells the process that the switchover is over
+	output  *os.File
+	reports *json.Decoder
+	over    context.Context // ends when that pipe is closed
+	end     func()
+	Resumed chan []Pool
+}
+
+// Start has all pools paused before a switchover, or a restart of the primary in place. Without pools there is no
+// process. If they are not all paused, it returns an error, and those that it has resumed again.
+func Start(ctx context.Context, run *procedure.Runner, found survey.Survey, pools []*pool.Pool, task Task) (*Process, []Pool, error) {
+	if len(pools) == 0 {
+		return nil, nil, nil
+	}
+	checkpointBeforePause(ctx, run, found.Instance, task.From)
+	task.Resource, task.InPlace = found.Resource.Name, task.From == task.Target
+	for _, p := range pools {
+		task.Pools = append(task.Pools, p.Conninfo)
+	}
+	// Log in now: if the process is killed, the command resumes the pools, and may be unable to log in then. The process
+	// reports a failed login.
+	withEach(pools, func(p *pool.Pool) error { return p.Open(ctx) })
+	h, err := startKeeper(ctx, run.Call, task)
+	if err != nil {
+		closePools(pools)
+		return nil, nil, err
+	}
+	stop := context.AfterFunc(ctx, h.Release)
+	defer stop()
+	k := newPoolKeeper(run.Call, task, pools)
+	r, err := h.report(keeperWork)
+	if err != nil {
+		r = poolReport{WhyNot: "the process that pauses the pools has ended: " + console.FirstLine(err), Pools: k.resume()}
+	}
+	if ctx.Err() != nil {
+		if r.WhyNot == "" {
+			r.Pools = h.awaitResumed(k)
+		}
+		r.WhyNot = "interrupted"
+	}
+	if r.WhyNot != "" {
+		h.close()
+		closePools(pools)
+		return nil, r.Pools, errors.New(r.WhyNot)
+	}
+	run.Say("the clients of the pools wait")
+	go func() {
+		defer func() { run.Call.CleanUpAfterPanic(run.Call.Name, recover()) }()
+		resumed := h.awaitResumed(k)
+		closePools(k.pools)
+		h.Resumed <- resumed
+	}()
+	return h, nil, nil
+}
+
+func closePools(pools []*pool.Pool) {
+	for _, p := range pools {
+		p.Close()
+	}
+}
+
+// awaitResumed waits until the pools are resumed. If the process was killed, it resumes them itself.
+func (h *Process) awaitResumed(k *poolKeeper) []Pool {
+	r, err := h.report(keeperWork)
+	if err == nil {
+		return r.Pools
+	}
+	k.awaitPrimary(h.over)
+	return k.resume()
+}
+
+// checkpointBeforePause requests a checkpoint, so that the one during the pause has little to write.
+func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.Instance, primary string) {
+	if i.Instance == nil {
+		return
+	}
+	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (struct{}, error) {
+		conninfo, err := i.Conninfo(ctx)
+		if err == nil {
+			err = i.CheckpointAt(ctx, conninfo.At(primary))
+		}
+		return struct{}{}, err
+	})
+	if err != nil {
+		run.Say("no checkpoint before the pause, which may take longer for that: %s", console.FirstLine(err))
+	}
+}
+
+// startKeeper starts the process, which pauses the pools at once. With systemd it gets a unit of its own, so that it resumes the
+// pools even if this service or session is ended.
+func startKeeper(ctx context.Context, c *cli.Call, task Task) (h *Process, err error) {
+	program, err := background.Self()
+	if err != nil {
+		return nil, fmt.Errorf("the pools are not paused: %w", err)
+	}
+	if systemd.Booted() {
+		if h, err = openKeeper(ctx, c, program.InOwnUnit()); err != nil {
+			c.Warn(c.Name, "systemd gives the process that resumes the pools no unit of its own (%s): if it ends this session or service meanwhile, the pools stay paused",
+				console.FirstLine(err))
+		}
+	}
+	if h == nil {
+		h, err = openKeeper(ctx, c, program)
+	}
+	if err == nil {
+		if err = json.NewEncoder(h.input).Encode(task); err != nil {
+			h.close()
+		}
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the pools are not paused: %w", err)
+	}
+	return h, nil
+}
+
+// openKeeper starts the process, and returns when it waits for its task. One that starts too late finds its pipes closed,
+// and does nothing.
+func openKeeper(ctx context.Context, c *cli.Call, program background.Program) (*Process, error) {
+	stdin, input, inErr := os.Pipe()
+	output, stdout, outErr := os.Pipe()
+	defer func() { _, _ = stdin.Close(), stdout.Close() }()
+	h := &Process{input: input, output: output, reports: json.NewDecoder(output), Resumed: make(chan []Pool, 1)}
+	h.over, h.end = context.WithCancel(context.WithoutCancel(ctx))
+	err := errors.Join(inErr, outErr)
+	if err == nil {
+		terminal, _ := c.Stderr.(*os.File)
+		dir, _ := os.Getwd() // relative paths in --pool begin there
+		err = program.Start(ctx, background.KeepPools, command.Cmd{
+			Inherited: c.Environ, Env: []string{"HOME=" + command.Variable(c.Environ, "HOME")},
+			Dir: dir, Stdin: stdin, Stdout: stdout, Stderr: terminal,
+		})
+		_ = stdout.Close() // so that its exit is seen as end of file
+	}
+	if err == nil {
+		_, err = h.report(keeperWait)
+	}
+	if err != nil {
+		h.close()
+		return nil, fmt.Errorf("%s: %w", program, err)
+	}
+	return h, nil
+}
+
+// report waits for the next report of the process.
+func (h *Process) report(bound time.Duration) (r poolReport, err error) {
+	if err = h.output.SetReadDeadline(time.Now().Add(bound)); err == nil {
+		err = h.reports.Decode(&r)
+	}
+	return r, err
+}
+
+// Release tells the process that the switchover is over.
+func (h *Process) Release() {
+	h.end()
+	_ = h.input.Close()
+}
+
+func (h *Process) close() {
+	h.Release()
+	_ = h.output.Close()
+}

@@ -1,0 +1,64 @@
+package procedure
+
+import (
+	"bufio"
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+)
+
+// Consent holds the flags --yes and --dry-run.
+type Consent struct {
+	Yes    bool // do not ask for confirmation
+	DryRun bool // show the plan only
+}
+
+func (a *Consent) Flags(f *pflag.FlagSet, dryRun string) {
+	f.BoolVar(&a.Yes, "yes", false, "do it without asking")
+	f.BoolVar(&a.DryRun, "dry-run", false, dryRun)
+}
+
+// Validate returns a usage error if the command would have to ask for confirmation and cannot.
+func (a Consent) Validate(c *cli.Call) error {
+	if !a.Yes && !a.DryRun && (!c.Asks || c.Output == cli.OutputJSON) {
+		return cli.Usagef("cannot ask without a terminal, or with --output json: nothing was done; expected --yes or --dry-run")
+	}
+	return nil
+}
+
+// confirmed prompts for confirmation, and reports whether the answer is yes. Ctrl-C means no.
+func confirmed(ctx context.Context, c *cli.Call) bool {
+	fmt.Fprint(c.Stdout, "\nDo it? yes or no: ")
+	answer := make(chan string, 1)
+	go func() {
+		line, _ := bufio.NewReader(c.Stdin).ReadString('\n')
+		answer <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-ctx.Done():
+		fmt.Fprintln(c.Stdout)
+		return false
+	case text := <-answer:
+		return text == "yes" || text == "y"
+	}
+}
+
+// ErrorsSincePrompt describes the errors that a recheck has found; empty for none. They are all new, because a plan with
+// errors is never confirmed.
+func ErrorsSincePrompt(checks diagnosis.Findings) string {
+	var wrong []string
+	for _, one := range checks {
+		if one.Level == diagnosis.LevelError {
+			wrong = append(wrong, one.Sentence())
+		}
+	}
+	if len(wrong) == 0 {
+		return ""
+	}
+	return "since you were asked, " + strings.Join(wrong, "; ")
+}

@@ -1,0 +1,63 @@
+package procedure
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/survey"
+)
+
+// A command waits for Pacemaker's pending actions, says so once, and surveys again.
+func TestCommandsWaitForPacemaker(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		busy, cluster := operatortest.BusySurvey(t, "pgsqld")
+		var said []string
+		idle := &IdleWait{Cluster: cluster, Say: func(line string) { said = append(said, line) }}
+		looks := 0
+		idle.Retry(t.Context(), func() (survey.Survey, bool) {
+			looks++
+			return busy, looks < 3 // it may be seen idle in between
+		})
+		require.Equal(t, 3, looks)
+		require.Len(t, said, 1)
+		require.Contains(t, said[0], "waits for Pacemaker, for 1 m 0 s at most: pgsqld on ")
+		require.Contains(t, said[0], ": Stopping")
+	})
+}
+
+func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		other, cluster := operatortest.BusySurvey(t, "pgsql-vip")
+		for name, c := range map[string]struct {
+			idle    *IdleWait
+			refused bool
+			looks   int
+		}{
+			"a dry run does not wait":       {nil, true, 1},
+			"nothing is in the way":         {&IdleWait{Cluster: cluster, AllResources: true}, false, 1},
+			"rejoin: another resource":      {&IdleWait{Cluster: cluster}, true, 1},
+			"the time is over":              {&IdleWait{Cluster: cluster, AllResources: true, until: time.Now()}, true, 1},
+			"it goes on until time is over": {&IdleWait{Cluster: crm.New(t.TempDir(), nil), AllResources: true, until: time.Now().Add(time.Second)}, true, 2},
+		} {
+			looks := 0
+			c.idle.Retry(t.Context(), func() (survey.Survey, bool) {
+				looks++
+				return other, c.refused
+			})
+			require.Equal(t, c.looks, looks, name)
+		}
+	})
+}
+
+func TestIdleBound(t *testing.T) {
+	r := crm.Resource{Name: "pgsqld", Ops: []crm.Op{{Name: "start", Timeout: "1h"}}}
+	for pending, want := range map[string]time.Duration{crm.Starting: time.Hour, crm.Migrating: minIdleWait} {
+		require.Equal(t, want, idleBound(r, []crm.Instance{{Resource: "pgsqld", Pending: pending}}))
+		require.Equal(t, minIdleWait, idleBound(r, []crm.Instance{{Resource: "pgsql-vip", Pending: pending}}))
+	}
+}

@@ -1,0 +1,82 @@
+package procedure
+
+import (
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+)
+
+// Outcome is how a switchover, a restart or a rejoin ended.
+type Outcome string
+
+// The outcome that only a rejoin has.
+const (
+	OutcomeNotStreaming Outcome = "not streaming" // the new data are in place, but the standby does not stream
+)
+
+// The outcome that only a restart has.
+const (
+	OutcomeStopped Outcome = "stopped" // at the first error; some instances may have been restarted
+)
+
+// The outcome that only a change of settings or of sites has.
+const (
+	OutcomeIncomplete Outcome = "incomplete" // the change is in the CIB, and a running node has not applied it
+)
+
+const (
+	Proceed Outcome = "" // none yet: the command goes on
+
+	OutcomeRefused     Outcome = "refused"  // a check failed; nothing was done
+	OutcomeNothing     Outcome = "nothing"  // there was nothing to do
+	outcomeDryRun      Outcome = "dry run"  // nothing was done
+	outcomeDeclined    Outcome = "declined" // the plan was not confirmed
+	OutcomeDone        Outcome = "done"
+	OutcomeUnfollowed  Outcome = "not followed" // the target is promoted, but a colocated resource did not start there
+	OutcomeElsewhere   Outcome = "elsewhere"    // a third node has the role
+	OutcomeReturned    Outcome = "returned"     // the target had the role, and lost it again when the constraint was removed
+	OutcomeCancelled   Outcome = "cancelled"    // the target's promotion failed, or it cannot have the role any more
+	OutcomeFailed      Outcome = "failed"       // the request failed; for a rejoin, any step did
+	OutcomeTimeout     Outcome = "timeout"
+	OutcomeInterrupted Outcome = "interrupted"
+)
+
+// exitCode returns the exit code of a command that ends with this outcome.
+func (o Outcome) exitCode() cli.ExitCode {
+	switch o {
+	case OutcomeDone, OutcomeNothing, outcomeDryRun:
+		return cli.ExitWell
+	case outcomeDeclined, OutcomeFailed, OutcomeTimeout, OutcomeInterrupted:
+		return cli.ExitUnknown
+	}
+	return cli.ExitWrong
+}
+
+// Result is the view of a procedure that has ended. With --output json it is printed itself.
+type Result interface {
+	EndText(s console.Style) string
+}
+
+// PrintOutcome prints the result of a procedure, and returns the exit code.
+func PrintOutcome(c *cli.Call, o Outcome, v Result) (cli.ExitCode, error) {
+	if err := c.Print(v, v.EndText); err != nil {
+		return cli.ExitUnknown, err
+	}
+	return o.exitCode(), nil
+}
+
+// WriteNothingDone writes the closing line for an outcome with which nothing was changed. It returns false for other
+// outcomes.
+func WriteNothingDone(e *console.Ending, o Outcome, checks diagnosis.Findings) bool {
+	switch o {
+	case OutcomeRefused:
+		e.Line("refused, nothing was done: %s", console.Plural(checks.Count(diagnosis.LevelError), "error"))
+	case outcomeDryRun:
+		e.Line("nothing was done")
+	case outcomeDeclined:
+		e.Line("not confirmed, nothing was done")
+	default:
+		return false
+	}
+	return true
+}

@@ -1,0 +1,49 @@
+package rejoin
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg"
+)
+
+// The old primary's archiver was behind. The archive gets all before the segment of the fork, also of data without pg_control.
+func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
+	const before, fork, after = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
+	for name, damaged := range map[string]bool{"diverged": false, "damaged": true} {
+		t.Run(name, func(t *testing.T) {
+			w := newRejoinFixture(t)
+			require.NoError(t, os.MkdirAll(filepath.Join(w.data, "pg_wal/archive_status"), 0o700))
+			for _, file := range []string{before, fork, after} {
+				w.Write("data/pg_wal/"+file, strings.Repeat("x", 1<<20))
+				w.Write("data/pg_wal/archive_status/"+file+".ready", "")
+			}
+			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "echo %f >> $d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
+			f := &w.r.found
+			state, err := f.Instance.DataDirState(t.Context())
+			require.NoError(t, err)
+			f.Archives, f.Disk.Segment = true, 1<<20
+			f.DataDirState.Unarchived, f.DataDirState.Segment = state.Unarchived, state.Segment
+			if damaged {
+				f.Disk, f.DiskErr, f.Upstream.Divergence = pg.RejoinControl{}, pg.ErrDamaged, nil
+			}
+			w.r.v.rejoinPlan = planRejoin(*f, rejoinOptions{clone: true})
+			assert.Subset(t, w.r.v.Steps, []string{
+				"archive_command gets 1 WAL file that this node had not archived: " + before,
+				"archive_command does not get 2 WAL files past the fork, which a restore would follow: " + fork + " to " + after,
+			})
+
+			w.runUntilCleanup()
+			archived, err := os.ReadFile(filepath.Join(w.Dir, "archive"))
+			require.NoError(t, err, w.out.String())
+			assert.Equal(t, before+"\n", string(archived))
+			assert.Equal(t, []string{fork, after}, w.r.v.Withheld)
+			assert.FileExists(t, filepath.Join(w.r.v.Kept, "pg_wal", fork))
+		})
+	}
+}

@@ -1,0 +1,53 @@
+package assess
+
+import (
+	"cmp"
+	"context"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
+)
+
+// WALFiles reads an instance's WAL, and has a server compare it with its own. pg.Instance documents each method.
+type WALFiles interface {
+	StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed, end wal.Position)
+	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
+	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error)
+}
+
+// HeldWAL is the WAL of an instance that answers no query. It is zero if that is not known.
+type HeldWAL struct {
+	replayed, end wal.Position
+	needs         wal.Position // where its replay stops short of the minimum recovery point; usually zero
+}
+
+// ReadWAL reads the WAL of a stopped or closed instance, and sets End and EndsEarly.
+func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
+	if !f.Stopped() && !f.IsClosed() || f.DiskErr != nil || f.DataDirState.Changed {
+		return held
+	}
+	ctx, cancel := command.WithTimeout(ctx, endWait)
+	defer cancel()
+	held.replayed, held.end = files.StoppedEnd(ctx, f.Disk)
+	if f.End = held.end; f.Disk.Minimum.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
+		return held
+	}
+	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{Timeline: f.Disk.Timeline, LSN: cmp.Or(f.Disk.Redo, f.Disk.Checkpoint)})
+	if f.EndsEarly = err == nil && end.LSN < f.Disk.Minimum.LSN; f.EndsEarly {
+		held.needs = end
+	}
+	return held
+}
+
+// CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up to
+// its minimum recovery point, and needs the WAL from before that.
+func (h HeldWAL) CompareWith(ctx context.Context, files WALFiles, c pg.Conninfo) (pg.Source, error) {
+	source, err := files.AskSource(ctx, c, h.replayed, h.end)
+	if err != nil || source.Divergence != nil || h.needs.IsZero() {
+		return source, err
+	}
+	earlier, err := files.AskSource(ctx, c, h.needs, h.needs)
+	source.Refusal, source.Cause = earlier.Refusal, earlier.Cause
+	return source, err
+}

@@ -1,0 +1,40 @@
+package assess
+
+import (
+	"context"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+)
+
+// slowWAL takes twice endWait to find the end of its WAL.
+type slowWAL struct {
+	WALFiles
+	end wal.Position
+}
+
+func (w slowWAL) StoppedEnd(ctx context.Context, _ pg.RejoinControl) (replayed, end wal.Position) {
+	if command.Pause(ctx, 2*endWait) != nil {
+		return replayed, end
+	}
+	return w.end, w.end
+}
+
+func TestReadWALTakesAsLongAsThePatienceAllows(t *testing.T) {
+	files := slowWAL{end: wal.Position{Timeline: 1, LSN: 0x1000028}}
+	synctest.Test(t, func(t *testing.T) {
+		for patience, want := range map[time.Duration]wal.Position{0: {}, time.Minute: files.end} {
+			f := Facts{Survey: survey.Survey{Local: survey.Answer{Err: syscall.ECONNREFUSED}}}
+			f.ReadWAL(command.WithPatience(t.Context(), patience), files)
+			assert.Equal(t, want, f.End, patience)
+		}
+	})
+}

@@ -1,0 +1,199 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"pgsqlms/internal/operator/rejoin/assess"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+)
+
+// rebuild makes the new data and moves them into place. A failure leaves either the old data unchanged, or a work directory
+// that prevents a start.
+func (r *rejoiner) rebuild(ctx context.Context) error {
+	if err := r.awaitStopped(ctx); err != nil {
+		return err
+	}
+	if r.v.Way != assess.BySweep {
+		if err := r.awaitOffList(ctx); err != nil {
+			return err
+		}
+	}
+	if r.v.InPlace {
+		return r.rebuildInPlace(ctx)
+	}
+	return r.rebuildBeside(ctx)
+}
+
+func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
+	defer func() { err = r.cleanUpAfterError(err) }()
+	if err := r.work.TakeBack(); err != nil {
+		return err
+	}
+	if r.v.Way != assess.BySweep {
+		r.archive(ctx)
+	}
+	switch r.v.Way {
+	case assess.BySweep:
+		r.say("removes %s", r.work.Dir())
+		unfinished, err := r.work.Beside().Abandon()
+		if err == nil && unfinished {
+			err = errors.New("the data are not whole, and what was put aside of them stays")
+		}
+		r.ready = err == nil
+		return err
+	case assess.ByRewind:
+		if err := r.beforeRewind(ctx); err != nil {
+			return err
+		}
+	}
+	if err := r.work.Beside().Begin(ctx); err != nil {
+		return err
+	}
+	if err := r.makeData(ctx); err != nil {
+		return err
+	}
+	r.say("puts the new data in place, with this node's own files")
+	if r.v.Kept, err = r.work.Beside().Finish(r.v.Keep, r.Call.Now()); (err == nil || r.v.Kept != "") && r.found.Archives {
+		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
+	}
+	r.ready = err == nil
+	return err
+}
+
+// cleanUpAfterError removes what a failed rebuild has left, as far as it is of no use. It returns nil if only the cleanup
+// had failed, and has succeeded now.
+func (r *rejoiner) cleanUpAfterError(why error) error {
+	if why == nil {
+		return nil
+	}
+	unfinished, err := r.work.Beside().Abandon()
+	r.v.Placed = r.work.Placed()
+	if unfinished || err != nil {
+		r.v.HalfDone = r.work.Dir()
+	} else if r.v.Placed { // and the cleanup is complete
+		r.v.Placed, r.ready = false, true
+		return nil
+	}
+	return errors.Join(why, err)
+}
+
+// makeData makes the new data as planned, and falls back to a new copy if pg_rewind fails.
+func (r *rejoiner) makeData(ctx context.Context) error {
+	if r.v.Way == assess.ByRewind {
+		err := r.rewind(ctx)
+		if err == nil {
+			r.v.Used = assess.ByRewind
+			return nil
+		}
+		if err := r.cloneInstead(ctx, err); err != nil {
+			return err
+		}
+		if err := r.work.Beside().Discard(); err != nil {
+			return err
+		}
+	}
+	if r.v.Backup != "" {
+		return r.restore(ctx)
+	}
+	if r.v.NoRoom {
+		if err := r.drop(ctx); err != nil {
+			return err
+		}
+	}
+	return r.runBaseBackup(r.work.Dir(), func() error {
+		return r.work.Beside().BaseBackup(ctx, r.found.From, r.checkpoint, r.copyStall(), r.meter.Update)
+	})
+}
+
+// runBaseBackup shows the progress of a pg_basebackup into dir, and notes its result.
+func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
+	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, dir, r.checkpointText())
+	r.meter.Start("fetched")
+	if err := run(); err != nil {
+		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
+			return r.withCheckpointHint(err)
+		}
+		return err
+	}
+	r.v.Used, r.v.Copied = assess.ByClone, r.meter.Done
+	r.meter.End()
+	return nil
+}
+
+// restore makes the new data from a backup. Later WAL comes from the archive, and then from the primary.
+func (r *rejoiner) restore(ctx context.Context) error {
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	if err := r.beforeRestore(ctx); err != nil {
+		return err
+	}
+	r.say("%s restores its last backup to %s", r.v.Backup, r.work.Dir())
+	if err := r.work.Beside().Restore(ctx, r.v.FromBackup, r.v.Node, stallWait); err != nil {
+		return err
+	}
+	r.v.Used = assess.ByClone
+	return nil
+}
+
+// beforeRestore hands the old data to a delta restore, or removes them if there is no room for both.
+func (r *rejoiner) beforeRestore(ctx context.Context) error {
+	switch {
+	case r.v.DeltaRestore:
+		return r.work.Beside().Take()
+	case !r.v.NoRoom:
+		return nil
+	}
+	if err := r.work.Beside().FindBackup(ctx, r.v.FromBackup); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	return r.work.Beside().Drop()
+}
+
+// drop removes the old data to make room.
+func (r *rejoiner) drop(ctx context.Context) error {
+	if err := r.verifyBackup(ctx); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	return r.work.Beside().Drop()
+}
+
+// verifyBackup checks, as far as possible, that pg_basebackup would succeed.
+func (r *rejoiner) verifyBackup(ctx context.Context) error {
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	d := r.found.DataDirState
+	all, err := pgrejoin.CloneTrial{
+		Connect: r.tryBackup, ConnectWait: assess.SourceWait, Files: r.trySourceFiles, Backup: r.readTrialBackup,
+		HasData: d.Exists && !d.Changed && !r.found.Damaged(),
+	}.Run(ctx)
+	if len(all) > 0 {
+		err = r.preventedBy(all)
+	}
+	if err != nil {
+		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)
+	}
+	return nil
+}
+
+// readTrialBackup reads a whole base backup, and throws it away.
+func (r *rejoiner) readTrialBackup(ctx context.Context) error {
+	r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files", r.v.Primary)
+	if err := r.readBackup(ctx); err != nil {
+		return fmt.Errorf("%w: %w", err, errPrevented)
+	}
+	return nil
+}
+
+// checkpointText describes the checkpoint for which pg_basebackup waits without any output.
+func (r *rejoiner) checkpointText() string {
+	if r.checkpoint {
+		return ""
+	}
+	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.v.Primary, checkpointHint)
+}

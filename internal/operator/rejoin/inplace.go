@@ -1,0 +1,147 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+
+	"pgsqlms/internal/operator/rejoin/assess"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+)
+
+// rebuildInPlace repairs the data directory where it is. A failure leaves either the old data, or a work directory that prevents a
+// start.
+func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
+	work := r.work.InPlace()
+	err := r.changeInPlace(ctx, work)
+	if err == nil && (r.v.Way != assess.BySweep || r.found.DataDirState.Filled) {
+		r.say("puts this node's own files back")
+		kept := &r.v.KeptWAL
+		if r.v.keptWayBack = work.WayBack() != ""; r.v.keptWayBack {
+			kept = &r.v.Kept
+		}
+		*kept, err = work.Finish(r.Call.Now())
+	} else if err != nil {
+		err = errors.Join(err, r.putBack(ctx, work))
+	}
+	unfinished, left := work.Abandon()
+	switch {
+	case unfinished || left != nil:
+		r.v.HalfDone, r.v.Placed = r.work.Dir(), r.work.Placed()
+		if err == nil && left == nil {
+			err = errors.New("the data are not whole, and what was put aside of them stays")
+		}
+	case r.work.Placed(): // at most the cleanup had failed, and it has succeeded now
+		err = nil
+	}
+	err = errors.Join(err, left)
+	r.ready = err == nil
+	return err
+}
+
+// changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.
+func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
+	if r.v.Way == assess.BySweep {
+		return nil
+	}
+	if r.found.DataDirState.Aside != "" {
+		if err := r.work.TakeBack(); err != nil {
+			return err
+		}
+	}
+	r.archive(ctx)
+	if r.v.Way == assess.ByRewind {
+		if err := r.awaitCheckpoint(ctx); err != nil {
+			return err
+		}
+	}
+	save := r.walToSave()
+	if save.Diverged {
+		r.say("saves this node's own files and WAL")
+	}
+	if err := work.Begin(ctx, save, r.found.UpstreamSQL.Locations); err != nil {
+		return err
+	}
+	if r.v.Way == assess.ByRewind {
+		if err := r.rewindInPlace(ctx, work); err != nil || r.v.Used == assess.ByRewind {
+			return err
+		}
+	}
+	return r.cloneInPlace(ctx, work)
+}
+
+// walToSave returns the WAL that is kept of the old data: what has diverged, and what the archive has not taken.
+func (r *rejoiner) walToSave() pgrejoin.WALSelection {
+	save := r.v.SavedWAL
+	if save.Diverged {
+		save.Also = r.v.Unarchived
+	}
+	return save
+}
+
+// rewindInPlace runs pg_rewind, and switches the plan to a new copy if the data do not allow that. A primary that cannot be verified
+// says nothing of the data, so they are not removed for it.
+func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
+	if err := r.readClean(ctx); err != nil {
+		return err
+	}
+	if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
+		return r.cloneInstead(ctx, err)
+	}
+	if err := r.keepWayBack(ctx, work); err != nil {
+		return err
+	}
+	if err := r.verifySource(ctx); err != nil {
+		return err
+	}
+	if err := r.verifyFiles(ctx); err != nil {
+		return err
+	}
+	var clearing sync.WaitGroup
+	clearing.Go(func() { r.clearFailuresEarly(ctx) })
+	defer clearing.Wait()
+	rewind := func(ctx context.Context) error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }
+	if err := r.runRewind(func() error { return r.whileSourceLasts(ctx, rewind) }); err != nil {
+		if r.v.cloneFinishes && work.Changed() { // with the data put back, the next rewind would fail at the same place
+			r.v.NoClone = ""
+		}
+		return r.cloneInstead(ctx, err)
+	}
+	r.v.Used = assess.ByRewind
+	return nil
+}
+
+func (r *rejoiner) cloneInPlace(ctx context.Context, work InPlaceWork) error {
+	if err := r.keepWayBack(ctx, work); err != nil {
+		return err
+	}
+	if err := r.verifyBackup(ctx); err != nil {
+		return err
+	}
+	r.say("removes the old data")
+	clone := func(ctx context.Context) error {
+		return work.Clone(ctx, r.found.From, r.found.UpstreamSQL.Locations, r.checkpoint, r.copyStall(), r.meter.Update)
+	}
+	return r.runBaseBackup(r.found.DataDirState.DataDir, func() error { return r.whileSourceLasts(ctx, clone) })
+}
+
+// inPlaceSteps are the steps that a plan shows for new data in place.
+func (p rejoinSteps) inPlaceSteps(add func(string, ...any)) {
+	dir := p.DataDirState.DataDir
+	if p.SavedWAL.Diverged {
+		add("the WAL that only this node has is saved, and kept as %s.before-rejoin-TIME/pg_wal", dir)
+	}
+	clone := fmt.Sprintf("the data in %s is removed, and pg_basebackup copies %s there", dir, p.Source)
+	if p.Way == assess.ByClone {
+		add("%s%s, because %s", clone, p.sizeText(" (about %s)"), p.WhyClone)
+		return
+	}
+	p.checkpointStep(add)
+	add("pg_rewind removes what %s does not have, in the data directory itself; the old data is not kept", p.Source)
+	if p.NoClone == "" {
+		add("if pg_rewind fails, %s", clone)
+	} else {
+		add("if pg_rewind fails after its first change, the data is unusable until the next rejoin has re-cloned it from %s", p.Source)
+	}
+}

@@ -1,0 +1,198 @@
+package rejoin
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/operator/rejoin/assess"
+	"pgsqlms/internal/pg"
+	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+)
+
+// The timeouts of a rejoin that are not derived from the resource's operations.
+const (
+	minCheckpointWait = 40 * time.Minute // for the primary's checkpoint, see checkpointWait
+	checkpointEnd     = 5 * time.Minute  // for the end of a checkpoint, the sync of all files, which PostgreSQL does not spread
+	recoverWait       = 2 * time.Hour    // for crash recovery, which reports no progress in single-user mode
+	stallWait         = time.Hour        // for pg_rewind or pg_basebackup to report progress; see copyStall
+	primaryWait       = time.Minute      // for a primary that does not answer; a failover is complete and visible by then
+	settleWait        = 10 * time.Second // for Pacemaker to clear a failure
+)
+
+// checkpointHint is added to messages about waiting for the primary's checkpoint.
+const checkpointHint = "--checkpoint asks for it at once"
+
+// rejoiner executes the plan of a rejoin.
+type rejoiner struct {
+	procedure.Runner
+	crm   Cluster
+	node  Node
+	found assess.Facts
+	v     View
+
+	planLock *planLock // under which the plan was made, if any
+
+	checkpoint bool // request an immediate checkpoint of the primary
+	automatic  bool // the repair process runs it
+
+	meter console.Meter
+	work  Work
+	clean bool          // the data need no crash recovery before pg_rewind
+	ready bool          // the new data are in place
+	last  survey.Answer // the last answer of the instance with the new data
+
+	// Queries of the primary. Tests replace them to simulate its loss.
+	askSource  func(context.Context) (pg.Source, error)
+	askRewind  func(context.Context) (pg.RewindSource, error)
+	askPrimary func(context.Context, assess.Facts) survey.Answer
+	tryBackup  func(context.Context) error
+	tryFiles   func(context.Context) ([]pgrejoin.Obstacle, error)
+	readBackup func(context.Context) error
+
+	// look surveys the cluster again. Tests replace it to simulate the loss of a standby.
+	look func(context.Context) (survey.Survey, error)
+
+	// Queries of the repaired instance. Tests replace them to simulate a standby that does not stream.
+	askSelf     func(context.Context) (pg.Report, error)
+	askUpstream func(context.Context) (pg.Upstream, error)
+
+	// replan surveys and plans again. Tests replace it to simulate a change.
+	replan func(context.Context) (assess.Facts, rejoinPlan, error)
+}
+
+func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, v View) *rejoiner {
+	r := &rejoiner{Runner: procedure.NewRunner(c), crm: s.Cluster, node: s.Node, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
+	r.askSource = func(ctx context.Context) (pg.Source, error) {
+		return r.queries().AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
+	}
+	r.askRewind = func(ctx context.Context) (pg.RewindSource, error) {
+		return r.queries().AskRewindSource(ctx, r.found.From)
+	}
+	r.askPrimary = s.Node.AskSourceReport
+	r.tryBackup = func(ctx context.Context) error { return r.queries().TryBackup(ctx, r.found.From) }
+	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
+	r.readBackup = func(ctx context.Context) error {
+		return r.queries().RunBackupTrial(ctx, pg.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
+	}
+	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Node.Look(ctx, c.Now()) }
+	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.queries().Report(ctx) }
+	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.queries().AskPrimary(ctx) }
+	r.replan = func(ctx context.Context) (assess.Facts, rejoinPlan, error) {
+		o.lockFirst = false // it is held by now
+		p, err := planForRejoin(ctx, s, o, c.Now, &procedure.IdleWait{Cluster: s.Cluster, Say: func(line string) { r.say("%s", line) }})
+		return p.facts, p.plan, err
+	}
+	r.meter = console.Meter{Terminal: c.Terminal, Columns: c.Style().Columns, Now: c.Now}
+	if c.Output == cli.OutputText {
+		r.meter.Out = c.Stdout
+	}
+	return r
+}
+
+// execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource from this
+// node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended.
+func (r *rejoiner) execute(ctx context.Context) (cli.ExitCode, error) {
+	if r.Began = r.Call.Now(); !r.automatic { // the repair process has neither a terminal nor a pipe
+		stop := procedure.IgnorePipeAndSuspend()
+		defer stop()
+	}
+	current, err := r.lock(ctx)
+	if err != nil {
+		return r.v.endUnchanged(r.Call, procedure.OutcomeFailed, err.Error())
+	}
+	defer r.work.Close()
+	if !current {
+		if o := r.recheckLocked(ctx); o != procedure.Proceed {
+			return r.v.endUnchanged(r.Call, o, r.v.Reason)
+		}
+	}
+	uninterrupted := context.WithoutCancel(ctx)
+	forget := func() {}
+	if !r.automatic { // the agents resume the repair process instead
+		forget = r.NoteConstraint(ctx, r.crm, crm.CommandNote{Constraint: r.v.constraint(), Node: r.v.Node, On: r.v.Node})
+	}
+	r.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: r.v.constraint(), Remove: r.unbanOnce, ByHand: r.v.clearByHand(), Rest: "whatever it has made in " + r.work.Dir() +
+		" is left, and keeps PostgreSQL from being started; to do: pgsqlms rejoin, which takes it over"})
+	if r.v.OnlyRelease {
+		r.ready = true
+	} else if err = r.ban(uninterrupted); err == nil {
+		err = r.rebuild(ctx)
+	}
+	r.meter.End()
+	r.unban(uninterrupted)
+	forget()
+	o := r.conclude(ctx, err)
+	r.v.Seconds = r.Seconds()
+	return r.v.end(r.Call, o)
+}
+
+// conclude returns the outcome. If the new data are in place, it first has them started and waits until they stream.
+func (r *rejoiner) conclude(ctx context.Context, err error) procedure.Outcome {
+	r.v.Left = r.work.Left()
+	switch {
+	case ctx.Err() != nil && !r.ready:
+		r.v.Reason = "interrupted"
+		return procedure.OutcomeInterrupted
+	case err != nil:
+		r.v.Reason, r.v.prevented = err.Error(), errors.Is(err, errPrevented) && r.v.Cleared && r.v.HalfDone == ""
+		r.v.sourceLost = isSourceLost(err)
+		return procedure.OutcomeFailed
+	case !r.v.Cleared:
+		r.v.Reason = "the constraint keeps Pacemaker from starting it"
+		return procedure.OutcomeNotStreaming
+	}
+	err = r.bringUp(ctx)
+	switch {
+	case err == nil:
+		return procedure.OutcomeDone
+	case ctx.Err() != nil:
+		r.v.Reason, r.v.Placed = "interrupted", r.v.Used != ""
+		return procedure.OutcomeInterrupted
+	}
+	r.v.Reason = err.Error()
+	return procedure.OutcomeNotStreaming
+}
+
+// recheckLocked plans again under the lock, and returns proceed if the plan is unchanged. The confirmation may have come
+// hours after the prompt, and another rejoin may have run meanwhile.
+func (r *rejoiner) recheckLocked(ctx context.Context) procedure.Outcome {
+	r.say("checks again that nothing has changed")
+	was := r.v.rejoinPlan
+	found, now, err := r.replan(ctx)
+	switch {
+	case ctx.Err() != nil:
+		r.v.Reason = "interrupted"
+		return procedure.OutcomeInterrupted
+	case err != nil:
+		r.v.Reason = err.Error()
+		return procedure.OutcomeFailed
+	}
+	r.found, r.v.rejoinPlan = found, now
+	switch changed := was.changedTo(now); {
+	case now.Nothing:
+		return procedure.OutcomeNothing
+	case changed != "":
+		r.v.Reason = "by now " + changed + "; run it again"
+		return procedure.OutcomeRefused
+	}
+	return procedure.Proceed
+}
+
+func (r *rejoiner) queries() InstanceQueries { return r.node.Queries(r.found.Instance) }
+
+func (r *rejoiner) state(ctx context.Context) (crm.State, error) {
+	return survey.Bounded(ctx, survey.ToolWait, r.crm.State)
+}
+
+// say prints a step, after it has ended the line of a progress bar.
+func (r *rejoiner) say(format string, args ...any) {
+	r.meter.End()
+	r.Runner.Say(format, args...)
+}

@@ -1,0 +1,59 @@
+package restart
+
+import (
+	"context"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+)
+
+// Facts are a survey plus what is needed to plan restarts.
+type Facts struct {
+	survey.Survey
+	Version  string                          // this program's version
+	Versions probe.Result[map[string]string] // its version on the nodes that have published one
+}
+
+// gather reads what the agents publish about the next start of each instance.
+func gather(ctx context.Context, s survey.Surveyor, f survey.Survey, version string) Facts {
+	r := Facts{Survey: f, Version: version}
+	if f.StateErr == nil {
+		r.Versions = probe.Of(s.PrivateAttribute(ctx, crm.VersionAttribute(f.Resource.Name)))
+		r.Next = probe.Of(s.NextStarts(ctx, f))
+	}
+	return r
+}
+
+// PublishesNextStart reports whether a node's agent publishes what the next start changes. If it has published nothing, that is certain
+// only for an agent of this version.
+func (f Facts) PublishesNextStart(node string) (bool, error) {
+	next, err := f.Next.Get()
+	if _, told := next[node]; told || err != nil {
+		return told, err
+	}
+	versions, err := f.Versions.Get()
+	version, told := versions[node]
+	return told && version == f.Version, err
+}
+
+// NodesWithUnknownSizes returns the nodes with an unknown new value of a setting that decides the order of restarts.
+func (f Facts) NodesWithUnknownSizes() (nodes []string) {
+	for _, node := range f.NodeNames() {
+		if _, untold := f.NextSizes(node); len(untold) > 0 {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
+}
+
+// NewProgram returns the PostgreSQL version that is installed on a node, if another one runs there. It returns ""
+// otherwise, and if the published values could not be read.
+func (f Facts) NewProgram(node string) string {
+	report := f.ReportOf(node)
+	next, err := f.Next.Get()
+	if report == nil || err != nil || next[node].Version == report.Version {
+		return ""
+	}
+	return next[node].Version
+}

@@ -1,0 +1,77 @@
+package restart
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/probe"
+)
+
+// A switchover and a restart name each failed probe, and are refused if it guards them.
+func TestEveryProbeOfAGuard(t *testing.T) {
+	refuses := []string{"StateErr", "LiveCIBErr", "Others[n1].Err", "Others[n1].Report.Backlog", "Start",
+		"Readiness.Published", "Readiness.OwnErr"}
+	for path, f := range operatortest.WithEachProbeFailed(t, func(t *testing.T) Facts { f := restartable(t); operatortest.WithWaits(&f.Survey); return f }) {
+		if operatortest.NotNeeded[path] != "" {
+			continue
+		}
+		if path == "Versions" || path == "Next" {
+			assert.True(t, planRestart(f, restartOptions{pending: true}).Refused, path)
+			continue
+		}
+		move, restart := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
+		if !strings.HasPrefix(path, "Waits[n2]") && !strings.HasPrefix(path, "Configurations[n2]") { // which has no part in it
+			assert.NotEmpty(t, operatortest.NotOK(move.Checks), path)
+		}
+		assert.Equal(t, slices.Contains(refuses, path) || path == "Readiness.Locales[n3]", move.Refused, path)
+		assert.Equal(t, slices.Contains(refuses, path), restart.Refused, path)
+	}
+}
+
+// A restart of one standby asks the primary whether commits wait for it.
+func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
+	for name, change := range map[string]func(*Facts){
+		"refused": func(f *Facts) { f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
+		"blind": func(f *Facts) {
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
+		},
+	} {
+		f := restartable(t)
+		require.False(t, planRestart(f, restartOptions{nodes: []string{"n2"}}).Refused)
+		change(&f)
+		require.True(t, planRestart(f, restartOptions{nodes: []string{"n2"}}).Refused, name)
+		if name == "refused" {
+			r := restarter{v: View{restartPlan: restartPlan{From: "n1"}}}
+			require.ErrorContains(t, r.obstacle(f.Survey, &instanceRestart{Node: "n2"}), "does not answer", "it is asked again before each restart")
+		}
+		require.NotContains(t, status.PrometheusText(diagnosis.Of(f.Survey), status.Of(f.Survey), "v1"), "pgsqlms_writable", name)
+	}
+}
+
+// If the archive is behind, a target that has not said which WAL it has is taken to lack some.
+func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
+	behind := func(t *testing.T) Facts {
+		f := restartable(t)
+		operatortest.WithWaits(&f.Survey)
+		operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) {
+			r.Backlog = probe.Answered(pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017"})
+		})
+		return f
+	}
+	require.False(t, switchover.NewPlan(behind(t).Survey, "n3").Refused)
+	all := operatortest.WithEachProbeFailed(t, behind)
+	for _, path := range []string{"Waits[n3]", "Waits[n3].KeepsFrom"} {
+		require.Contains(t, all, path)
+		require.True(t, switchover.NewPlan(all[path].Survey, "n3").Refused, path)
+	}
+}

@@ -1,0 +1,117 @@
+package restart
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/pause"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pool"
+	"pgsqlms/internal/survey"
+)
+
+const restartName = "restart"
+
+func Command() cli.Command {
+	return cli.Command{
+		Name:    restartName,
+		Purpose: "restart PostgreSQL on one node after the other, with one switchover",
+		Args:    " [NODE...]",
+		Example: "pgsqlms restart --pending           # where changed settings, or a newer PostgreSQL, wait for it\n" +
+			"pgsqlms restart --pending --dry-run # which ones, in which order, and why\n" +
+			"pgsqlms restart --yes               # all, without a question\n" +
+			"pgsqlms restart n3                  # only n3's\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var o restartOptions
+			o.Flags(f, "check, say what would be done, and do nothing")
+			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
+			pause.Flag(f, &o.conninfos, "for the primary's restart")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return restart(ctx, c, o) }
+		},
+	}
+}
+
+// restartOptions are the options of a restart.
+type restartOptions struct {
+	procedure.Consent
+	pending   bool
+	conninfos []string // of PgBouncers
+	pools     []*pool.Pool
+	nodes     []string // empty for all
+}
+
+func restart(ctx context.Context, c *cli.Call, o restartOptions) (cli.ExitCode, error) {
+	if err := o.Validate(c); err != nil {
+		return cli.ExitUsage, err
+	}
+	var err error
+	if o.pools, err = pause.OpenPools(o.conninfos, c.Environ); err != nil {
+		return cli.ExitUsage, err
+	}
+	o.nodes = c.Operands
+	s := survey.NewSurveyor(c.Environ, c.Resource)
+	return procedure.Run(ctx, c, o.Consent, newRestarter(c, s, o))
+}
+
+func (r *restarter) Plan(ctx context.Context) (procedure.Outcome, error) {
+	found, plan, err := r.surveyAndPlan(ctx)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	r.v = View{
+		restartPlan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name,
+		DryRun: r.o.DryRun, options: r.o,
+	}
+	switch {
+	case plan.Refused:
+		return procedure.OutcomeRefused, nil
+	case plan.Done:
+		return procedure.OutcomeNothing, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (r *restarter) PlanText(s console.Style) string { return r.v.planText(s) }
+
+func (r *restarter) Recheck(ctx context.Context) (procedure.Outcome, error) {
+	_, now, err := r.surveyAndPlan(ctx)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	if r.v.Reason = now.changedFrom(r.v.restartPlan); r.v.Reason != "" {
+		return procedure.OutcomeRefused, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (r *restarter) End(o procedure.Outcome) (cli.ExitCode, error) { return r.v.end(r.Call, o) }
+
+// newValuesWait is how long the agents get to publish new values of settings. Their monitors check every ten seconds.
+const newValuesWait = 15 * time.Second
+
+// surveyAndPlan surveys the cluster and plans the restarts. If another node has a pending setting whose new value decides
+// the order, it waits for that node's agent to publish the value.
+func (r *restarter) surveyAndPlan(ctx context.Context) (Facts, restartPlan, error) {
+	began, idle := r.Call.Now(), &procedure.IdleWait{Cluster: r.s.Cluster, AllResources: true, Say: r.Call.Say}
+	for {
+		found, err := r.s.Look(ctx, r.Call.Now())
+		if err != nil {
+			return Facts{Survey: found}, restartPlan{}, err
+		}
+		found.Waits, found.Configurations = found.AskWaits(ctx), found.AskConfigurations(ctx)
+		found.Unlogged = found.AskUnlogged(ctx)
+		f := gather(ctx, r.s, found, r.Call.Version)
+		if len(f.NodesWithUnknownSizes()) > 0 && r.Call.Now().Sub(began) < newValuesWait && ctx.Err() == nil {
+			r.Pause(ctx)
+			continue
+		}
+		if plan := planRestart(f, r.o); !plan.Refused || r.o.DryRun || !idle.Wait(ctx, found) {
+			plan.withPools(ctx, r.o.pools, found.CIB)
+			return f, plan, nil
+		}
+	}
+}

@@ -1,0 +1,66 @@
+package restart
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/probe"
+)
+
+func inOneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+
+func TestPlansNameUnloggedTables(t *testing.T) {
+	f := restartable(t)
+	f.Unlogged = probe.Answered(unlogged.List{})
+	before, restartBefore := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
+	assert.Nil(t, before.Unlogged)
+	assert.Empty(t, operatortest.NotOK(before.Checks))
+
+	f.Unlogged = probe.Answered(operatortest.UnloggedTables("import", "a\n\x1b[2J"))
+	const warning = `the switchover empties 2 unlogged relations: "app.public.import", "app.public.a\n\x1b[2J"`
+	move, restart := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
+	require.False(t, move.Refused)
+	assert.Contains(t, inOneLine(switchover.View{Plan: move}.PlanText(console.Style{})), warning)
+	assert.Contains(t, inOneLine(View{restartPlan: restart}.planText(console.Style{})), warning)
+	text, err := json.Marshal(move)
+	require.NoError(t, err)
+	assert.Contains(t, string(text), `"emptied_unlogged":{"count":2,"relations":[{"database":"app","schema":"public","name":"import","kind":"table"}`)
+	assert.Equal(t, move.Unlogged, restart.Unlogged)
+
+	assert.Contains(t, move.ChangedFrom(before), `more unlogged relations would be emptied: "app.public.import"`)
+	assert.Contains(t, restart.changedFrom(restartBefore), "more unlogged relations would be emptied")
+	assert.Empty(t, move.ChangedFrom(move))
+
+	stays := planRestart(f, restartOptions{nodes: []string{"n2"}})
+	assert.Nil(t, stays.Unlogged)
+	assert.NotContains(t, View{restartPlan: stays}.planText(console.Style{}), "unlogged")
+	assert.Nil(t, switchover.NewPlan(f.Survey, "n1").Unlogged, "n1 is the primary already")
+}
+
+func TestPlanWithManyAndUnknownUnloggedTables(t *testing.T) {
+	var names []string
+	for n := range unlogged.MaxListed {
+		names = append(names, fmt.Sprint("t", n))
+	}
+	list := operatortest.UnloggedTables(names...)
+	list.Count, list.Unanswered = 5000, []unlogged.Unanswered{{Database: "closed", Cause: "refused"}}
+	f := restartable(t)
+	f.Unlogged = probe.Answered(list)
+	move := switchover.NewPlan(f.Survey, "n3")
+	require.False(t, move.Refused)
+	text := inOneLine(switchover.View{Plan: move}.PlanText(console.Style{}))
+	assert.Contains(t, text, `"app.public.t9" and 4990 more`)
+	assert.Contains(t, text, `not all of them are known: 1 database could not be asked, "closed": refused`)
+
+	f.Unlogged = probe.Answered(operatortest.UnloggedTables("new"))
+	assert.Empty(t, switchover.NewPlan(f.Survey, "n3").ChangedFrom(move), "the plan has said that there are more")
+}

@@ -1,0 +1,2 @@
+// Package setupcmd has the flags and views of pgsqlms init and pgsqlms join. Package setup has their plans.
+package setupcmd

@@ -1,0 +1,66 @@
+package setupcmd
+
+import (
+	"context"
+	"net/netip"
+	"path/filepath"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/setup"
+	"pgsqlms/metadata"
+)
+
+// off is the value of a flag that turns a feature off.
+const off = "off"
+
+func InitCommand() cli.Command {
+	return cli.Command{
+		Name:    "init",
+		Purpose: "on the first node of a new cluster: make its PostgreSQL the primary",
+		Example: "pgsqlms init --dry-run                  # every file and command, and nothing is done\n" +
+			"pgsqlms init --virtual-ip 192.0.2.10    # asks first; then pgsqlms join, on each other node\n" +
+			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var s setupFlags
+			o := setup.InitOptions{Sync: metadata.SyncPrefer, Repair: metadata.RepairRewind}
+			s.declare(f)
+			f.Func("virtual-ip", "an unused `address` as the primary's virtual IP; without one, clients list all nodes", func(text string) (err error) {
+				if o.VirtualIP, err = netip.ParseAddr(text); err != nil || !o.VirtualIP.IsGlobalUnicast() || o.VirtualIP.Zone() != "" {
+					return expected("an IP address without a prefix length, such as 192.0.2.10")
+				}
+				o.VirtualIP = o.VirtualIP.Unmap()
+				return nil
+			})
+			f.Func("pgdata", "data `directory` of the instance to take or create, if it is not the distribution's only one", directoryFlag(&o.DataDir))
+			f.Func("bindir", "`directory` of PostgreSQL's binaries, if they are not the distribution's newest", directoryFlag(&o.BinDir))
+			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off", choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
+			f.Func("repair", "`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
+				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
+			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
+			noInPlace := f.Bool("no-repair-in-place", false, "have an automatic repair work on a copy, and keep the old data")
+			noChecksums := f.Bool("no-checksums", false, "do not turn on data checksums in an instance without user data")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				return runSetup(ctx, c, &s, func(ctx context.Context, m setup.Machine) (setup.Plan, error) {
+					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password, !*noSlots, !*noChecksums
+					o.RepairInPlace = !*noInPlace
+					if o.Sync == off {
+						o.Sync = ""
+					}
+					return setup.Init(ctx, m, o)
+				})
+			}
+		},
+	}
+}
+
+// directoryFlag returns the parser of a flag whose value is a directory.
+func directoryFlag(to *string) func(string) error {
+	return func(text string) error {
+		if *to = filepath.Clean(text); !filepath.IsAbs(text) || *to == "/" || !isPrintable(text) {
+			return expected("an absolute path")
+		}
+		return nil
+	}
+}

@@ -1,0 +1,38 @@
+package setupcmd
+
+import (
+	"context"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/setup"
+)
+
+func JoinCommand() cli.Command {
+	return cli.Command{
+		Name:    "join",
+		Purpose: "on each other node, also later: clone the primary, and run a standby",
+		Example: "pgsqlms join --dry-run         # every file and command, and nothing is done\n" +
+			"pgsqlms join                   # asks first; refuses to replace an instance with user data\n" +
+			"pgsqlms join --discard-data    # deletes this node's own databases\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var s setupFlags
+			var o setup.JoinOptions
+			s.declare(f)
+			f.BoolVar(&o.DiscardData, "discard-data", false, "delete this node's instance even if it has user data")
+			f.Func("user", "`superuser` that reads the configuration of a cluster made by hand; postgres by default", func(text string) error {
+				if o.User = text; text == "" || !isPrintable(text) {
+					return expected("the name of a role")
+				}
+				return nil
+			})
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				return runSetup(ctx, c, &s, func(ctx context.Context, m setup.Machine) (setup.Plan, error) {
+					o.Resource, o.Clients, o.Password = c.Resource, s.clients, s.password
+					return setup.Join(ctx, m, o)
+				})
+			}
+		},
+	}
+}

@@ -1,0 +1,180 @@
+package setupcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/setup"
+	"pgsqlms/internal/survey"
+)
+
+// setupLock keeps two runs of init or join on one node apart.
+const setupLock = "/run/pgsqlms-setup.lock"
+
+// setupPollInterval is shorter than PollInterval, because these waits are short, and one is part of a downtime.
+const setupPollInterval = 250 * time.Millisecond
+
+// setupPlanner makes the plan of init or of join.
+type setupPlanner func(context.Context, setup.Machine) (setup.Plan, error)
+
+// runSetup runs init or join.
+func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlanner) (cli.ExitCode, error) {
+	if err := s.validate(c); err != nil {
+		return cli.ExitUsage, err
+	}
+	if c.UID() != 0 {
+		return cli.ExitUnknown, fmt.Errorf("found the user with uid %d, expected root; to do: run it as root", c.UID())
+	}
+	if !s.DryRun {
+		lock, err := command.TryLock(setupLock)
+		if command.IsLocked(err) {
+			err = errors.New("another pgsqlms init or join runs on this node; to do: wait until it has ended")
+		}
+		if err != nil {
+			return cli.ExitUnknown, err
+		}
+		defer lock.Close()
+	}
+	m := setup.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
+	return procedure.Run(ctx, c, s.Consent, newSetupProcedure(c, s.DryRun, func(ctx context.Context) (setup.Plan, error) { return planner(ctx, m) }))
+}
+
+// setupProcedure is the procedure of init and join.
+type setupProcedure struct {
+	procedure.Runner
+	makePlan func(context.Context) (setup.Plan, error)
+
+	steps    []setup.Step
+	remember func() error
+	v        View
+}
+
+func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (setup.Plan, error)) *setupProcedure {
+	return &setupProcedure{Runner: procedure.Runner{Call: c, Every: setupPollInterval}, makePlan: makePlan, v: View{command: c.Name, DryRun: dryRun}}
+}
+
+func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
+	plan, err := p.makePlan(ctx)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	p.steps, p.remember = plan.Steps, plan.Remember
+	p.v.show(plan, p.Call.Now())
+	switch {
+	case plan.Refused():
+		return procedure.OutcomeRefused, nil
+	case len(plan.Steps) == 0:
+		return procedure.OutcomeNothing, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (p *setupProcedure) PlanText(s console.Style) string { return p.v.planText(s) }
+
+// Recheck lets the execution begin only if the same steps are planned again.
+func (p *setupProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {
+	shown := p.v.Steps
+	o, err := p.Plan(ctx)
+	if err != nil || o == procedure.OutcomeNothing {
+		return o, err
+	}
+	if o == procedure.OutcomeRefused {
+		p.v.Reason = procedure.ErrorsSincePrompt(p.v.Checks)
+		return o, nil
+	}
+	if !slices.EqualFunc(shown, p.v.Steps, func(a, b setupStep) bool { return a.Text == b.Text }) {
+		p.v.Reason = "since you were asked, other steps have become necessary; run it again to see them"
+		return procedure.OutcomeRefused, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (p *setupProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
+	stop := p.Begin()
+	defer stop()
+	p.Call.Say("")
+	o := p.runSteps(ctx)
+	p.v.Seconds = p.Seconds()
+	return p.End(o)
+}
+
+// runSteps runs the steps until one fails. An interruption ends them too, but not before the end of a downtime that has begun.
+func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
+	for n, step := range p.steps {
+		inDowntime := step.Down && n > 0 && p.steps[n-1].Down
+		if ctx.Err() != nil && !inDowntime {
+			return procedure.OutcomeInterrupted
+		}
+		began, stepCtx := p.Seconds(), ctx
+		if step.Down {
+			stepCtx = context.WithoutCancel(ctx)
+		}
+		p.Say("%s", step.Text)
+		if err := p.runStep(stepCtx, step); err != nil {
+			p.v.Reason, p.v.down = fmt.Sprintf("step %d, %s: %v", n+1, step.Text, err), step.Down
+			if stepCtx.Err() != nil {
+				return procedure.OutcomeInterrupted
+			}
+			return procedure.OutcomeFailed
+		}
+		if p.v.StepsDone++; step.Down {
+			p.v.DownSeconds += p.Seconds() - began
+		}
+	}
+	return procedure.OutcomeDone
+}
+
+func (p *setupProcedure) runStep(ctx context.Context, step setup.Step) error {
+	if step.Timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, step.Timeout)
+		defer cancel()
+	}
+	if step.Do != nil {
+		meter := console.Meter{Terminal: p.Call.Terminal, Columns: p.Call.Style().Columns, Now: p.Call.Now}
+		if p.Call.Output == cli.OutputText {
+			meter.Out = p.Call.Stdout
+		}
+		meter.Start("copied")
+		err := step.Do(ctx, meter.Update)
+		if meter.End(); err != nil {
+			return err
+		}
+	}
+	if step.Until == nil {
+		return nil
+	}
+	return p.awaitStep(ctx, step)
+}
+
+// awaitStep waits for a step's condition. It reports the last check that the end of ctx has not cut short.
+func (p *setupProcedure) awaitStep(ctx context.Context, step setup.Step) error {
+	last := procedure.ErrNotYet
+	missing, err := p.Poll(ctx, func(ctx context.Context) (missing, fatal error) {
+		if missing, fatal = step.Until(ctx); ctx.Err() == nil {
+			last = missing
+		}
+		return missing, fatal
+	})
+	if missing != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+		return fmt.Errorf("not within %s: %w", console.Duration(step.Timeout), last)
+	}
+	return errors.Join(missing, err)
+}
+
+func (p *setupProcedure) End(o procedure.Outcome) (cli.ExitCode, error) {
+	if (o == procedure.OutcomeDone || o == procedure.OutcomeNothing) && !p.v.DryRun && p.remember != nil {
+		if err := p.remember(); err != nil {
+			o, p.v.Reason = procedure.OutcomeFailed, err.Error()
+		}
+	}
+	p.v.Outcome = o
+	return procedure.PrintOutcome(p.Call, o, &p.v)
+}

@@ -1,0 +1,114 @@
+package setupcmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/setup"
+)
+
+// View is the result of init or join, and its JSON.
+type View struct {
+	Taken       time.Time          `json:"time"`
+	Resource    string             `json:"resource"`
+	Node        string             `json:"node"`
+	Checks      diagnosis.Findings `json:"checks"`
+	Steps       []setupStep        `json:"steps"`              // those that are left to do
+	Downtime    string             `json:"downtime,omitempty"` // for how long a running PostgreSQL will be down, in words
+	DryRun      bool               `json:"dry_run"`
+	Outcome     procedure.Outcome  `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`
+	Reason      string             `json:"reason,omitempty"`
+	StepsDone   int                `json:"steps_done"`
+	Seconds     float64            `json:"seconds,omitempty"`      // from the first step to the end
+	DownSeconds float64            `json:"down_seconds,omitempty"` // from the shutdown until the primary was ready again
+	Next        []string           `json:"next,omitempty"`         // what to do after a success
+
+	command string
+	down    bool // the step that failed was part of the downtime
+}
+
+// setupStep is a step of init or join.
+type setupStep struct {
+	Text   string `json:"text"`
+	ByHand string `json:"by_hand"` // the commands and lines that do the same
+}
+
+// show takes a plan into the view.
+func (v *View) show(p setup.Plan, now time.Time) {
+	v.Taken, v.Resource, v.Node, v.Checks, v.Downtime, v.Next = now, p.Resource, p.Node, p.Checks, p.Downtime, p.Next
+	v.Steps = []setupStep{}
+	for _, s := range p.Steps {
+		v.Steps = append(v.Steps, setupStep{Text: s.Text, ByHand: s.ByHand})
+	}
+}
+
+// planText returns the plan as it is shown before the confirmation prompt. A dry run adds how to do each step by hand.
+func (v View) planText(s console.Style) string {
+	var b strings.Builder
+	cli.WritePlanHead(s, &b, cmp.Or(v.Resource, "pgsqlms"), v.command+" on "+cmp.Or(v.Node, "this node"), v.Checks)
+	var texts []string
+	for _, step := range v.Steps {
+		texts = append(texts, step.Text)
+	}
+	if len(texts) > 0 {
+		s.Steps(&b, texts)
+	}
+	if v.Downtime != "" {
+		b.WriteString("\n")
+		s.Item(&b, "", v.Downtime)
+	}
+	for n, step := range v.Steps {
+		if !v.DryRun {
+			break
+		}
+		fmt.Fprintf(&b, "\n%s\n", s.Paint(fmt.Sprintf("# %d. %s", n+1, console.Clean(step.Text)), console.Bold))
+		for line := range strings.Lines(step.ByHand) {
+			code := strings.TrimLeft(line, " ")
+			b.WriteString(line[:len(line)-len(code)] + console.Clean(code) + "\n")
+		}
+	}
+	return b.String()
+}
+
+func (v *View) EndText(s console.Style) string {
+	e := s.Ending()
+	again := "pgsqlms " + v.command + " with the same flags, which continues where this run has ended"
+	switch {
+	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
+		e.Line("refused, nothing was done: %s", v.Reason)
+	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case v.Outcome == procedure.OutcomeInterrupted:
+		e.Line("interrupted after %d of %d steps", v.StepsDone, len(v.Steps))
+		e.ToDo(again)
+	case v.Outcome == procedure.OutcomeFailed:
+		e.Line("failed at %s", v.Reason)
+		if v.down {
+			e.Line("PostgreSQL may be down")
+		}
+		e.ToDo("correct that, then " + again)
+	default:
+		v.writeSuccess(e)
+	}
+	return e.String()
+}
+
+func (v *View) writeSuccess(e *console.Ending) {
+	seconds := func(n float64) string { return console.Duration(time.Duration(n * float64(time.Second))) }
+	switch {
+	case v.Outcome == procedure.OutcomeNothing:
+		e.Line("nothing to do")
+	case v.DownSeconds > 0:
+		e.Line("done in %s; PostgreSQL was unavailable for %s", seconds(v.Seconds), seconds(v.DownSeconds))
+	default:
+		e.Line("done in %s", seconds(v.Seconds))
+	}
+	for _, next := range v.Next {
+		e.ToDo(next)
+	}
+}

@@ -1,0 +1,279 @@
+package site
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"strings"
+	"syscall"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/operator/status"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
+)
+
+func siteReport(standby bool, end wal.LSN) survey.Answer {
+	return survey.Answer{Report: pg.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
+}
+
+func (f *siteFacts) change(node string, change func(*pg.Report)) {
+	if node == f.Node {
+		change(&f.Local.Report)
+		return
+	}
+	other := f.Others[node]
+	change(&other.Report)
+	f.Others[node] = other
+}
+
+// lostSite is a standby site whose other site does not answer. n2 has the most WAL, and then n3.
+func lostSite(t *testing.T, constraints string) siteFacts {
+	text, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
+	require.NoError(t, err)
+	f := siteFacts{Survey: operatortest.HealthyCluster(t), following: map[string]probe.Result[survey.Following]{}}
+	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>", constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+
+		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints>`, 1))
+	require.NoError(t, err)
+	f.Resource.Params[metadata.RemotePrimary] = "far"
+	operatortest.EachInstance(&f.Survey, "pgsqld", func(i *crm.Instance) { i.Role = crm.RoleUnpromoted })
+	f.Node, f.Local = "n1", siteReport(true, 0x100)
+	f.Others = map[string]survey.Answer{"n2": siteReport(true, 0x300), "n3": siteReport(true, 0x200)}
+	f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+	f.ByAddress = f.Site.Answer
+	return f
+}
+
+func siteSays(plan sitePlan) string {
+	return strings.Join(strings.Fields((&View{sitePlan: plan}).planText(console.Style{})), " ")
+}
+
+func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
+	streams := func(r *pg.Report) { r.Receiver = &pg.ReceiverReport{Status: "streaming", Host: "far"} }
+	for name, change := range map[string]func(*siteFacts){
+		"it answers":            func(f *siteFacts) { f.Site.Answer = siteReport(false, 0x400) },
+		"it refuses the login":  func(f *siteFacts) { f.Site.Err = operatortest.ErrPgHba },
+		"it cannot be asked":    func(f *siteFacts) { f.Site.Err = survey.ErrNoConninfo },
+		"a node streams":        func(f *siteFacts) { f.change("n3", streams) },
+		"its standby is mute":   func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); f.Site.Report.UnprivilegedRole = "r" },
+		"its standby has a WAL": func(f *siteFacts) { f.Site.Answer = siteReport(true, 0x400); streams(&f.Site.Report) },
+	} {
+		f := lostSite(t, "")
+		require.False(t, planSite(f, siteOptions{}).Refused, siteSays(planSite(f, siteOptions{})))
+		change(&f)
+		assert.True(t, planSite(f, siteOptions{}).Refused, name)
+		assert.False(t, planSite(f, siteOptions{force: true}).Refused, name)
+	}
+}
+
+func TestSitePromoteChoosesAndSaysWhatMayBeLost(t *testing.T) {
+	f := lostSite(t, "")
+	assert.Equal(t, "n2", planSite(f, siteOptions{}).Target)
+	assert.Equal(t, []string{"what the other site has written after 0/300"}, planSite(f, siteOptions{}).Lost)
+	assert.Empty(t, planSite(f, siteOptions{lsn: 0x300}).Lost)
+	assert.True(t, planSite(f, siteOptions{lsn: 0x301, force: true}).Refused)
+
+	f.Others["n2"] = operatortest.NoAnswer(syscall.ECONNREFUSED)
+	assert.Contains(t, siteSays(planSite(f, siteOptions{})), "what only n2 has received")
+	f.State.Quorum = false
+	assert.True(t, planSite(f, siteOptions{force: true}).Refused)
+
+	f = lostSite(t, `<rsc_location id="never" rsc="pgsqld-clone" node="n2" role="Promoted" score="-INFINITY"/>`)
+	assert.Equal(t, "n3", planSite(f, siteOptions{}).Target)
+	assert.Contains(t, siteSays(planSite(f, siteOptions{})), "if n3 cannot fetch it from there")
+	assert.True(t, planSite(f, siteOptions{lsn: 0x300}).Refused, "only n2 has it all")
+}
+
+func TestSiteFollowPlan(t *testing.T) {
+	at := wal.LSN(1)
+	outsider := func(replay *wal.LSN) func(*siteFacts) {
+		return func(f *siteFacts) {
+			f.change("n1", func(r *pg.Report) {
+				r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: replay}})
+			})
+		}
+	}
+	listing := func(list string) func(*siteFacts) {
+		return func(f *siteFacts) { f.Site.Answer = siteReport(false, 1); f.Site.Report.SynchronousStandbyNames = list }
+	}
+	for says, c := range map[string]struct {
+		address string
+		change  func(*siteFacts)
+		refused bool
+	}{
+		"stream from n1: b1": {"far", outsider(&at), false},
+		"no standby outside": {"far", outsider(nil), true},
+		"is known to stream from n1": {"far", func(f *siteFacts) {
+			outsider(&at)(f)
+			f.change("n1", func(r *pg.Report) { r.Standbys[len(r.Standbys)-1].Logical = true })
+		}, true},
+		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
+		"matches n2: a failover":      {"far", listing("ANY 1 (b2, N2)"), true},
+		"matches n1, n2, n3":          {"far", listing("*"), true},
+		"a primary answers at far":    {"far", listing("ANY 1 (b2, b3)"), false},
+		"is not of this cluster":      {"far", func(f *siteFacts) { outsider(&at)(f); f.Site.Err = survey.ErrOtherCluster }, true},
+		"N2 belongs to this cluster":  {"far,N2", outsider(&at), true},
+		".100 belongs to this cluste": {"10.77.0.100", outsider(&at), true},
+		"found a password": {"far", func(f *siteFacts) {
+			outsider(&at)(f)
+			f.following = map[string]probe.Result[survey.Following]{"n2": probe.Answered(survey.Following{Obstacle: conninfo.ErrInlineSecret})}
+		}, true},
+	} {
+		f := siteFacts{Survey: operatortest.HealthyCluster(t)}
+		f.Site = survey.SiteAnswer{Host: "far", Answer: survey.Answer{Err: syscall.ECONNREFUSED}}
+		c.change(&f)
+		plan := planSite(f, siteOptions{address: c.address})
+		assert.Equal(t, c.refused, plan.Refused, says)
+		assert.Contains(t, siteSays(plan), says)
+	}
+}
+
+// The other site streams from this one, so nothing but the identity of a host keeps the primary.
+func TestSiteFollowTellsThisClusterFromAnother(t *testing.T) {
+	silent, own := operatortest.NoAnswer(syscall.ECONNREFUSED), operatortest.NoAnswer(fmt.Errorf("%w: it is the instance on n3", survey.ErrOwnServer))
+	for says, c := range map[string]struct {
+		host                     string
+		answer                   survey.Answer
+		mute                     string // a node that does not answer
+		refused, refusedIfForced bool
+	}{
+		"vip belongs to this cluster":            {"vip", silent, "", true, true},
+		"::ffff:a4d:64 belongs to this":          {"::ffff:a4d:64", silent, "", true, true},
+		"2001:DB8:0::03 belongs to this":         {"2001:DB8:0::03", silent, "", true, true},
+		"proxy: the server there belongs":        {"proxy", own, "", true, true},
+		"ring1 is an address of one of":          {"ring1", silent, "", true, false},
+		"whether typo belongs to this cluster":   {"typo", operatortest.NoAnswer(&net.DNSError{Err: "no such host", Name: "typo"}), "", true, false},
+		"whether closed belongs to this cluster": {"closed", operatortest.NoAnswer(operatortest.ErrPgHba), "", true, false},
+		"compared with the instance on n3":       {"b2", siteReport(true, 1), "n3", true, false},
+		"compared with the instance on n1":       {"b2", siteReport(false, 1), "n1", true, false},
+		"a primary answers at b2":                {"b2", siteReport(false, 1), "n3", false, false},
+		"a primary answers at ring1":             {"ring1", siteReport(false, 1), "", false, false},
+		"stream from n1: b1":                     {"b2", silent, "", false, false},
+	} {
+		f := siteFacts{Survey: operatortest.HealthyCluster(t), furtherAddresses: []string{"192.0.2.3"}}
+		f.Resolved = survey.Resolved{"vip": operatortest.ResolvesTo("10.77.0.100"), "n3": operatortest.ResolvesTo("2001:db8::3"), "ring1": operatortest.ResolvesTo("192.0.2.3")}
+		f.change("n1", func(r *pg.Report) {
+			r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(1)}})
+		})
+		if c.mute != "" {
+			f.Others[c.mute] = operatortest.NoAnswer(operatortest.ErrPgHba)
+		}
+		f.hosts = []survey.SiteAnswer{{Host: "b1", Answer: silent}, {Host: c.host, Answer: c.answer}}
+		f.Site = survey.MostTelling(f.hosts)
+		plan := planSite(f, siteOptions{address: "b1," + c.host})
+		assert.Contains(t, siteSays(plan), says)
+		assert.Equal(t, c.refused, plan.Refused, says)
+		assert.Equal(t, c.refusedIfForced, planSite(f, siteOptions{address: "b1," + c.host, force: true}).Refused, says)
+	}
+}
+
+func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) {
+	for _, sender := range []string{"n2", "192.0.2.2"} {
+		f := lostSite(t, "")
+		f.Resolved = survey.Resolved{"n2": operatortest.ResolvesTo("192.0.2.2")}
+		f.Site.Answer = siteReport(true, 0x300)
+		f.Site.Report.Receiver = &pg.ReceiverReport{Status: "streaming", Host: sender}
+		assert.True(t, planSite(f, siteOptions{}).Refused, "%s is another server there", sender)
+		f.change("n2", func(r *pg.Report) {
+			r.Standbys = []pg.StandbyReport{{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(0x300)}}}
+		})
+		assert.False(t, planSite(f, siteOptions{}).Refused, sender)
+	}
+}
+
+func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
+	f := lostSite(t, "")
+	after := func(demoted string) *View {
+		v := &View{sitePlan: sitePlan{From: demoted}}
+		v.note(diagnosis.Of(f.Survey))
+		return v
+	}
+	assert.Equal(t, "0/300", after("").End)
+	f.Others["n3"] = operatortest.NoAnswer(syscall.ECONNREFUSED)
+	assert.Equal(t, "0/300", after("n2").End, "the demoted primary has everything")
+	for _, demoted := range []string{"", "n3"} {
+		assert.Empty(t, after(demoted).End)
+		assert.Contains(t, after(demoted).ToDo, "start PostgreSQL on n3")
+	}
+}
+
+func TestAnInterruptedChangeOfSitesGoesOn(t *testing.T) {
+	f := lostSite(t, "")
+	assert.True(t, planSite(f, siteOptions{address: "far"}).Done)
+	delete(f.Resource.Params, metadata.RemotePrimary)
+	assert.NotEmpty(t, planSite(f, siteOptions{address: "far"}).Steps)
+	assert.NotEmpty(t, planSite(f, siteOptions{}).Steps)
+	f.Site.Answer = siteReport(false, 0x400)
+	assert.True(t, planSite(f, siteOptions{}).Refused, "the other site is asked again")
+	assert.True(t, planSite(siteFacts{Survey: operatortest.HealthyCluster(t)}, siteOptions{}).Done)
+}
+
+func TestABrokenLinkIsCritical(t *testing.T) {
+	d := diagnosis.Of(lostSite(t, "").Survey)
+	code, said := status.NagiosVerdict(d, status.ViewOf(d))
+	assert.Equal(t, cli.NagiosCritical, code)
+	assert.Contains(t, said, "standby of the site at far, lag not known")
+	assert.Contains(t, status.PrometheusText(d, status.ViewOf(d), "v1"), `pgsqlms_standby_site{resource="pgsqld"} 1`)
+}
+
+func TestSiteAddress(t *testing.T) {
+	for _, address := range []string{"b1", "B1.example.com,b2", "198.51.100.10", "2001:db8::1"} {
+		assert.True(t, isSiteAddress(address), address)
+	}
+	for _, address := range []string{"b1,", "b1:5433", "host=b1 password=x", "postgres://u:x@b1", "/tmp", "-b", "b 1", "fe80::1%x'y"} {
+		assert.False(t, isSiteAddress(address), address)
+	}
+}
+
+// attrd answers before it has set a value. A promotion without that attribute would begin a timeline that an absent node may have.
+func TestSitePromoteKeepsTheConstraintUntilTheTakeoverIsAnnounced(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := operatortest.FakeTools{T: t, Dir: t.TempDir()}
+		for _, tool := range []string{"attrd_updater", "cibadmin", "crm_attribute"} {
+			w.Tool(tool, "true")
+		}
+		r := siteChanger{Runner: procedure.NewRunner(&cli.Call{Now: time.Now}), found: operatortest.Situation(t, "healthy")}
+		r.s.Cluster = crm.New(w.Dir, nil)
+		require.ErrorContains(t, r.nominate(t.Context()), "the attribute takeover-pgsqld was not set on all nodes")
+		calls, err := os.ReadFile(w.Dir + "/calls")
+		require.NoError(t, err)
+		assert.NotContains(t, string(calls), "rsc_location")
+	})
+}
+
+func TestSitePromoteRaisesAdminEpochBeforeItLeavesTheSite(t *testing.T) {
+	w := operatortest.FakeTools{T: t, Dir: t.TempDir()}
+	w.Tool("cibadmin", "true")
+	w.Tool("crm_resource", "false")
+	r := siteChanger{Runner: procedure.NewRunner(&cli.Call{Now: time.Now}), found: operatortest.Situation(t, "healthy")}
+	r.s.Cluster = crm.New(w.Dir, nil)
+	require.Error(t, r.leaveSite(t.Context()))
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*remote_primary`, w.Calls())
+}
+
+func TestSitePlansNameUnloggedTables(t *testing.T) {
+	const loss = `the change of sites empties 1 unlogged relation: "app.public.import"`
+	standby, active := lostSite(t, ""), siteFacts{Survey: operatortest.HealthyCluster(t)}
+	standby.Unlogged = probe.Answered(operatortest.UnloggedTables("import"))
+	active.Unlogged, active.Site = standby.Unlogged, standby.Site
+	for _, plan := range []sitePlan{planSite(standby, siteOptions{}), planSite(active, siteOptions{address: "far", force: true})} {
+		assert.Contains(t, siteSays(plan), loss)
+		assert.NotNil(t, plan.Unlogged)
+	}
+	assert.Nil(t, planSite(standby, siteOptions{address: "other", force: true}).Unlogged, "it stays a standby site")
+}

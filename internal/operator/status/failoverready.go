@@ -1,0 +1,92 @@
+package status
+
+import (
+	"slices"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+)
+
+// failoverReady reports whether the loss of the primary's node would lead to an automatic promotion: the others keep a
+// quorum, a standby can be promoted and could serve, a lost node can be fenced, and the standbys' votes alone locate every acknowledged
+// commit.
+func failoverReady(d *diagnosis.Diagnosis) bool {
+	if !d.Live() || d.Primary == "" || len(d.FailoverBlockers()) > 0 || d.Has(diagnosis.FencingOff) || d.Has(diagnosis.NoFenceDevice) || !quorumRemains(d) {
+		return false
+	}
+	var voters []string
+	for _, n := range d.Nodes {
+		if n.Name != d.Primary && n.Role == diagnosis.RoleStandby {
+			voters = append(voters, n.Name)
+		}
+	}
+	return !mayPromoteUnfit(d) && hasPromotableStandby(d) && votesSuffice(d, voters)
+}
+
+// mayPromoteUnfit reports whether a failover may end on a node that is known to be unable to serve.
+func mayPromoteUnfit(d *diagnosis.Diagnosis) bool {
+	return slices.ContainsFunc(d.ServiceBlockers(), func(one diagnosis.Case) bool { return one.Level != diagnosis.LevelUnknown })
+}
+
+// hasPromotableStandby reports whether nothing prevents the promotion of at least one standby.
+func hasPromotableStandby(d *diagnosis.Diagnosis) bool {
+	return slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
+		return n.Name != d.Primary && n.Role == diagnosis.RoleStandby && len(d.PromotionBlockers(n.Name)) == 0
+	})
+}
+
+// votesSuffice reports whether an election among these nodes would have a winner. It would not if the record cannot be
+// parsed.
+func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
+	text := d.CIB.Record(d.Resource.Name)
+	record, err := election.ParseRecord(text)
+	_, unguarded := d.GuardOff()
+	return text == "" || unguarded || err == nil && (!record.Synchronous() || record.SettledBy(append(d.Outsiders(), voters...)))
+}
+
+// failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,
+// if Corosync has not answered, or if it is unknown whether a standby could serve.
+func failoverReadyIfKnown(d *diagnosis.Diagnosis) (ready, known bool) {
+	ready = failoverReady(d)
+	return ready, d.Live() && (!ready || !d.FromDisk && d.Corosync.Failure() == nil && len(d.ServiceBlockers()) == 0)
+}
+
+// writableIfKnown returns writable, and whether that is certain. True is certain only from the primary itself, which alone
+// knows whether its commits wait.
+func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
+	if !writable(d) {
+		return false, d.Live() || d.Primary != ""
+	}
+	primary := d.ReportOf(d.Primary)
+	return true, primary != nil && (primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
+}
+
+// quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.
+// Corosync's figures include two_node and a qdevice. A tie breaker does not count, because it may be the primary's node.
+func quorumRemains(d *diagnosis.Diagnosis) bool {
+	if d.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore {
+		return true
+	}
+	if q, err := d.Corosync.Get(); err == nil && q.Total > 0 && q.Needed > 0 {
+		return q.Total-1 >= q.Needed
+	}
+	left := 0
+	for _, n := range d.State.Nodes {
+		if n.Online && !n.Remote && n.Name != d.Primary {
+			left++
+		}
+	}
+	// Two nodes are taken to have two_node or a qdevice: pgsqlms check warns of those that have neither.
+	return left*2 > d.State.Members() || d.HasTwoNodes() && left == 1
+}
+
+// writable reports whether clients can write, as far as is known.
+func writable(d *diagnosis.Diagnosis) bool {
+	return d.Primary != "" && !slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
+		// A server that refuses only this program, as when its socket is gone, does not hang.
+		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (pg.IsRefused(d.Local.Err) || pg.IsAuth(d.Local.Err))
+		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
+	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary)
+}

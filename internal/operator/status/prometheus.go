@@ -1,0 +1,142 @@
+package status
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
+)
+
+// metrics lists the metrics in the order of the output. They are those that other exporters lack.
+var metrics = []metadata.Metric{
+	{Name: "pgsqlms_info", Labels: "version, node", Help: "Version of pgsqlms, and the node that was asked."},
+	{Name: "pgsqlms_well", Help: "1 if pgsqlms status finds nothing wrong, and nothing unknown."},
+	{Name: "pgsqlms_problem", Labels: "code, node", Help: "What is wrong, by the code of pgsqlms status: how often it was found."},
+	{Name: "pgsqlms_notice", Labels: "code, node", Help: "What is intentional, or is temporary: how often it was found."},
+	{Name: "pgsqlms_unknown", Labels: "code, node", Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
+	{Name: "pgsqlms_writable", Help: "1 if there is one primary, and commits do not wait for standbys that are not there."},
+	{Name: "pgsqlms_failover_ready", Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
+	{Name: "pgsqlms_standby_site", Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
+	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},
+	{Name: "pgsqlms_timeline", Help: "The primary's timeline by the promotion record. It rises with each promotion."},
+	{Name: "pgsqlms_diverged", Labels: "node", Help: "1 if the node has WAL that the primary has not: pgsqlms rejoin repairs it."},
+	{Name: "pgsqlms_election_waits", Help: "1 if no node is promoted because an election waits for a vote."},
+	{Name: "pgsqlms_election_awaited", Labels: "node", Help: "1 for a node whose vote an election waits for."},
+	{Name: "pgsqlms_lag_bytes", Labels: "node", Help: "WAL that would be missing after a failover to this node."},
+	{Name: "pgsqlms_archived_age_seconds", Labels: "node", Help: "Time since the node has archived a WAL file, where archiving is on."},
+}
+
+// Metrics returns the metrics, for the reference.
+func Metrics() []metadata.Metric { return metrics }
+
+// Codes returns the possible values of the label code.
+func Codes() []string { return diagnosis.Codes(diagnosis.InStatus) }
+
+// sample is one value of a metric.
+type sample struct {
+	labels []string // names and values in turn
+	value  float64
+}
+
+// AskForMetrics adds to a survey what only the metrics need: Corosync's quorum, and the votes if no node is promoted.
+func AskForMetrics(ctx context.Context, c *cli.Call, s survey.Surveyor, f *survey.Survey) {
+	if f.StateErr == nil && f.PromotedNode() == "" {
+		s.AskVotes(ctx, f)
+	}
+	s.AskCorosync(ctx, f, c.UID())
+}
+
+// PrometheusText formats a status in the text format of Prometheus, version 0.0.4.
+func PrometheusText(d *diagnosis.Diagnosis, v View, version string) string {
+	samples := samplesOf(d, v, version)
+	var b strings.Builder
+	for _, m := range metrics {
+		if len(samples[m.Name]) == 0 {
+			continue
+		}
+		fmt.Fprintf(&b, "# HELP %s %s\n# TYPE %[1]s gauge\n", m.Name, m.Help)
+		for _, s := range samples[m.Name] {
+			b.WriteString(m.Name + labelText(append([]string{"resource", v.Resource}, s.labels...)) + " " + strconv.FormatFloat(s.value, 'f', -1, 64) + "\n")
+		}
+	}
+	return b.String()
+}
+
+func samplesOf(d *diagnosis.Diagnosis, v View, version string) map[string][]sample {
+	all := map[string][]sample{}
+	add := func(name string, value float64, labels ...string) {
+		all[name] = append(all[name], sample{labels, value})
+	}
+	waits := diagnosis.Nominate(d)
+	add("pgsqlms_info", 1, "version", version, "node", v.AskedOn)
+	add("pgsqlms_well", boolValue(v.Well))
+	add("pgsqlms_standby_site", boolValue(d.IsStandbySite()))
+	if writes, known := writableIfKnown(d); known {
+		add("pgsqlms_writable", boolValue(writes))
+	}
+	if ready, known := failoverReadyIfKnown(d); known {
+		add("pgsqlms_failover_ready", boolValue(ready))
+	}
+	if is := len(waits.Awaits) > 0 || d.Has(diagnosis.ElectionWaits); is || d.Votes.Failure() == nil {
+		add("pgsqlms_election_waits", boolValue(is))
+	}
+	all["pgsqlms_problem"], all["pgsqlms_notice"], all["pgsqlms_unknown"] = countCodes(v.Problems), countCodes(v.Notices), countCodes(v.Unknown)
+	for _, node := range election.AwaitedNodes(waits.Awaits) {
+		add("pgsqlms_election_awaited", 1, "node", node)
+	}
+	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
+	if err == nil {
+		add("pgsqlms_timeline", float64(record.History.Timeline))
+	}
+	for _, n := range d.Nodes {
+		if err == nil {
+			add("pgsqlms_primary", boolValue(n.Name == record.Node), "node", n.Name)
+		}
+		add("pgsqlms_diverged", boolValue(n.IsDiverged()), "node", n.Name)
+		if n.LagBytes != nil {
+			add("pgsqlms_lag_bytes", float64(*n.LagBytes), "node", n.Name)
+		}
+		if n.ArchivedSeconds != nil {
+			add("pgsqlms_archived_age_seconds", *n.ArchivedSeconds, "node", n.Name)
+		}
+	}
+	return all
+}
+
+// countCodes returns one sample for each code and node, because Prometheus rejects duplicate labels.
+func countCodes(found []cli.Remark) (samples []sample) {
+	for _, one := range found {
+		labels := []string{"code", one.Code, "node", one.Node}
+		n := slices.IndexFunc(samples, func(s sample) bool { return slices.Equal(s.labels, labels) })
+		if n < 0 {
+			n, samples = len(samples), append(samples, sample{labels: labels})
+		}
+		samples[n].value++
+	}
+	return samples
+}
+
+func boolValue(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// labelValue escapes the special characters of a label's value.
+var labelValue = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "\n", `\n`)
+
+func labelText(pairs []string) string {
+	var parts []string
+	for pair := range slices.Chunk(pairs, 2) {
+		parts = append(parts, pair[0]+`="`+labelValue.Replace(strings.ToValidUTF8(pair[1], "?"))+`"`)
+	}
+	return "{" + strings.Join(parts, ",") + "}"
+}

@@ -1,0 +1,2 @@
+// Package switchover implements pgsqlms switchover, which is also a step of pgsqlms restart.
+package switchover

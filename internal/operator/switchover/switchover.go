@@ -1,0 +1,149 @@
+package switchover
+
+import (
+	"context"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/pause"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pool"
+	"pgsqlms/internal/survey"
+)
+
+const switchoverName = "switchover"
+
+func Command() cli.Command {
+	return cli.Command{
+		Name:    switchoverName,
+		Purpose: "make a standby the primary, and say for how long there was none",
+		Args:    " [NODE]",
+		Example: "pgsqlms switchover                 # to the standby with the best promotion score; asks first\n" +
+			"pgsqlms switchover n2 --dry-run    # what is checked, and what would be done\n" +
+			"pgsqlms switchover n2 --yes        # without a question\n" +
+			"pgsqlms switchover --pool 'host=pool1 user=admin'   # the clients of PgBouncer there wait\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var a procedure.Consent
+			var conninfos []string
+			a.Flags(f, "check, say what would be done, and do nothing")
+			pause.Flag(f, &conninfos, "meanwhile")
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return switchover(ctx, c, a, conninfos) }
+		},
+	}
+}
+
+func switchover(ctx context.Context, c *cli.Call, a procedure.Consent, conninfos []string) (cli.ExitCode, error) {
+	if len(c.Operands) > 1 {
+		return cli.ExitUsage, cli.Usagef("takes one node at most, found %q", c.Operands[1])
+	}
+	if err := a.Validate(c); err != nil {
+		return cli.ExitUsage, err
+	}
+	pools, err := pause.OpenPools(conninfos, c.Environ)
+	if err != nil {
+		return cli.ExitUsage, err
+	}
+	target := ""
+	if len(c.Operands) == 1 {
+		target = c.Operands[0]
+	}
+	s := survey.NewSurveyor(c.Environ, c.Resource)
+	look := func(ctx context.Context, target string) (survey.Survey, Plan, error) {
+		idle := &procedure.IdleWait{Cluster: s.Cluster, AllResources: true, Say: c.Say}
+		if a.DryRun {
+			idle = nil
+		}
+		return SurveyAndPlan(ctx, c, s, target, pools, idle)
+	}
+	return procedure.Run(ctx, c, a, &switchoverProcedure{c: c, s: s, target: target, dryRun: a.DryRun, look: look})
+}
+
+// switchoverProcedure is the procedure of pgsqlms switchover.
+type switchoverProcedure struct {
+	c      *cli.Call
+	s      survey.Surveyor
+	target string // from the command line; empty for the best standby
+	dryRun bool
+	look   func(ctx context.Context, target string) (survey.Survey, Plan, error)
+
+	found survey.Survey
+	v     View
+}
+
+func (p *switchoverProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
+	found, plan, err := p.look(ctx, p.target)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	p.found = found
+	p.v = View{
+		Plan: plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name, DryRun: p.dryRun,
+	}
+	switch {
+	case plan.Refused:
+		return procedure.OutcomeRefused, nil
+	case plan.Done:
+		p.v.Primary = plan.From
+		return procedure.OutcomeNothing, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (p *switchoverProcedure) PlanText(s console.Style) string { return p.v.PlanText(s) }
+
+// Recheck plans for the target that was confirmed, even if another standby has the best score by now.
+func (p *switchoverProcedure) Recheck(ctx context.Context) (procedure.Outcome, error) {
+	found, plan, err := p.look(ctx, p.v.Target)
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	p.v.Reason = plan.ChangedFrom(p.v.Plan)
+	p.found, p.v.Plan, p.v.Taken = found, plan, found.Taken
+	if p.v.Refused = p.v.Reason != ""; p.v.Refused {
+		return procedure.OutcomeRefused, nil
+	}
+	return procedure.Proceed, nil
+}
+
+func (p *switchoverProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
+	return newMover(p.c, p.s, p.found, p.v).execute(ctx)
+}
+
+func (p *switchoverProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { return p.v.end(p.c, o) }
+
+// SurveyAndPlan surveys the cluster and plans a switchover. An empty target means the best standby.
+func SurveyAndPlan(ctx context.Context, c *cli.Call, s survey.Surveyor, target string, pools []*pool.Pool, idle *procedure.IdleWait) (survey.Survey, Plan, error) {
+	found, plan, err := planWhenIdle(ctx, s, target, c.Now, idle)
+	if err != nil {
+		return found, plan, err
+	}
+	if !plan.Refused && !plan.Done {
+		plan.setLifetime(found, moveLifetime(plan.Bound+cli.Slowness(ctx, cli.CreationAnswers+cli.RemovalAnswers), found.DCClockAhead(ctx)))
+	}
+	plan.withPools(ctx, pools, found.CIB.Addresses(plan.Followers))
+	return found, plan, nil
+}
+
+// planWhenIdle surveys and plans. It refuses only after Pacemaker's pending actions have had time to finish.
+func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now func() time.Time, idle *procedure.IdleWait) (found survey.Survey, plan Plan, err error) {
+	var first *Plan
+	idle.Retry(ctx, func() (survey.Survey, bool) {
+		if found, err = s.Look(ctx, now()); err != nil {
+			return found, false
+		}
+		found.Waits, found.Next = found.AskWaits(ctx), s.AskNext(ctx, found)
+		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
+		plan = NewPlan(found, target)
+		if first == nil {
+			first = &Plan{From: plan.From}
+		}
+		return found, plan.Refused
+	})
+	if err == nil && target == "" {
+		plan.refuseAfterFailover(first.From)
+	}
+	return found, plan, err
+}

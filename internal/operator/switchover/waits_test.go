@@ -1,0 +1,89 @@
+package switchover
+
+import (
+	"context"
+	"os"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg"
+)
+
+func TestASwitchoverEndsWhenACommitIsPossible(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g, v := &gap{}, View{Outcome: procedure.OutcomeDone}
+		answer := func(old bool, standbys ...pg.StandbyReport) {
+			g.once(t.Context(), func(context.Context) (pg.Report, error) {
+				return pg.Report{SynchronousStandbyNames: "ANY 1 (n1)", Standbys: standbys}, nil
+			}, old)
+			time.Sleep(time.Second)
+		}
+		answer(true)
+		answer(false)
+		v.measureCommits(g, progress{})
+		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "commits still wait")
+		answer(false, operatortest.StreamingAt("n1", 1))
+		v.measureCommits(g, progress{})
+		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "no commit was possible for at most 2.0 s")
+		v.measureCommits(g, progress{followed: time.Now()})
+		assert.Contains(t, v.EndText(console.Style{Columns: 100}), "no commit was possible for at most 3.0 s")
+	})
+}
+
+// The measurement of the gap times out; the role moves, and the constraint is removed.
+func TestSwitchoverOnStorageThatHangs(t *testing.T) {
+	t.Parallel()
+	w := newSwitchoverFixture(t)
+	h := operatortest.NewHangingStorage(t)
+	w.Tool("postgres", "echo host=127.0.0.1 port=1")
+	w.Tool("crm_resource", `while [ ! -e "$d/hangs" ]; do sleep 0.02; done; touch "$d/moved" "$d/constraint"`)
+	w.m.found.Instance = h.InstanceOn(t, w.Dir)
+	stand := h.BeforeQuestion
+	var first atomic.Bool
+	h.BeforeQuestion = func() {
+		if !first.Swap(true) { // for primary_conninfo
+			return
+		}
+		h.Still.Store(true)
+		_ = os.WriteFile(w.Dir+"/hangs", nil, 0o600)
+		stand()
+	}
+	code, err := w.m.execute(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, cli.ExitWell, code, w.out.String())
+	w.requireConstraintRemoved()
+}
+
+// status says that all is well as soon as a standby streams, which is before the primary has given it a score.
+func TestASwitchoverWaitsForTheScoreOfAStandbyThatStreams(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, cluster := operatortest.BusySurvey(t, "pgsqld")
+		f := operatortest.Situation(t, "healthy")
+		idle := &procedure.IdleWait{Cluster: cluster, AllResources: true, Say: func(string) {}}
+		require.False(t, idle.Wait(t.Context(), f))
+		f.CIB = operatortest.CIBWith(t, "healthy", `value="990"`, `value="-1000"`)
+		require.True(t, NewPlan(f, "n3").Refused)
+		require.True(t, idle.Wait(t.Context(), f))
+	})
+}
+
+// After a failover during the wait, the role moves again only to an explicit target.
+func TestSwitchoverAfterAFailover(t *testing.T) {
+	plan := NewPlan(operatortest.Situation(t, "healthy"), "")
+	require.False(t, plan.Refused)
+	plan.refuseAfterFailover(plan.From)
+	require.False(t, plan.Refused)
+	plan.refuseAfterFailover("")
+	require.True(t, plan.Refused)
+	require.Equal(t, 1, plan.Checks.Count(diagnosis.LevelError))
+}

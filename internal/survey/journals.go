@@ -1,0 +1,68 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
+)
+
+// ClusterSources returns the sources of the history that are the same on every node.
+func (s *Survey) ClusterSources() past.Sources {
+	return past.Sources{
+		Node: s.Node, Taken: s.Taken, Resource: s.Resource, State: s.State, CIB: s.CIB, Diverged: s.Diverged,
+		Servers: slices.DeleteFunc(s.NodeNames(), func(node string) bool { return s.KeptOffBy(node) != "" }),
+	}
+}
+
+// Journals are the directories of the stored journals, and of the entries that are not stored yet.
+type Journals struct{ Dir, Recent string }
+
+// SystemJournals returns the directories that the agent uses, according to Pacemaker's environment.
+func SystemJournals(environment []string) Journals {
+	recent := cmp.Or(command.Variable(environment, "HA_RSCTMP"), past.DefaultRecentDir)
+	if dir := command.Variable(environment, past.DirVariable); dir != "" {
+		return Journals{dir, recent}
+	}
+	dir := past.DefaultDir
+	for _, file := range []string{"/etc/default/pacemaker", "/etc/sysconfig/pacemaker"} {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			continue
+		}
+		for line := range strings.Lines(string(text)) {
+			value, found := strings.CutPrefix(strings.TrimSpace(line), past.DirVariable+"=")
+			if value = strings.Trim(value, `"' `); found && value != "" {
+				dir = value
+			}
+		}
+	}
+	return Journals{dir, recent}
+}
+
+// AskDiverged reads how much WAL each diverged node has, and whether it ran without a standby.
+func (s Surveyor) AskDiverged(ctx context.Context, resource string) (map[string]past.Divergence, error) {
+	ctx, cancel := command.WithTimeout(ctx, ToolWait)
+	defer cancel()
+	values, err := s.Cluster.PrivateOfAllStrict(ctx, crm.DivergedAttribute(resource))
+	var alone map[string]string
+	if len(values) > 0 {
+		alone, err = s.Cluster.PrivateOfAllStrict(ctx, crm.AloneAttribute(resource))
+	}
+	found := map[string]past.Divergence{}
+	for node, text := range values {
+		d, ok := past.ParseDivergence(text)
+		if !ok {
+			err = fmt.Errorf("%s of %s is %q, expected where its WAL left the cluster's", crm.DivergedAttribute(resource), node, text)
+			continue
+		}
+		found[node] = d.WithAlone(alone[node])
+	}
+	return found, err
+}

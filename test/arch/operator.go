@@ -1,0 +1,51 @@
+package arch
+
+import (
+	"path"
+	"slices"
+)
+
+const (
+	operatorRoot = "internal/operator"
+	operatorTest = operatorRoot + "/operatortest"
+)
+
+// operatorFloors are the packages that commands import, from the bottom up. Each imports only from the floors below its own. All
+// other commands stand above them, so a new one needs no entry.
+var operatorFloors = [][]string{
+	{"cli", "rejoin/assess"},
+	{"procedure", "rejoin/repair"},
+	{"pause", "alert", "status"},
+	{"switchover"},
+}
+
+// belowOperator are the other packages of ours that the commands may import.
+var belowOperator = []string{
+	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
+	"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
+	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters", "internal/systemd",
+	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness", "internal/pg/restored",
+	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
+}
+
+// mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that it wants.
+func mayImportInOperator(from, wanted string) []string {
+	allowed := slices.Clone(belowOperator)
+	if from == operatorRoot && within(wanted, operatorRoot) && wanted != operatorTest {
+		return append(allowed, wanted)
+	}
+	for _, floor := range operatorFloors {
+		if slices.ContainsFunc(floor, func(name string) bool { return path.Join(operatorRoot, name) == from }) {
+			break
+		}
+		for _, name := range floor {
+			allowed = append(allowed, path.Join(operatorRoot, name))
+		}
+	}
+	return allowed
+}
+
+// isFlagOfCommand reports whether a command imports the package with which it declares its flags.
+func isFlagOfCommand(i imported) bool {
+	return within(i.from, operatorRoot) && i.path == "github.com/spf13/pflag"
+}
