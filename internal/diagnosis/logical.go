@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
@@ -167,7 +167,7 @@ func (d *Diagnosis) isLeftBehind(v *Node, slot pg.Slot) bool {
 	case slot.Failover || pg.Major(v.report.Version) < standbyDecodingMajor:
 		return true
 	}
-	return slices.ContainsFunc(d.ClusterSources().Promotions(), func(p past.Promotion) bool {
+	return slices.ContainsFunc(d.ClusterSources().Promotions(), func(p history.Promotion) bool {
 		return p.From == v.Name && p.To != v.Name && slot.Confirmed <= p.Parent.End
 	})
 }

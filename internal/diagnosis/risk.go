@@ -4,14 +4,14 @@ import (
 	"slices"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/history"
 )
 
 // CommitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
 const CommitsAtRisk Code = "commits-at-risk"
 
 // RiskText returns the message for a node with that risk.
-func RiskText(risk past.Risk) string {
+func RiskText(risk history.Risk) string {
 	return "it may hold acknowledged commits that the primary lacks: " + string(risk)
 }
 
@@ -21,7 +21,7 @@ func SaveFirst(node string) string {
 }
 
 // riskOf returns the node's risk, which is empty if it has not diverged.
-func (d *Diagnosis) riskOf(v *Node) past.Risk {
+func (d *Diagnosis) riskOf(v *Node) history.Risk {
 	if election.StatusCodeOf(v.status) != election.StatusDiverged {
 		return ""
 	}

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/past"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -19,7 +19,7 @@ const (
 )
 
 // SiteRisk is the risk of each diverged node of a standby site: no commit has to wait for the other site.
-const SiteRisk past.Risk = "the other site was promoted without them"
+const SiteRisk history.Risk = "the other site was promoted without them"
 
 // siteConditions concern a cluster that is the standby of a primary at another site.
 var siteConditions = []Condition{

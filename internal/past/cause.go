@@ -1,15 +1,12 @@
 package past
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/wal"
 )
 
 // Tenure is the period during which one node was the primary, up to the next promotion of another node or of itself.
@@ -70,7 +67,7 @@ func (g Tenure) EndCause(s crm.State, resource string) (cause election.Cause, su
 // failed returns the last failed operation of the primary's instance.
 func (g Tenure) failed(s crm.State, resource string) (task string) {
 	for _, f := range s.Failures {
-		if f.Node == g.From && f.Resource() == resource && g.has(f.At) && !isDegraded(f.Code) {
+		if f.Node == g.From && f.Resource() == resource && g.has(f.At) && !IsDegraded(f.Code) {
 			task = f.Task
 		}
 	}
@@ -109,71 +106,13 @@ func (g Tenure) MoveCause(c crm.CIB, resource string) (cause election.Cause, sub
 	return "", ""
 }
 
-// CauseText describes the cause of a promotion. It is empty if none was recorded.
-func CauseText(cause election.Cause, subject, from string) string {
-	switch cause {
-	case election.CauseFenced:
-		return from + " was fenced"
-	case election.CauseFailed:
-		return failedText(subject, from)
-	case election.CauseShutdown:
-		return from + " was shut down"
-	case election.CauseStandby:
-		return from + " was put into standby mode"
-	case election.CauseMoved:
-		return "moved by constraint " + subject
-	case election.CauseNoPrimary:
-		return "there was no primary"
-	case election.CauseRecovered:
-		if subject != "" {
-			return failedText(subject, from) + ", recovered there"
-		}
-		return "recovered where it was"
-	case election.CauseHandover:
-		return from + " was stopped"
-	case election.CauseSwitched:
-		return "switchover"
-	}
-	return string(cause) // from a newer agent
+// IsDegraded reports whether code is one that Pacemaker lists among the failures but does not act on.
+func IsDegraded(code int) bool {
+	return code == CodeDegraded || code == CodeDegradedPromoted
 }
 
-// Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and stay.
-func (p Promotion) Reason() string {
-	switch {
-	case p.Command != "":
-		return "pgsqlms " + p.Command
-	case p.Cause == election.CauseShutdown:
-		return p.From + " was shut down or rebooted"
-	case p.Cause == election.CauseNoPrimary && p.Replaced != "":
-		return "the primary had been down"
-	}
-	return CauseText(p.Cause, p.Subject, p.From)
-}
-
-// failedText describes a failed action. A reported failure means that the agent found the postmaster killed.
-func failedText(task, node string) string {
-	if task == crm.ReportedTask {
-		return "PostgreSQL of " + node + " was killed"
-	}
-	return fmt.Sprintf("%s of %s failed", task, node)
-}
-
-// String formats the divergence for the node attribute: timeline, LSN and bytes.
-func (d Divergence) String() string { return fmt.Sprintf("%s#%d", d.Left, d.Bytes) }
-
-// ParseDivergence parses the text that String returns.
-func ParseDivergence(s string) (Divergence, bool) {
-	at := strings.LastIndexByte(s, '#')
-	if at < 0 {
-		return Divergence{}, false
-	}
-	left, err := wal.ParsePosition(s[:at])
-	bytes, err2 := strconv.ParseUint(s[at+1:], 10, 64)
-	return Divergence{Left: left, Bytes: bytes}, err == nil && err2 == nil
-}
-
-// KeepsFailingBack is election.Record.KeepsFailingBack for the record in the CIB.
-func (s Sources) KeepsFailingBack(node string) bool {
-	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
-	return err == nil && r.KeepsFailingBack(node)
-}
+// The exit codes of a monitor that finds the instance degraded.
+const (
+	CodeDegraded         = 190
+	CodeDegradedPromoted = 191
+)

@@ -20,8 +20,8 @@ import (
 // CrashAction is the Action of journal entries for a crash.
 const CrashAction = "crash"
 
-// notedCrashes is how many crashes the attribute holds.
-const notedCrashes = 10
+// NotedCrashes is how many crashes the attribute holds.
+const NotedCrashes = 10
 
 // Crash is the death of a primary's postmaster, after which the agent restarted PostgreSQL in place.
 type Crash struct {
@@ -60,7 +60,7 @@ func CrashNotes(told map[string]string, last Crash) string {
 	for _, c := range KnownCrashes(told, []Entry{last.Entry()}) {
 		notes = append(notes, fmt.Sprintf("node=%s time=%s took=%s", url.QueryEscape(c.Node), c.Time.UTC().Format(time.RFC3339Nano), c.Took))
 	}
-	return strings.Join(notes[max(0, len(notes)-notedCrashes):], "; ")
+	return strings.Join(notes[max(0, len(notes)-NotedCrashes):], "; ")
 }
 
 func parseCrashNote(note string) (Crash, bool) {

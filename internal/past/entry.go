@@ -62,3 +62,7 @@ type Divergence struct {
 	Bytes uint64       `json:"bytes"`
 	Alone Alone        `json:"alone,omitempty"`
 }
+
+// CauseAction is the first argument of the background process that asks Pacemaker for the cause of a role change and for
+// the promotion scores. It is not a Pacemaker action.
+const CauseAction = "find-cause"

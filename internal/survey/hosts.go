@@ -2,16 +2,13 @@ package survey
 
 import (
 	"context"
-	"fmt"
 	"maps"
-	"net"
 	"net/netip"
 	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/probe"
 )
@@ -39,8 +36,8 @@ func (r Resolved) Among(hosts []string, host string) bool {
 	return slices.ContainsFunc(hosts, func(other string) bool { return r.Same(host, other) })
 }
 
-// with returns a copy that also has these hosts, as far as they resolve in time.
-func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) Resolved {
+// With returns a copy that also has these hosts, as far as they resolve in time.
+func (r Resolved) With(ctx context.Context, wait time.Duration, hosts []string) Resolved {
 	ctx, cancel := command.WithTimeout(ctx, wait)
 	defer cancel()
 	missing := slices.DeleteFunc(slices.Clone(hosts), func(host string) bool { return host == "" || len(r.addressesOf(host)) > 0 })
@@ -56,7 +53,7 @@ func (r Resolved) with(ctx context.Context, wait time.Duration, hosts []string) 
 func (s *Survey) Resolve(ctx context.Context, wait time.Duration, hosts ...string) {
 	own := s.ownHosts()
 	if slices.ContainsFunc(hosts, func(host string) bool { return host != "" && !slices.Contains(own, host) }) {
-		s.Resolved = s.Resolved.with(ctx, wait, slices.Concat(hosts, own))
+		s.Resolved = s.Resolved.With(ctx, wait, slices.Concat(hosts, own))
 	}
 }
 
@@ -87,20 +84,4 @@ func (s *Survey) senders() (hosts []string) {
 		}
 	}
 	return hosts
-}
-
-// FurtherAddresses returns the addresses of the nodes that the CIB does not have: those of Corosync's links, and those of this
-// machine.
-func (s Surveyor) FurtherAddresses() ([]string, error) {
-	found := append(crm.LinkAddresses(s.CorosyncFile), "0.0.0.0", "::") // a connection to these two leads to this machine
-	local, err := net.InterfaceAddrs()
-	if err != nil {
-		return nil, fmt.Errorf("this machine's addresses cannot be listed: %w", err)
-	}
-	for _, a := range local {
-		if network, isIP := a.(*net.IPNet); isIP {
-			found = append(found, network.IP.String())
-		}
-	}
-	return found, nil
 }

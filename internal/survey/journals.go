@@ -10,12 +10,13 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
 )
 
 // ClusterSources returns the sources of the history that are the same on every node.
-func (s *Survey) ClusterSources() past.Sources {
-	return past.Sources{
+func (s *Survey) ClusterSources() history.Sources {
+	return history.Sources{
 		Node: s.Node, Taken: s.Taken, Resource: s.Resource, State: s.State, CIB: s.CIB, Diverged: s.Diverged,
 		Servers: slices.DeleteFunc(s.NodeNames(), func(node string) bool { return s.KeptOffBy(node) != "" }),
 	}

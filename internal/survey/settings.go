@@ -18,11 +18,11 @@ func (s *Survey) Wanted() (settings.List, error) {
 
 // AskConfigurations reads the settings and the pg_hba.conf rules of each instance that has answered.
 func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[settings.Snapshot] {
-	return askEachInstance(ctx, s, settings.Read)
+	return AskEachInstance(ctx, s, settings.Read)
 }
 
-// askEachInstance connects to each instance that has answered, and returns what read finds there, by node.
-func askEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *pg.Conn) (T, error)) map[string]probe.Result[T] {
+// AskEachInstance connects to each instance that has answered, and returns what read finds there, by node.
+func AskEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *pg.Conn) (T, error)) map[string]probe.Result[T] {
 	if s.Instance.Instance == nil {
 		return nil
 	}
@@ -68,16 +68,6 @@ func (s *Survey) Snapshots(nodes ...string) settings.Snapshots {
 		}
 	}
 	return all
-}
-
-// validationWait limits the trial starts for one change of the settings. Each takes up to a dozen short runs of postgres.
-const validationWait = SurveyWait
-
-// ValidateSettings returns the reasons, by name, for which this node would refuse wanted settings.
-func (i Instance) ValidateSettings(ctx context.Context, wanted settings.List) (settings.List, error) {
-	ctx, cancel := command.WithTimeout(ctx, validationWait)
-	defer cancel()
-	return Ask(ctx, i, func(of *pg.Instance) (settings.List, error) { return settings.Validate(ctx, of.Config(), wanted) })
 }
 
 // AskVersions returns this program's version on the nodes that have published one.

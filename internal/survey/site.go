@@ -6,14 +6,10 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
-	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conninfo"
-	"pgsqlms/internal/probe"
 )
 
 // SiteWait is how long a survey waits for another site, which is further away than a node.
@@ -74,12 +70,7 @@ func (s *Survey) PrimaryReport(node string) *pg.Report {
 // SiteHosts returns the hosts in a site's address.
 func SiteHosts(address string) []string { return strings.Split(address, ",") }
 
-// AskSite queries each host of a site as this node's WAL receiver would connect to it, for as long as ctx allows.
-func (s *Survey) AskSite(ctx context.Context, address string) []SiteAnswer {
-	return s.identified(s.askHosts(ctx, address))
-}
-
-func (s *Survey) askHosts(ctx context.Context, address string) (all []SiteAnswer) {
+func (s *Survey) AskHosts(ctx context.Context, address string) (all []SiteAnswer) {
 	own, err := pg.Conninfo{}, s.Local.Err
 	if s.Instance.Instance != nil {
 		own, err = s.PrimaryConninfo(ctx)
@@ -97,9 +88,9 @@ func (s *Survey) askHosts(ctx context.Context, address string) (all []SiteAnswer
 	return all
 }
 
-// identified compares each answer with those of the nodes. Both sites have the same system identifier, but the postmaster's start
+// Identified compares each answer with those of the nodes. Both sites have the same system identifier, but the postmaster's start
 // time, in microseconds, tells one server from another by whatever way it is reached.
-func (s *Survey) identified(answers []SiteAnswer) []SiteAnswer {
+func (s *Survey) Identified(answers []SiteAnswer) []SiteAnswer {
 	for n := range answers {
 		a := &answers[n]
 		for _, node := range s.NodeNames() {
@@ -121,44 +112,4 @@ func MostTelling(answers []SiteAnswer) SiteAnswer {
 		return SiteAnswer{}
 	}
 	return slices.MaxFunc(answers, func(a, b SiteAnswer) int { return a.rank() - b.rank() })
-}
-
-// Following is what an instance says of its primary_conninfo, and of its replay.
-type Following struct {
-	Site       string    // the address to which the agent has led it; empty if there is none
-	NamesSite  bool      // the administrator's own primary_conninfo names a host of the site in question
-	Obstacle   error     // why the agent cannot lead it to another site
-	LastCommit time.Time // of the last transaction that it has replayed; zero if there was none since its start
-}
-
-// AskFollowing queries each instance that has answered. address is that of the site in question.
-func (s *Survey) AskFollowing(ctx context.Context, address string) map[string]probe.Result[Following] {
-	site := SiteHosts(address)
-	return askEachInstance(ctx, s, func(ctx context.Context, conn *pg.Conn) (Following, error) {
-		f, named, err := readFollowing(ctx, conn)
-		resolved := s.Resolved.with(ctx, SiteWait, slices.Concat(site, named))
-		f.NamesSite = slices.ContainsFunc(named, func(host string) bool { return host != "" && resolved.Among(site, host) })
-		return f, err
-	})
-}
-
-// readFollowing also returns the hosts that the administrator has named.
-func readFollowing(ctx context.Context, conn *pg.Conn) (f Following, named []string, err error) {
-	rows, err := conn.Rows(ctx, "SELECT pg_catalog.current_setting('primary_conninfo'), "+
-		"coalesce(extract(epoch FROM pg_catalog.pg_last_xact_replay_timestamp())::bigint, 0)", 2)
-	if err != nil || len(rows) == 0 {
-		return f, nil, err
-	}
-	own := conninfo.WithoutRoute(rows[0][0])
-	f.Site = conninfo.RouteOf(rows[0][0]).Primary
-	values, err := libpq.Parse(own)
-	if f.Obstacle = err; err == nil {
-		_, f.Obstacle = pg.Route{}.Apply(own, "")
-	}
-	named = slices.Concat(SiteHosts(values["host"]), SiteHosts(values["hostaddr"]))
-	seconds, err := strconv.ParseInt(rows[0][1], 10, 64)
-	if seconds > 0 {
-		f.LastCommit = time.Unix(seconds, 0)
-	}
-	return f, named, err
 }

@@ -2,8 +2,6 @@ package survey
 
 import (
 	"net/netip"
-	"os"
-	"path/filepath"
 	"testing"
 	"time"
 
@@ -23,7 +21,7 @@ func TestASiteAnswerIsComparedWithEachNode(t *testing.T) {
 		CIB: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, Node: "n1", Local: Answer{Err: ErrNotAsked},
 		Others: map[string]Answer{"n2": server("7", 1000), "n3": server("7", 1001)},
 	}
-	found := s.identified([]SiteAnswer{{"proxy", server("7", 1001)}, {"far", server("7", 1002)}, {"stranger", server("8", 1000)}})
+	found := s.Identified([]SiteAnswer{{"proxy", server("7", 1001)}, {"far", server("7", 1002)}, {"stranger", server("8", 1000)}})
 	assert.ErrorIs(t, found[0].Err, ErrOwnServer)
 	assert.ErrorContains(t, found[0].Err, "n3")
 	assert.NoError(t, found[1].Err)
@@ -42,13 +40,4 @@ func TestHostsAreComparedByTheirAddresses(t *testing.T) {
 		assert.Equal(t, node, s.NodeAt(host), host)
 		assert.Equal(t, node != "", s.IsOwnHost(host), host)
 	}
-}
-
-func TestFurtherAddresses(t *testing.T) {
-	conf := filepath.Join(t.TempDir(), "corosync.conf")
-	require.NoError(t, os.WriteFile(conf, []byte("node {\n ring0_addr: 192.0.2.1\n ring1_addr: 2001:db8::1\n # ring2_addr: 192.0.2.9\n}\n"), 0o600))
-	found, err := Surveyor{CorosyncFile: conf}.FurtherAddresses()
-	require.NoError(t, err)
-	assert.Subset(t, found, []string{"192.0.2.1", "2001:db8::1", "127.0.0.1"})
-	assert.NotContains(t, found, "192.0.2.9")
 }

@@ -174,7 +174,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 		asked.Go(func() {
 			ctx, cancel := command.WithTimeout(ctx, SiteWait)
 			defer cancel()
-			site = f.askHosts(ctx, address)
+			site = f.AskHosts(ctx, address)
 		})
 	}
 	f.askOtherNodes(ctx)
@@ -182,7 +182,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	f.askReadiness(ctx)
 	asked.Wait()
 	f.askNeeds(ctx)
-	f.Site = MostTelling(f.identified(site))
+	f.Site = MostTelling(f.Identified(site))
 	return f, nil
 }
 

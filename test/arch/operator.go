@@ -22,10 +22,10 @@ var operatorFloors = [][]string{
 // belowOperator are the other packages of ours that the commands may import.
 var belowOperator = []string{
 	"internal/ocf", "internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command", "metadata",
-	"internal/past", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
+	"internal/past", "internal/history", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
 	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters", "internal/systemd",
 	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness", "internal/pg/restored",
-	"internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
+	"internal/libpq", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
 }
 
 // mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that it wants.

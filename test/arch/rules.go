@@ -30,12 +30,12 @@ var mayImport = map[string][]string{
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "metadata",
 	},
 	"internal/diagnosis": {
-		"internal/nodereport", "internal/pg/readiness",
+		"internal/history", "internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
 		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
-		"internal/nodereport", "internal/pg/readiness",
+		"internal/history", "internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/wal", "internal/command", "metadata", "internal/pattern",
 		"internal/console", "internal/libpq", "internal/pg/conninfo", "internal/pg/unlogged",
 		"internal/election", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/safefile", "internal/pg/volumes", "internal/systemd", "internal/topology",
@@ -45,6 +45,8 @@ var mayImport = map[string][]string{
 	"internal/pg/readiness": {"internal/pg"},
 
 	"internal/background": {"internal/past", "internal/command", "metadata"},
+
+	"internal/history": {"internal/past", "internal/pg", "internal/crm", "internal/election", "internal/wal"},
 
 	"internal/past": {"internal/pg", "internal/crm", "internal/election", "internal/wal", "internal/command"},
 

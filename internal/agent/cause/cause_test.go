@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
@@ -181,7 +182,7 @@ func TestCauseOfASecondCandidate(t *testing.T) {
 		from := a.Cause.OldPrimary(election.Transition{Kind: election.Failover, Candidate: "c"}, &election.Record{Node: "a"})
 		r := election.Record{Past: []election.Promotion{{From: from, To: "c"}}}
 		a.Cause.AddTo(&r, time.Now())
-		assert.Equal(t, c.want, past.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)
+		assert.Equal(t, c.want, history.CauseText(r.Past[0].Cause, r.Past[0].Subject, r.Past[0].From), name)
 	}
 }
 

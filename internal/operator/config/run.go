@@ -38,7 +38,7 @@ func (r *configurer) surveyAndPlan(ctx context.Context) (survey.Survey, configPl
 			if found.Instance.Instance == nil {
 				return nil, found.Local.Err
 			}
-			return found.Instance.ValidateSettings(ctx, wanted)
+			return validateSettings(ctx, found.Instance, wanted)
 		},
 	}, r.o)
 	return found, plan, procedure.SurveyError(ctx, nil)

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
@@ -27,7 +28,7 @@ type Facts struct {
 	recentJournal string // the entries that are not stored yet
 }
 
-func (f *Facts) Sources() past.Sources {
+func (f *Facts) Sources() history.Sources {
 	s := f.ClusterSources()
 	s.Files, s.Journal = f.Files, f.Journal
 	return s

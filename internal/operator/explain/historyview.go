@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
@@ -46,7 +47,7 @@ type promotionView struct {
 	LostBytes *uint64      `json:"wal_lost_bytes"`    // of the old primary's log that the new one did not have; null if not known
 	LostOn    string       `json:"wal_lost_on,omitempty"`
 	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not known here
-	Risk      past.Risk    `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
+	Risk      history.Risk `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
 	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
 	Lineage   *bool        `json:"in_the_clusters_history"`      // null: not known here
 	Skipped   bool         `json:"skipped,omitempty"`            // never begun here: the number was left out, as another node may have begun it
@@ -67,12 +68,12 @@ func HistoryOf(f Facts) HistoryView {
 	return v
 }
 
-func promotionViewOf(p past.Promotion) promotionView {
+func promotionViewOf(p history.Promotion) promotionView {
 	v := promotionView{
 		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
 		LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
-	if belongs := p.Belongs == past.InHistory; p.Belongs != past.BelongingUnknown {
+	if belongs := p.Belongs == history.InHistory; p.Belongs != history.BelongingUnknown {
 		v.Lineage = &belongs
 	}
 	if p.Skipped {
@@ -80,7 +81,7 @@ func promotionViewOf(p past.Promotion) promotionView {
 		return v
 	}
 	v.LSN = p.Parent.End.String()
-	v.Reason, v.reason = past.CauseText(p.Cause, p.Subject, p.From), p.Reason()
+	v.Reason, v.reason = history.CauseText(p.Cause, p.Subject, p.From), p.Reason()
 	if p.Lost.Known {
 		v.LostBytes = &p.Lost.Bytes
 	}

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/past"
 )
 
 // ViewOf makes the view. It does no I/O. asked is the node that was named; empty for all.
@@ -49,7 +49,7 @@ func (e *explainer) changes() []changeView {
 	return changes
 }
 
-func (e *explainer) change(c past.Change) changeView {
+func (e *explainer) change(c history.Change) changeView {
 	v := changeView{To: c.To, Begun: &c.From, Ended: cli.TimeOrNil(c.End), Spent: []spentView{}, Steps: []stepView{}, Why: []string{}, Unknown: []cli.Remark{}}
 	if p := c.Promotion; p != nil {
 		one := promotionViewOf(*p)
@@ -68,7 +68,7 @@ func (e *explainer) change(c past.Change) changeView {
 		v.Spent = append(v.Spent, spentView{spent.On, spent.Took.Seconds()})
 	}
 	v.beginUnknown = c.Steps[0].Open && c.Steps[0].StartUnknown
-	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s past.Step) bool { return s.Watchdog > 0 })
+	v.byWatchdog = slices.ContainsFunc(c.Steps, func(s history.Step) bool { return s.Watchdog > 0 })
 	v.Steps = e.stepViews(c.Steps)
 	v.Scores, v.Why = c.Scores, reasonsForTarget(c)
 	e.addUnknown(&v, c)
@@ -76,7 +76,7 @@ func (e *explainer) change(c past.Change) changeView {
 }
 
 // reasonsForTarget returns why the role went to that node: a constraint, the votes, or the scores.
-func reasonsForTarget(c past.Change) []string {
+func reasonsForTarget(c history.Change) []string {
 	why := []string{}
 	if p := c.Promotion; p != nil {
 		switch {
@@ -110,23 +110,23 @@ func scoresText(scores map[string]int) string {
 }
 
 // addUnknown lists what this node cannot know about a change, and where to find it.
-func (e *explainer) addUnknown(v *changeView, c past.Change) {
+func (e *explainer) addUnknown(v *changeView, c history.Change) {
 	add := func(text, todo string) { v.Unknown = append(v.Unknown, cli.Remark{Text: text, ToDo: todo}) }
-	has := func(is func(past.Step) bool) bool { return slices.ContainsFunc(c.Steps, is) }
-	if has(func(s past.Step) bool { return s.Kind == past.KindFencing }) {
+	has := func(is func(history.Step) bool) bool { return slices.ContainsFunc(c.Steps, is) }
+	if has(func(s history.Step) bool { return s.Kind == history.KindFencing }) {
 		add("when the node was lost: Corosync notices it after its token timeout, which is not in the times above",
 			"corosync-cmapctl runtime.config.totem.token")
-	} else if has(func(s past.Step) bool { return s.Kind == past.KindFailed }) {
+	} else if has(func(s history.Step) bool { return s.Kind == history.KindFailed }) {
 		add("when PostgreSQL went down: the next monitor notices it; PostgreSQL's log on "+console.OrUnknown(v.From, false)+" has the time", "")
 	}
-	if has(func(s past.Step) bool { return s.Kind == past.KindFencing && s.StartUnknown && !s.Open }) {
+	if has(func(s history.Step) bool { return s.Kind == history.KindFencing && s.StartUnknown && !s.Open }) {
 		v.AtLeast = true
 		add("when the fencing was requested: the agent did not run on this node then", "pgsqlms explain, on "+e.otherNode(v.From))
 		if wait, _ := e.CIB.WatchdogWaitFor(v.From); wait > 0 {
 			add("whether Pacemaker has also waited "+console.Duration(wait)+" for the watchdog, as it does if the fence devices fail", "")
 		}
 	}
-	voted := has(func(s past.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
+	voted := has(func(s history.Step) bool { return s.Entry != nil && s.Entry.Kind != "" })
 	if c.To != "" && c.To != e.Node && !voted {
 		add("what the votes were: the agent's journal on "+c.To+" has it", "pgsqlms explain, on "+c.To)
 	}
@@ -143,37 +143,37 @@ func (e *explainer) otherNode(but string) string {
 }
 
 // lost reports whether a node that is demoted was lost, rather than told to give up the role.
-func (e *explainer) lost(node string, steps []past.Step) bool {
+func (e *explainer) lost(node string, steps []history.Step) bool {
 	member, _ := e.State.Node(node)
-	fenced := slices.ContainsFunc(steps, func(s past.Step) bool { return s.Kind == past.KindFencing && s.Node == node })
+	fenced := slices.ContainsFunc(steps, func(s history.Step) bool { return s.Kind == history.KindFencing && s.Node == node })
 	return fenced || member.Unclean
 }
 
 // stepText describes a step.
-func (e *explainer) stepText(s past.Step, steps []past.Step) string {
+func (e *explainer) stepText(s history.Step, steps []history.Step) string {
 	switch s.Kind {
-	case past.KindPreDemote:
+	case history.KindPreDemote:
 		node := strings.Join(s.Entry.Demotes, ", ")
 		if e.lost(node, steps) {
 			return node + " is lost: Pacemaker begins to act"
 		}
 		return node + " is to be demoted"
-	case past.KindVoted:
+	case history.KindVoted:
 		if s.Entry.Held == nil {
 			return "cannot vote: " + s.Text
 		}
 		return "votes: holds WAL up to " + s.Entry.Held.LSN.String() + " on timeline " + s.Entry.Held.Timeline.String()
-	case past.KindNominated:
+	case history.KindNominated:
 		return "no node has a promotion score: " + s.Entry.Nominated + " is to be promoted"
-	case past.KindFailed:
+	case history.KindFailed:
 		return strings.TrimSuffix("monitor of "+s.Node+" failed: "+s.Text, ": ")
-	case past.KindFencing:
+	case history.KindFencing:
 		return fencingText(s)
 	}
 	return e.operationText(s)
 }
 
-func fencingText(s past.Step) string {
+func fencingText(s history.Step) string {
 	how := ""
 	if s.Watchdog > 0 {
 		how = ": Pacemaker waits " + console.Duration(s.Watchdog) + " for its watchdog"

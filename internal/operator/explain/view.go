@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
 )
 
@@ -69,8 +69,8 @@ type changeView struct {
 
 // spentView is the time that one part of a change took.
 type spentView struct {
-	On      past.Part `json:"on"`
-	Seconds float64   `json:"seconds"`
+	On      history.Part `json:"on"`
+	Seconds float64      `json:"seconds"`
 }
 
 // stepView is one event of a change.
@@ -87,19 +87,19 @@ type stepView struct {
 }
 
 // partText returns the printed name of a part.
-func (c changeView) partText(p past.Part) string {
+func (c changeView) partText(p history.Part) string {
 	switch p {
-	case past.PartFencing:
+	case history.PartFencing:
 		if c.byWatchdog {
 			return "fencing (the wait for the watchdog)"
 		}
-	case past.PartStop:
+	case history.PartStop:
 		return "demote and stop"
-	case past.PartFollowers:
+	case history.PartFollowers:
 		return "colocated resources"
-	case past.PartNotify:
+	case history.PartNotify:
 		return "notifications here"
-	case past.PartPacemaker:
+	case history.PartPacemaker:
 		return "the rest (Pacemaker, other nodes)"
 	}
 	return string(p)

@@ -11,10 +11,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
@@ -252,7 +252,7 @@ func TestWhatAPlanInPlaceRefuses(t *testing.T) {
 func TestARiskThatAppearsLaterStopsARejoin(t *testing.T) {
 	before := planRejoin(divergedFacts(t), rejoinOptions{inPlace: true})
 	now := before
-	now.Risk = past.Risk("most nodes have diverged")
+	now.Risk = history.Risk("most nodes have diverged")
 	require.Contains(t, before.changedTo(now), "it may hold acknowledged commits")
 	require.Empty(t, now.changedTo(now))
 }

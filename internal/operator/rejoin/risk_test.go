@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/explain"
 	"pgsqlms/internal/operator/operatortest"
@@ -140,7 +141,7 @@ func TestNoProofOutlastsAnAbandonedTimeline(t *testing.T) {
 		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + forced + abandoned + earlier:  false,
 		"timeline=8 node=n1 from=6@0/2000,5@0/1000 past=" + elected + abandoned + earlier: true, // no commit was acknowledged there
 	} {
-		s := past.Sources{
+		s := history.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},
 			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): "serial=9 " + record}},
 		}
@@ -162,7 +163,7 @@ func TestAnElectionDoesNotProveWhatAForcedPromotionGaveUp(t *testing.T) {
 		"n2 was elected":               {",7:1795271500:n1:n2:fenced:%:?+", "n1", true},
 		"the force was used earlier":   {",6:1795271500:n1:n2:fenced:%:?+,5:1795271000:n1:n3:fenced:%:?-", "n1", true},
 	} {
-		s := past.Sources{
+		s := history.Sources{
 			Resource: crm.Resource{Name: "pgsqld"},
 			CIB:      crm.CIB{Properties: map[string]string{crm.PropertyName("pgsqld"): elected + c.past}},
 		}

@@ -36,7 +36,7 @@ type sitePlan struct {
 // siteFacts are what the plan is made of. The survey's Site is the answer of the site in question.
 type siteFacts struct {
 	survey.Survey
-	following map[string]probe.Result[survey.Following]
+	following map[string]probe.Result[Following]
 	version   string
 	versions  probe.Result[map[string]string]
 

@@ -52,21 +52,21 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 		found.Site = survey.MostTelling(facts.hosts)
 	}
 	if r.o.address != "" {
-		if facts.furtherAddresses, err = r.s.FurtherAddresses(); err != nil {
+		if facts.furtherAddresses, err = furtherAddresses(r.s); err != nil {
 			return found, plan, err
 		}
 		found.Resolve(ctx, sitePatience, append(survey.SiteHosts(address), facts.furtherAddresses...)...)
 	} else if receiver := found.Site.Report.Receiver; receiver != nil {
 		found.Resolve(ctx, sitePatience, receiver.Host)
 	}
-	facts.Survey, facts.following, facts.versions = found, found.AskFollowing(ctx, address), r.s.AskVersions(ctx, found)
+	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address), r.s.AskVersions(ctx, found)
 	return found, planSite(facts, r.o), procedure.SurveyError(ctx, nil)
 }
 
 func (r *siteChanger) askSite(ctx context.Context, found *survey.Survey, address string) []survey.SiteAnswer {
 	ctx, cancel := context.WithTimeout(ctx, sitePatience)
 	defer cancel()
-	return found.AskSite(ctx, address)
+	return askSite(ctx, found, address)
 }
 
 func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
@@ -225,7 +225,7 @@ func (r *siteChanger) leadToSite(ctx context.Context) error {
 		return err
 	}
 	r.Say("the nodes are told to stream from %s", r.v.Address)
-	return r.awaitConninfos(ctx, "primary_conninfo does not lead to the other site", func(f survey.Following) bool {
+	return r.awaitConninfos(ctx, "primary_conninfo does not lead to the other site", func(f Following) bool {
 		return f.Site == r.v.Address || f.Site == "" && f.NamesSite
 	})
 }
@@ -239,7 +239,7 @@ func (r *siteChanger) leaveSite(ctx context.Context) error {
 		return err
 	}
 	r.Say("the nodes are told to leave %s", r.v.Address)
-	err := r.awaitConninfos(ctx, "primary_conninfo still leads to the other site", func(f survey.Following) bool {
+	err := r.awaitConninfos(ctx, "primary_conninfo still leads to the other site", func(f Following) bool {
 		return f.Site == "" && !f.NamesSite
 	})
 	if err != nil {
@@ -255,9 +255,9 @@ func (r *siteChanger) setParameter(ctx context.Context, address string) error {
 }
 
 // awaitConninfos waits until primary_conninfo is as wanted on each node that tells it. The others are left to awaitStandbys.
-func (r *siteChanger) awaitConninfos(ctx context.Context, otherwise string, wanted func(survey.Following) bool) error {
+func (r *siteChanger) awaitConninfos(ctx context.Context, otherwise string, wanted func(Following) bool) error {
 	return r.awaitCluster(ctx, procedure.ApplyWait, "not all nodes have done so", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		all := d.AskFollowing(ctx, r.v.Address)
+		all := askFollowing(ctx, &d.Survey, r.v.Address)
 		left := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
 			f, err := all[node].Get()
 			return err != nil || wanted(f)

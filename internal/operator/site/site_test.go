@@ -46,7 +46,7 @@ func (f *siteFacts) change(node string, change func(*pg.Report)) {
 func lostSite(t *testing.T, constraints string) siteFacts {
 	text, err := os.ReadFile(operatortest.CapturePath("healthy.cib.xml"))
 	require.NoError(t, err)
-	f := siteFacts{Survey: operatortest.HealthyCluster(t), following: map[string]probe.Result[survey.Following]{}}
+	f := siteFacts{Survey: operatortest.HealthyCluster(t), following: map[string]probe.Result[Following]{}}
 	f.CIB, err = crm.ParseCIB(strings.Replace(string(text), "</constraints>", constraints+`<rsc_location id="`+crm.SiteBanID("pgsqld-clone")+
 		`" rsc="pgsqld-clone"><rule><expression value="far"/></rule></rsc_location></constraints>`, 1))
 	require.NoError(t, err)
@@ -131,7 +131,7 @@ func TestSiteFollowPlan(t *testing.T) {
 		".100 belongs to this cluste": {"10.77.0.100", outsider(&at), true},
 		"found a password": {"far", func(f *siteFacts) {
 			outsider(&at)(f)
-			f.following = map[string]probe.Result[survey.Following]{"n2": probe.Answered(survey.Following{Obstacle: conninfo.ErrInlineSecret})}
+			f.following = map[string]probe.Result[Following]{"n2": probe.Answered(Following{Obstacle: conninfo.ErrInlineSecret})}
 		}, true},
 	} {
 		f := siteFacts{Survey: operatortest.HealthyCluster(t)}

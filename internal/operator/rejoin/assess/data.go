@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
@@ -55,8 +56,8 @@ type Rejoin struct {
 	NoWayBack string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
 	Curable   bool         `json:"-"`                         // WhyClone lies with the primary, and may end
 
-	Risk   past.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
-	Unseen []string  `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
+	Risk   history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
+	Unseen []string     `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have
 
 	FromBackup    rejoin.Backup `json:"-"` // the source that Backup restores from
 	DeltaRestore  bool          `json:"-"` // a delta restore: the old data become the new ones

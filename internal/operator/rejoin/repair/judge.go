@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/survey"
@@ -71,7 +72,7 @@ func isPrimary(f Situation) bool { return f.Source != "" && f.Source == f.Node }
 
 // keepsFailingBack reports whether a start of this node would take the role from a healthy primary, only to fail again.
 func keepsFailingBack(f Situation) bool {
-	sources := past.Sources{CIB: f.CIB, Resource: f.Resource}
+	sources := history.Sources{CIB: f.CIB, Resource: f.Resource}
 	return f.Source != "" && f.Stopped() && !f.DataDirState.Unfinished && sources.KeepsFailingBack(f.Node)
 }
 

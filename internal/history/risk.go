@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"fmt"
@@ -7,46 +7,9 @@ import (
 	"strings"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
 )
-
-// The WAL that only a diverged node has usually contains no acknowledged commit. This file determines when it may.
-// Automatic repair, status, rejoin and history all use it, so that they cannot contradict each other.
-
-// Alone says whether a diverged node's commits waited for no standby, although the parameter sync is set. The agent empties
-// synchronous_standby_names when a primary goes on alone, and sets it again only on a standby that streams.
-type Alone string
-
-// These values are stored in journals and node attributes.
-const (
-	NotAlone     Alone = ""
-	WasAlone     Alone = "yes"
-	AloneUnknown Alone = "unknown" // the setting cannot be read
-)
-
-// AloneBy derives Alone from a node's own synchronous_standby_names, or the error of reading it. It applies only with the
-// parameter sync: otherwise an empty setting is asynchronous replication, which promises nothing.
-func AloneBy(setting string, err error) Alone {
-	switch {
-	case err != nil:
-		return AloneUnknown
-	case strings.TrimSpace(setting) == "":
-		return WasAlone
-	}
-	return NotAlone
-}
-
-// AloneText formats Alone for the node attribute. The value includes the point of divergence, because the attribute
-// outlives a rejoin.
-func (d Divergence) AloneText() string { return fmt.Sprintf("%s#%s", d.Left, d.Alone) }
-
-// WithAlone returns d with Alone parsed from the text that AloneText wrote, if that names the same point of divergence.
-func (d Divergence) WithAlone(text string) Divergence {
-	if word, same := strings.CutPrefix(text, d.Left.String()+"#"); same {
-		d.Alone = Alone(word)
-	}
-	return d
-}
 
 // Risk explains why a diverged node may have acknowledged commits that the primary lacks. It is empty if nothing suggests
 // that.
@@ -62,14 +25,14 @@ func (s Sources) RiskOf(node string) Risk {
 }
 
 // Risk returns the risk of a node that is diverged now, with the divergence d.
-func (s Sources) Risk(node string, d Divergence) Risk {
+func (s Sources) Risk(node string, d past.Divergence) Risk {
 	return s.risk(node, d, s.CountAsDiverged(node, d))
 }
 
-func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
+func (s Sources) risk(node string, d past.Divergence, diverged []string) Risk {
 	switch d.Alone {
-	case NotAlone:
-	case WasAlone:
+	case past.NotAlone:
+	case past.WasAlone:
 		return "it ran without a standby (its synchronous_standby_names is empty)"
 	default:
 		return "it may have run without a standby (its synchronous_standby_names cannot be read)"
@@ -82,14 +45,14 @@ func (s Sources) risk(node string, d Divergence, diverged []string) Risk {
 
 // IsProvedHarmless reports whether votes have proved that the WAL beyond a divergence has no acknowledged commit. It does not matter
 // then how many other nodes have diverged.
-func (s Sources) IsProvedHarmless(node string, d Divergence) bool {
+func (s Sources) IsProvedHarmless(node string, d past.Divergence) bool {
 	_, proved := s.riskByRecord(node, d)
-	return proved && d.Alone == NotAlone
+	return proved && d.Alone == past.NotAlone
 }
 
 // riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
 // acknowledged commit. It returns neither a risk nor a proof if the record cannot tell.
-func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool) {
+func (s Sources) riskByRecord(node string, d past.Divergence) (risk Risk, proved bool) {
 	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
 	if err != nil {
 		return "", false
@@ -108,7 +71,7 @@ func (s Sources) riskByRecord(node string, d Divergence) (risk Risk, proved bool
 }
 
 // riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of unbroken can give a proof.
-func riskByPromotion(r election.Record, node string, d Divergence, unbroken []election.Promotion) (risk Risk, proved bool) {
+func riskByPromotion(r election.Record, node string, d past.Divergence, unbroken []election.Promotion) (risk Risk, proved bool) {
 	p, fork, found := promotionFrom(r, d.Left.Timeline)
 	switch {
 	case !found:
@@ -124,7 +87,7 @@ func riskByPromotion(r election.Record, node string, d Divergence, unbroken []el
 	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
 }
 
-func unexplainedRisk(d Divergence) Risk {
+func unexplainedRisk(d past.Divergence) Risk {
 	return Risk(fmt.Sprintf("no promotion left timeline %d at %s, so the primary has lost WAL, or this node was promoted by hand", d.Left.Timeline, d.Left.LSN))
 }
 
@@ -145,7 +108,7 @@ func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (elec
 }
 
 // gaveUpWithProof reports whether one of the promotions was proved, and gave up the unfinished one by which the node has diverged.
-func gaveUpWithProof(promotions []election.Promotion, node string, d Divergence) bool {
+func gaveUpWithProof(promotions []election.Promotion, node string, d past.Divergence) bool {
 	return slices.ContainsFunc(promotions, func(p election.Promotion) bool {
 		return p.Lost.Settled && slices.ContainsFunc(p.GivenUp, func(g election.GivenUp) bool { return g.Explains(node, d.Left) })
 	})
@@ -194,7 +157,7 @@ func (s Sources) AreMost(nodes []string) bool {
 }
 
 // CountAsDiverged returns node together with the others that are diverged now, or once diverged at the same point.
-func (s Sources) CountAsDiverged(node string, d Divergence) []string {
+func (s Sources) CountAsDiverged(node string, d past.Divergence) []string {
 	return distinct(slices.Concat([]string{node}, s.DivergedNow(), s.divergedAtSamePoint(d)))
 }
 
@@ -207,7 +170,7 @@ func (s Sources) DivergedNow() []string {
 
 // divergedAtSamePoint returns the nodes that diverged at the same point as d. It includes those repaired since, because the first may
 // be repaired before the second is found.
-func (s Sources) divergedAtSamePoint(d Divergence) (nodes []string) {
+func (s Sources) divergedAtSamePoint(d past.Divergence) (nodes []string) {
 	for _, e := range s.divergences() {
 		if e.Diverged.Left == d.Left {
 			nodes = append(nodes, e.Node)
@@ -218,13 +181,13 @@ func (s Sources) divergedAtSamePoint(d Divergence) (nodes []string) {
 
 // divergences returns all known divergences as entries: from the repair notes, this node's journal, and what the nodes
 // report now.
-func (s Sources) divergences() (all []Entry) {
-	add := func(node string, d *Divergence) {
+func (s Sources) divergences() (all []past.Entry) {
+	add := func(node string, d *past.Divergence) {
 		if d != nil {
-			all = append(all, Entry{Node: node, Diverged: d})
+			all = append(all, past.Entry{Node: node, Diverged: d})
 		}
 	}
-	for _, e := range KnownRepairs(s.CIB, s.Resource.Name, nil) {
+	for _, e := range past.KnownRepairs(s.CIB, s.Resource.Name, nil) {
 		add(e.Node, e.Diverged)
 	}
 	for _, e := range s.Journal {
@@ -238,7 +201,7 @@ func (s Sources) divergences() (all []Entry) {
 }
 
 // markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it.
-func (h *history) markRisks(promotions []Promotion) {
+func (h *builder) markRisks(promotions []Promotion) {
 	for _, e := range h.divergences() {
 		d, diverged := *e.Diverged, h.divergedAtSamePoint(*e.Diverged)
 		if h.Diverged[e.Node] == d && slices.Contains(h.DivergedNow(), e.Node) {

@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"maps"
@@ -7,10 +7,6 @@ import (
 
 	"pgsqlms/internal/election"
 )
-
-// CauseAction is the first argument of the background process that asks Pacemaker for the cause of a role change and for
-// the promotion scores. It is not a Pacemaker action.
-const CauseAction = "find-cause"
 
 // scoresBefore returns each node's last promotion score before a change's promotion, from this node's journal, or nil if
 // the journal has none for that change. from is the node that had the role.

@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"testing"
@@ -9,13 +9,20 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/wal"
 )
+
+var noon = time.Date(2026, 11, 21, 12, 0, 0, 0, time.UTC)
+
+func entry(action string, after time.Duration) past.Entry {
+	return past.Entry{Time: noon.Add(after), Took: 300 * time.Millisecond, Node: "n1", Action: action}
+}
 
 func seconds(n int) time.Duration { return time.Duration(n) * time.Second }
 
 // call returns the notification before a node's demotion.
-func call(node string, after int, planned bool) Entry {
+func call(node string, after int, planned bool) past.Entry {
 	e := entry("notify", seconds(after))
 	e.Phase, e.Demotes, e.Planned = "pre-demote", []string{node}, planned
 	return e
@@ -25,34 +32,34 @@ func promotion(from, to string, after int, cause election.Cause) Promotion {
 	return Promotion{Timeline: wal.Timeline(after), Time: noon.Add(seconds(after)), From: from, To: to, Cause: cause, Belongs: InHistory}
 }
 
-func onN1(journal ...Entry) Sources {
+func onN1(journal ...past.Entry) Sources {
 	return Sources{Node: "n1", Resource: crm.Resource{Name: "pgsqld"}, Journal: journal, Taken: noon.Add(time.Hour)}
 }
 
 // A change begins when the primary stopped serving, and not with an earlier attempt that left it its role.
 func TestWhenAChangeBegan(t *testing.T) {
 	degraded := entry("monitor", 0)
-	degraded.Code, degraded.Text = codeDegraded, "it cannot be asked"
+	degraded.Code, degraded.Text = past.CodeDegraded, "it cannot be asked"
 	voted := entry("notify", seconds(19))
 	voted.Phase = "pre-promote"
 	elsewhere := call("n2", 0, true)
 	elsewhere.Promotes = []string{"n3"}
 	fenced := []crm.Fencing{{Action: "reboot", Target: "n2", Status: "success", Completed: noon.Add(seconds(19))}}
 	for name, c := range map[string]struct {
-		before   []Entry
+		before   []past.Entry
 		cause    election.Cause
 		fencings []crm.Fencing
 		want     int
 	}{
-		"an aborted switchover":         {[]Entry{call("n2", 0, true), call("n2", 18, true)}, election.CauseMoved, nil, 18},
-		"in an older agent's journal":   {[]Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseMoved, nil, 18},
-		"before the cause is noted":     {[]Entry{call("n2", 0, false), call("n2", 18, true)}, "", nil, 18},
-		"standby mode, twice":           {[]Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseStandby, nil, 18},
-		"aborted, then the node's loss": {[]Entry{call("n2", 0, true), call("n2", 18, false)}, election.CauseFenced, fenced, 18},
-		"a fencing that takes long":     {[]Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseFenced, fenced, 0},
-		"no demotion, only votes":       {[]Entry{voted}, election.CauseNoPrimary, nil, 19},
-		"the last call is missing":      {[]Entry{elsewhere}, election.CauseMoved, nil, 20},
-		"a degraded monitor":            {[]Entry{degraded}, election.CauseNoPrimary, nil, 20},
+		"an aborted switchover":         {[]past.Entry{call("n2", 0, true), call("n2", 18, true)}, election.CauseMoved, nil, 18},
+		"in an older agent's journal":   {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseMoved, nil, 18},
+		"before the cause is noted":     {[]past.Entry{call("n2", 0, false), call("n2", 18, true)}, "", nil, 18},
+		"standby mode, twice":           {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseStandby, nil, 18},
+		"aborted, then the node's loss": {[]past.Entry{call("n2", 0, true), call("n2", 18, false)}, election.CauseFenced, fenced, 18},
+		"a fencing that takes long":     {[]past.Entry{call("n2", 0, false), call("n2", 18, false)}, election.CauseFenced, fenced, 0},
+		"no demotion, only votes":       {[]past.Entry{voted}, election.CauseNoPrimary, nil, 19},
+		"the last call is missing":      {[]past.Entry{elsewhere}, election.CauseMoved, nil, 20},
+		"a degraded monitor":            {[]past.Entry{degraded}, election.CauseNoPrimary, nil, 20},
 	} {
 		s := onN1(append(c.before, entry("promote", seconds(20)))...)
 		s.State.Fencings = c.fencings
@@ -76,22 +83,22 @@ func TestChangesInQuickSuccession(t *testing.T) {
 }
 
 func TestScoresBeforeAChange(t *testing.T) {
-	read := func(after int, scores map[string]int) Entry {
-		e := entry(CauseAction, seconds(after))
+	read := func(after int, scores map[string]int) past.Entry {
+		e := entry(past.CauseAction, seconds(after))
 		e.Scores = scores
 		return e
 	}
 	earlier, late := read(5, map[string]int{"n4": 1}), read(21, map[string]int{"n1": 1001})
 	for name, c := range map[string]struct {
-		journal []Entry
+		journal []past.Entry
 		want    map[string]int
 	}{
-		"the primary is lost": {[]Entry{earlier, call("n2", 10, false), read(11, map[string]int{"n1": 1000, "n3": 990})},
+		"the primary is lost": {[]past.Entry{earlier, call("n2", 10, false), read(11, map[string]int{"n1": 1000, "n3": 990})},
 			map[string]int{"n1": 1000, "n2": 1001, "n3": 990}},
 		"a candidate has stepped aside": {
-			[]Entry{call("n2", 10, false), read(11, map[string]int{"n1": 990, "n2": -1000, "n3": 1000}), read(15, map[string]int{"n1": 1000, "n3": 1})},
+			[]past.Entry{call("n2", 10, false), read(11, map[string]int{"n1": 990, "n2": -1000, "n3": 1000}), read(15, map[string]int{"n1": 1000, "n3": 1})},
 			map[string]int{"n1": 1000, "n2": -1000, "n3": 1}},
-		"none of this change": {[]Entry{earlier, call("n2", 10, false)}, nil},
+		"none of this change": {[]past.Entry{earlier, call("n2", 10, false)}, nil},
 	} {
 		s := onN1(append(c.journal, entry("promote", seconds(20)), late)...)
 		assert.Equal(t, c.want, s.Changes([]Promotion{promotion("n2", "n1", 20, election.CauseFenced)}, false)[0].Scores, name)

@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"cmp"
@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -18,10 +19,10 @@ type Sources struct {
 	Resource crm.Resource
 	State    crm.State
 	CIB      crm.CIB
-	Files    []pg.HistoryFile      // this node's timeline history files
-	Journal  []Entry               // this node's journal, the oldest entry first
-	Diverged map[string]Divergence // by node, as each reports now
-	Servers  []string              // the nodes that run PostgreSQL
+	Files    []pg.HistoryFile           // this node's timeline history files
+	Journal  []past.Entry               // this node's journal, the oldest entry first
+	Diverged map[string]past.Divergence // by node, as each reports now
+	Servers  []string                   // the nodes that run PostgreSQL
 }
 
 // Promotion is a promotion of the resource, that is, the beginning of a timeline.
@@ -49,8 +50,8 @@ type beginning struct {
 	parent   wal.Ancestor
 }
 
-// history merges the sources into a list of promotions.
-type history struct {
+// builder merges the sources into a list of promotions.
+type builder struct {
 	Sources
 	own   lineage
 	found map[beginning]*Promotion
@@ -58,7 +59,7 @@ type history struct {
 
 // Promotions returns all known promotions, the oldest first.
 func (s Sources) Promotions() []Promotion {
-	h := history{Sources: s, own: s.lineage(), found: map[beginning]*Promotion{}}
+	h := builder{Sources: s, own: s.lineage(), found: map[beginning]*Promotion{}}
 	h.fromFiles()
 	for _, e := range s.Journal { // the newest record is read last, and wins
 		h.fromRecord(e.Record, e.Time)
@@ -78,7 +79,7 @@ func (s Sources) Promotions() []Promotion {
 	return promotions
 }
 
-func (h *history) at(b beginning) *Promotion {
+func (h *builder) at(b beginning) *Promotion {
 	if h.found[b] == nil {
 		h.found[b] = &Promotion{Timeline: b.timeline, Parent: b.parent}
 	}
@@ -98,7 +99,7 @@ func eachBeginning(h wal.History, do func(beginning)) {
 
 // fromFiles adds the promotions in the local history files. A file's modification time is an upper bound for the time of
 // its promotion.
-func (h *history) fromFiles() {
+func (h *builder) fromFiles() {
 	for _, f := range h.Files {
 		switch {
 		case f.Err != nil:
@@ -121,7 +122,7 @@ func (p *Promotion) knownBy(at time.Time) {
 }
 
 // fromRecord adds the promotions in a record. came is when that record reached this node, or zero for the current one.
-func (h *history) fromRecord(text string, came time.Time) {
+func (h *builder) fromRecord(text string, came time.Time) {
 	r, err := election.ParseRecord(text)
 	if err != nil || r.History.Parent().Timeline == 0 {
 		return
@@ -158,7 +159,7 @@ func (p *Promotion) take(told election.Promotion) {
 const afterPromote = 90 * time.Second
 
 // fromOperations takes the time of a promotion that an older agent recorded from Pacemaker's operation history.
-func (h *history) fromOperations() {
+func (h *builder) fromOperations() {
 	for _, p := range h.found {
 		op, found := h.CIB.Last(h.Resource.Name, p.To, "promote")
 		if !found || !op.Done || op.Code != 0 || !p.Time.IsZero() && !p.AtMost {
@@ -173,8 +174,8 @@ func (h *history) fromOperations() {
 
 // fromDiverged takes the amount of lost WAL from the nodes that came back with it: this node's journal, and the nodes that
 // report it now.
-func (h *history) fromDiverged() {
-	lost := func(node string, d Divergence) {
+func (h *builder) fromDiverged() {
+	lost := func(node string, d past.Divergence) {
 		for _, p := range h.found {
 			if d.Left == (wal.Position{Timeline: p.Parent.Timeline, LSN: p.Parent.End}) && d.Bytes > 0 {
 				p.Lost.Known, p.Lost.Bytes, p.LostOn = true, d.Bytes, node
@@ -191,7 +192,7 @@ func (h *history) fromDiverged() {
 	}
 }
 
-func (h *history) inOrder() []*Promotion {
+func (h *builder) inOrder() []*Promotion {
 	all := make([]*Promotion, 0, len(h.found))
 	for _, p := range h.found {
 		all = append(all, p)
@@ -222,7 +223,7 @@ func fillFrom(all []*Promotion) {
 
 // explainLast determines the cause of the last promotion from Pacemaker's status, if it is not recorded: either an older
 // agent runs the primary, or the new primary has not recorded it yet.
-func (h *history) explainLast(all []Promotion) {
+func (h *builder) explainLast(all []Promotion) {
 	if len(all) == 0 {
 		return
 	}
@@ -230,7 +231,7 @@ func (h *history) explainLast(all []Promotion) {
 	if p.Cause != "" || p.To == "" || p.Time.IsZero() || len(h.State.Nodes) == 0 {
 		return
 	}
-	tenure := Tenure{From: p.From, To: p.To, Until: p.Time.Add(time.Second)}
+	tenure := past.Tenure{From: p.From, To: p.To, Until: p.Time.Add(time.Second)}
 	if len(all) > 1 {
 		tenure.Since = all[len(all)-2].Time
 	}

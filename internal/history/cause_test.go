@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"testing"
@@ -6,6 +6,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
 )
 
 // No action fails when the agent keeps a crashed primary down. crm_mon names the ban by its rule.
@@ -18,7 +19,7 @@ func TestAPrimaryThatIsKeptDownWasKilled(t *testing.T) {
 		{ID: "cli-ban-pgsqld-clone-on-n1", Resource: "pgsqld-clone", Node: "n1"}: "",
 	} {
 		s := crm.State{Instances: []crm.Instance{{Resource: "pgsqld", Clone: "pgsqld-clone", Node: "n1"}}, Bans: []crm.Ban{ban}}
-		cause, subject := Tenure{From: "n1", To: "n2"}.EndCause(s, "pgsqld")
+		cause, subject := past.Tenure{From: "n1", To: "n2"}.EndCause(s, "pgsqld")
 		assert.Equal(t, want, CauseText(cause, subject, "n1"), "%+v", ban)
 	}
 }

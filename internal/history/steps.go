@@ -1,10 +1,11 @@
-package past
+package history
 
 import (
 	"slices"
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/past"
 )
 
 // Kind is the type of a step.
@@ -33,7 +34,7 @@ type Step struct {
 	Operation    string
 	Code         int
 	Text         string        // why it failed
-	Entry        *Entry        // the agent's journal entry; nil if only Pacemaker's history has the step
+	Entry        *past.Entry   // the agent's journal entry; nil if only Pacemaker's history has the step
 	Watchdog     time.Duration // of a fencing by the watchdog alone: how long Pacemaker waits for that
 	FromRecord   bool          // a promotion that is known only from the cluster's record
 }
@@ -75,7 +76,7 @@ func (s Sources) journaled() (steps []Step) {
 			step.Kind = KindVoted
 		case e.Nominated != "" && !slices.Contains(roleActions, e.Action):
 			step.Kind = KindNominated
-		case e.Action == "monitor" && e.Text != "" && !isDegraded(e.Code):
+		case e.Action == "monitor" && e.Text != "" && !past.IsDegraded(e.Code):
 			step.Kind = KindFailed
 		case !slices.Contains(roleActions, e.Action): // monitors and background processes
 			continue
@@ -117,21 +118,14 @@ func stepOf(op crm.Operation, resource string) Step {
 		Kind: KindOperation, Node: op.Node, From: op.At, To: op.At.Add(op.Took), Coarse: true, Open: !op.Done && !op.Failed, Broken: !op.Done && op.Failed,
 		Resource: op.Resource, Operation: op.Task, Code: op.Code, Text: op.Reason,
 	}
-	if op.Resource == resource && op.Interval > 0 && (op.Failed || op.Code == codeNotRunning) && !isDegraded(op.Code) {
+	if op.Resource == resource && op.Interval > 0 && (op.Failed || op.Code == codeNotRunning) && !past.IsDegraded(op.Code) {
 		step.Kind = KindFailed
 	}
 	return step
 }
 
-// The exit codes of a monitor that finds the instance stopped or degraded.
-const (
-	codeNotRunning       = 7
-	codeDegraded         = 190
-	codeDegradedPromoted = 191
-)
-
-// isDegraded reports whether code is one that Pacemaker lists among the failures but does not act on.
-func isDegraded(code int) bool { return code == codeDegraded || code == codeDegradedPromoted }
+// codeNotRunning is the exit code of a monitor that finds the instance stopped.
+const codeNotRunning = 7
 
 // fencings returns the steps in Pacemaker's fencing history, which has only end times. The start is taken to be the
 // pre-demote notification, since the transition that fences a primary first takes its role away, or else the failure of

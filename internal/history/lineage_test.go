@@ -1,4 +1,4 @@
-package past
+package history
 
 import (
 	"testing"
@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -43,20 +44,22 @@ func belongings(s Sources) (signs string) {
 func TestPromotionsBeyondTheRecord(t *testing.T) {
 	const named = "++++++++++++++++"
 	file := func(h wal.History) pg.HistoryFile { return pg.HistoryFile{History: h} }
-	kept := func(t wal.Timeline) Entry { return Entry{Time: noon, Action: "monitor", Record: recordOf(t).String()} }
+	kept := func(t wal.Timeline) past.Entry {
+		return past.Entry{Time: noon, Action: "monitor", Record: recordOf(t).String()}
+	}
 	fork := wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: 5}}}
 	for name, c := range map[string]struct {
 		last    wal.Timeline
 		files   []pg.HistoryFile
-		journal []Entry
+		journal []past.Entry
 		want    string
 	}{
 		"by the newest file":             {20, []pg.HistoryFile{file(straight(20))}, nil, "+++" + named},
 		"by the file of a node behind":   {20, []pg.HistoryFile{file(straight(5))}, nil, "+++" + named},
-		"by the journal":                 {36, nil, []Entry{kept(10), kept(22)}, "+++" + named + named},
+		"by the journal":                 {36, nil, []past.Entry{kept(10), kept(22)}, "+++" + named + named},
 		"a fork among the older ones":    {20, []pg.HistoryFile{file(fork), file(straight(20))}, nil, "+-++" + named},
 		"a node that was away too long":  {20, []pg.HistoryFile{file(straight(4))}, nil, "???" + named},
-		"a journal with a gap":           {40, nil, []Entry{kept(3)}, "??" + named},
+		"a journal with a gap":           {40, nil, []past.Entry{kept(3)}, "??" + named},
 		"a fork beside the whole record": {17, []pg.HistoryFile{file(fork)}, nil, "+-" + named[1:]},
 	} {
 		s := clusterWith(recordOf(c.last))

@@ -1,0 +1,63 @@
+package history
+
+import (
+	"fmt"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+)
+
+// CauseText describes the cause of a promotion. It is empty if none was recorded.
+func CauseText(cause election.Cause, subject, from string) string {
+	switch cause {
+	case election.CauseFenced:
+		return from + " was fenced"
+	case election.CauseFailed:
+		return failedText(subject, from)
+	case election.CauseShutdown:
+		return from + " was shut down"
+	case election.CauseStandby:
+		return from + " was put into standby mode"
+	case election.CauseMoved:
+		return "moved by constraint " + subject
+	case election.CauseNoPrimary:
+		return "there was no primary"
+	case election.CauseRecovered:
+		if subject != "" {
+			return failedText(subject, from) + ", recovered there"
+		}
+		return "recovered where it was"
+	case election.CauseHandover:
+		return from + " was stopped"
+	case election.CauseSwitched:
+		return "switchover"
+	}
+	return string(cause) // from a newer agent
+}
+
+// Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and stay.
+func (p Promotion) Reason() string {
+	switch {
+	case p.Command != "":
+		return "pgsqlms " + p.Command
+	case p.Cause == election.CauseShutdown:
+		return p.From + " was shut down or rebooted"
+	case p.Cause == election.CauseNoPrimary && p.Replaced != "":
+		return "the primary had been down"
+	}
+	return CauseText(p.Cause, p.Subject, p.From)
+}
+
+// failedText describes a failed action. A reported failure means that the agent found the postmaster killed.
+func failedText(task, node string) string {
+	if task == crm.ReportedTask {
+		return "PostgreSQL of " + node + " was killed"
+	}
+	return fmt.Sprintf("%s of %s failed", task, node)
+}
+
+// KeepsFailingBack is election.Record.KeepsFailingBack for the record in the CIB.
+func (s Sources) KeepsFailingBack(node string) bool {
+	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
+	return err == nil && r.KeepsFailingBack(node)
+}
