@@ -9,8 +9,8 @@ import (
 )
 
 // FileType returns the type of the file at path, as the system user sees it. It does not follow a symbolic link.
-func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
-	err = i.asUser(func() error {
+func (d *Dir) FileType(path string) (mode fs.FileMode, err error) {
+	err = d.asUser(func() error {
 		info, err := os.Lstat(path)
 		if err == nil {
 			mode = info.Mode().Type()
@@ -21,13 +21,13 @@ func (i *Instance) FileType(path string) (mode fs.FileMode, err error) {
 }
 
 // IsDataDir reports whether a path leads to the data directory.
-func (i *Instance) IsDataDir(path string) (same bool, err error) {
-	err = i.asUser(func() error {
+func (d *Dir) IsDataDir(path string) (same bool, err error) {
+	err = d.asUser(func() error {
 		other, err := os.Stat(path)
 		if err != nil {
 			return err
 		}
-		ours, err := os.Stat(i.cfg.DataDir)
+		ours, err := os.Stat(d.cfg.DataDir)
 		same = err == nil && os.SameFile(other, ours)
 		return err
 	})
@@ -35,8 +35,8 @@ func (i *Instance) IsDataDir(path string) (same bool, err error) {
 }
 
 // CheckWritable returns an error if the system user cannot create a file in the data directory.
-func (i *Instance) CheckWritable() error {
-	return i.asUser(func() error {
-		return syscall.Faccessat(unix.AT_FDCWD, i.cfg.DataDir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
+func (d *Dir) CheckWritable() error {
+	return d.asUser(func() error {
+		return syscall.Faccessat(unix.AT_FDCWD, d.cfg.DataDir, unix.W_OK|unix.X_OK, unix.AT_EACCESS)
 	})
 }

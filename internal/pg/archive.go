@@ -58,9 +58,9 @@ func (f WALFile) IsHistory() bool { return strings.HasSuffix(f.Name, ".history")
 
 // WALFiles returns the files in pg_wal that belong to history h, sorted by name: complete segments, history files, and any
 // other file that has a mark.
-func (i *Instance) WALFiles(h wal.History) (files []WALFile, err error) {
-	err = i.asUser(func() error {
-		marks, err := safefile.ListNames(i.path(archiveStatus))
+func (d *Dir) WALFiles(h wal.History) (files []WALFile, err error) {
+	err = d.asUser(func() error {
+		marks, err := safefile.ListNames(d.path(archiveStatus))
 		if err != nil {
 			return err
 		}
@@ -72,12 +72,12 @@ func (i *Instance) WALFiles(h wal.History) (files []WALFile, err error) {
 				}
 			}
 		}
-		names, err := safefile.ListNames(i.path("pg_wal"))
+		names, err := safefile.ListNames(d.path("pg_wal"))
 		if err != nil {
 			return err
 		}
 		for _, name := range names {
-			if i.belongsInArchive(h, name, marked[name]) {
+			if d.belongsInArchive(h, name, marked[name]) {
 				files = append(files, WALFile{name, marked[name]})
 			}
 		}
@@ -89,7 +89,7 @@ func (i *Instance) WALFiles(h wal.History) (files []WALFile, err error) {
 
 // belongsInArchive reports whether a file of history h should be archived. A standby also marks as done the segment in which it
 // left a timeline, although that segment is incomplete. It runs as the system user.
-func (i *Instance) belongsInArchive(h wal.History, name string, mark ArchiveMark) bool {
+func (d *Dir) belongsInArchive(h wal.History, name string, mark ArchiveMark) bool {
 	t := timelineOfFile(name)
 	end, left := h.SwitchPoint(t)
 	if t == 0 || t != h.Timeline && !left {
@@ -98,20 +98,20 @@ func (i *Instance) belongsInArchive(h wal.History, name string, mark ArchiveMark
 	if _, isSegment := wal.TimelineOfSegment(name); isSegment != nil || !left {
 		return mark != Unmarked || left && strings.HasSuffix(name, ".history")
 	}
-	info, err := os.Lstat(i.path(filepath.Join("pg_wal", name)))
+	info, err := os.Lstat(d.path(filepath.Join("pg_wal", name)))
 	return err == nil && info.Mode().IsRegular() && name[8:] < wal.SegmentSuffix(end, uint64(max(info.Size(), 0)))
 }
 
 // MarkWALFile sets a file's mark in archive_status, or removes it.
-func (i *Instance) MarkWALFile(name string, mark ArchiveMark) error {
-	return i.MarkWALFiles([]string{name}, mark)
+func (d *Dir) MarkWALFile(name string, mark ArchiveMark) error {
+	return d.MarkWALFiles([]string{name}, mark)
 }
 
 // MarkWALFiles sets or removes the marks of several files.
-func (i *Instance) MarkWALFiles(names []string, mark ArchiveMark) error {
-	return i.asUser(func() error {
+func (d *Dir) MarkWALFiles(names []string, mark ArchiveMark) error {
+	return d.asUser(func() error {
 		for _, name := range names {
-			if err := markFile(i.path(filepath.Join(archiveStatus, name)), mark); err != nil {
+			if err := markFile(d.path(filepath.Join(archiveStatus, name)), mark); err != nil {
 				return err
 			}
 		}
@@ -120,10 +120,10 @@ func (i *Instance) MarkWALFiles(names []string, mark ArchiveMark) error {
 }
 
 // MarkUnarchivedReady marks as ready those of the files that are not marked as done.
-func (i *Instance) MarkUnarchivedReady(names []string) error {
-	return i.asUser(func() error {
+func (d *Dir) MarkUnarchivedReady(names []string) error {
+	return d.asUser(func() error {
 		for _, name := range names {
-			path := i.path(filepath.Join(archiveStatus, name))
+			path := d.path(filepath.Join(archiveStatus, name))
 			if _, err := os.Lstat(path + string(ArchiveDone)); err == nil {
 				continue
 			}
@@ -158,8 +158,8 @@ func markFile(path string, mark ArchiveMark) error {
 }
 
 // IsArchived reports whether a file is marked as done.
-func (i *Instance) IsArchived(name string) (bool, error) {
-	return i.fileExists(filepath.Join(archiveStatus, name+string(ArchiveDone)))
+func (d *Dir) IsArchived(name string) (bool, error) {
+	return d.fileExists(filepath.Join(archiveStatus, name+string(ArchiveDone)))
 }
 
 const archivesSQL = `SELECT pg_catalog.current_setting('archive_mode') = 'on' AND pg_catalog.concat(

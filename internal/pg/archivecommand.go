@@ -37,9 +37,9 @@ func Unarchived(dir string) (names []string) {
 // Archive runs archive_command for each file on behalf of a stopped instance, in the data directory and with the server's
 // environment. It returns the files that the command refused, which may already be in the archive. The error is for a command
 // that did not finish; no further file is tried then.
-func (i *Instance) Archive(ctx context.Context, names []string) (refused []string, err error) {
+func (d *Dir) Archive(ctx context.Context, names []string) (refused []string, err error) {
 	const mode, archive = "archive_mode", "archive_command"
-	settings, err := i.Settings(ctx, mode, archive)
+	settings, err := d.Settings(ctx, mode, archive)
 	if err != nil {
 		return names, err
 	}
@@ -47,13 +47,13 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 		return names, ErrNoArchiveCommand
 	}
 	for n, name := range names {
-		taken, err := i.archiveFile(ctx, settings[archive], name)
+		taken, err := d.archiveFile(ctx, settings[archive], name)
 		if err != nil {
 			return append(refused, names[n:]...), err
 		}
 		if !taken {
 			refused = append(refused, name)
-		} else if err := i.MarkWALFile(name, ArchiveDone); err != nil {
+		} else if err := d.MarkWALFile(name, ArchiveDone); err != nil {
 			return append(refused, names[n+1:]...), err
 		}
 	}
@@ -61,10 +61,10 @@ func (i *Instance) Archive(ctx context.Context, names []string) (refused []strin
 }
 
 // archiveFile runs archive_command for one file and reports whether it succeeded.
-func (i *Instance) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
+func (d *Dir) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
 	defer cancel()
-	if taken, err = i.runWALCommand(ctx, line, name, "pg_wal/"+name); err != nil {
+	if taken, err = d.runWALCommand(ctx, line, name, "pg_wal/"+name); err != nil {
 		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
 	}
 	return taken, nil
@@ -78,14 +78,14 @@ func WALCommand(line, name, path string) command.Cmd {
 }
 
 // RunWALCommand runs a WALCommand with the server's directory, user and environment.
-func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (command.Result, error) {
+func (c DirConfig) RunWALCommand(ctx context.Context, line, name, path string) (command.Result, error) {
 	cmd := WALCommand(line, name, path)
 	cmd.Dir, cmd.User, cmd.Inherited = c.DataDir, &c.User, c.ServerEnvironment()
 	return command.Run(ctx, cmd)
 }
 
 // runWALCommand reports whether such a command has succeeded.
-func (i *Instance) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
-	result, err := i.cfg.RunWALCommand(ctx, line, name, path)
+func (d *Dir) runWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
+	result, err := d.cfg.RunWALCommand(ctx, line, name, path)
 	return err == nil && result.Code == 0, err
 }

@@ -34,7 +34,12 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	if err != nil {
 		return u, false, err
 	}
-	configs, err := i.configsOf(ctx, self.conninfo)
+	return i.awaitPrimaryAs(ctx, self)
+}
+
+// awaitPrimaryAs waits until a server in the standby's primary_conninfo is a new primary for it, or until ctx ends.
+func (cl *Remote) awaitPrimaryAs(ctx context.Context, self standbyState) (u Upstream, found bool, err error) {
+	configs, err := cl.configsOf(ctx, self.conninfo)
 	if err != nil {
 		return u, false, err
 	}
@@ -42,7 +47,7 @@ func (i *Instance) AwaitPrimary(ctx context.Context) (u Upstream, found bool, er
 	self.hurried = true
 	var timeout PrimaryTimeout
 	for awaitListener(ctx, func(ctx context.Context) bool { return anyListens(ctx, addresses) }) {
-		u, err = timeout.Ask(ctx, func(ctx context.Context) (Upstream, error) { return i.askAs(ctx, self) })
+		u, err = timeout.Ask(ctx, func(ctx context.Context) (Upstream, error) { return cl.askAs(ctx, self) })
 		if err == nil && u.IsNewPrimaryFor(self.end.Timeline) {
 			return u, true, nil
 		}

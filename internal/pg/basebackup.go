@@ -20,9 +20,14 @@ type BackupTrial struct {
 // backupOptionsMajor is the first version whose BASE_BACKUP takes its options in parentheses.
 const backupOptionsMajor = 15
 
+// Connector opens replication connections. It is the client for other servers, or an instance, which embeds one.
+type Connector interface {
+	replication(ctx context.Context, c Conninfo) (*Conn, error)
+}
+
 // Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the backup
 // leaves out (sendDir in basebackup.c).
-func (t BackupTrial) Run(ctx context.Context, from *Instance, c Conninfo) (warnings []string, err error) {
+func (t BackupTrial) Run(ctx context.Context, from Connector, c Conninfo) (warnings []string, err error) {
 	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*Conn, error) { return from.replication(ctx, c) })
 	if err != nil {
 		return nil, err

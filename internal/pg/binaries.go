@@ -25,7 +25,7 @@ const (
 )
 
 // serverProgram returns the path of the server executable: postgres, or else the first of its alternative names that exists.
-func (c Config) serverProgram() string {
+func (c DirConfig) serverProgram() string {
 	for _, name := range process.ServerPrograms {
 		path := filepath.Join(c.BinDir, name)
 		if _, err := os.Stat(path); err == nil {
@@ -38,25 +38,25 @@ func (c Config) serverProgram() string {
 // CheckBinaries checks that BinDir holds postgres, pg_ctl and pg_controldata
 // and that the system user may execute them. It starts none of them. Its
 // errors wrap ErrBinary and name the first that is wrong.
-func (i *Instance) CheckBinaries() error {
-	return i.asUser(func() error {
-		info, err := os.Stat(i.cfg.BinDir)
+func (d *Dir) CheckBinaries() error {
+	return d.asUser(func() error {
+		info, err := os.Stat(d.cfg.BinDir)
 		if err != nil || !info.IsDir() {
-			return fmt.Errorf("%w: %s is not a directory %s can reach", ErrBinary, i.cfg.BinDir, i.cfg.User.Name)
+			return fmt.Errorf("%w: %s is not a directory %s can reach", ErrBinary, d.cfg.BinDir, d.cfg.User.Name)
 		}
 		for _, name := range []string{"postgres", "pg_ctl", "pg_controldata"} {
-			if err := CheckExecutable(i.cfg.Program(name)); err != nil {
+			if err := CheckExecutable(d.cfg.Program(name)); err != nil {
 				return err
 			}
 		}
-		return i.checkServerName()
+		return d.checkServerName()
 	})
 }
 
 // checkServerName rejects a server executable whose processes would not be recognized by name: it could be started but never
 // stopped.
-func (i *Instance) checkServerName() error {
-	path := i.cfg.serverProgram()
+func (d *Dir) checkServerName() error {
+	path := d.cfg.serverProgram()
 	if program := safefile.Resolve(path); !process.IsServerProgram(program) {
 		return fmt.Errorf("%w: %s leads to %s, expected a program called %s", ErrBinary, path, program, strings.Join(process.ServerPrograms, ", "))
 	}

@@ -140,8 +140,8 @@ func (i *Instance) Checkup(ctx context.Context) (Checkup, error) {
 }
 
 // CheckupAt runs Conn.Checkup on another node's server; see ConnectRemote.
-func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, error) {
-	c, err := i.ConnectRemote(ctx, conninfo)
+func (cl *Remote) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, error) {
+	c, err := cl.ConnectRemote(ctx, conninfo)
 	if err != nil {
 		return Checkup{}, err
 	}
@@ -151,8 +151,8 @@ func (i *Instance) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, e
 
 // TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns that
 // server's system identifier. It briefly uses a WAL sender, but no slot.
-func (i *Instance) TryReplication(ctx context.Context, conninfo Conninfo) (string, error) {
-	c, err := i.replication(ctx, conninfo)
+func (cl *Remote) TryReplication(ctx context.Context, conninfo Conninfo) (string, error) {
+	c, err := cl.replication(ctx, conninfo)
 	if err != nil {
 		return "", err
 	}

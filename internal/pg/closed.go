@@ -32,16 +32,16 @@ const (
 )
 
 // ReplayEnd returns where the replay of pg_wal ends, reading on from a position that it passes. After an error it returns how far it got.
-func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Position) (wal.Position, error) {
+func (d *Dir) ReplayEnd(ctx context.Context, c ControlData, from wal.Position) (wal.Position, error) {
 	if from.LSN == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
-		return from, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
+		return from, fmt.Errorf("%s does not say where a replay begins", d.path("global/pg_control"))
 	}
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
 	furthest := c.ReplayedOr(from)
 	var end wal.Position
-	err := i.asUser(func() (err error) {
-		end, err = i.walDir(i.newestFrom(furthest), c.Segment).End(ctx, from.LSN)
+	err := d.asUser(func() (err error) {
+		end, err = d.walDir(d.newestFrom(furthest), c.Segment).End(ctx, from.LSN)
 		return err
 	})
 	switch {
@@ -57,12 +57,12 @@ func (i *Instance) ReplayEnd(ctx context.Context, c ControlData, from wal.Positi
 
 // WithCopiedWAL takes the end of a closed standby's last complete record, and extends it by the beginning of a record that package
 // walcopy has added since the server's start. unreplayed reports that it may have added complete records.
-func (i *Instance) WithCopiedWAL(ctx context.Context, c ControlData, whole wal.Position) (end wal.Position, unreplayed bool) {
-	note, found := copiedBeyond(i, c.Replayed().LSN)
+func (d *Dir) WithCopiedWAL(ctx context.Context, c ControlData, whole wal.Position) (end wal.Position, unreplayed bool) {
+	note, found := d.copiedBeyond(c.Replayed().LSN)
 	if !found {
 		return whole, false
 	}
-	end, unreplayed = withCopied(ctx, i, whole, whole, c.Segment)
+	end, unreplayed = d.withCopied(ctx, whole, whole, c.Segment)
 	return end, unreplayed || whole.LSN > note.From
 }
 
@@ -83,8 +83,8 @@ func (i *Instance) ConfiguredStatus(ctx context.Context) (Status, error) {
 }
 
 // SlotDirectories returns the names in pg_replslot, which has a directory for each replication slot.
-func (i *Instance) SlotDirectories() (names []string, err error) {
-	err = i.asUser(func() (err error) { names, err = safefile.ListNames(i.path("pg_replslot")); return err })
+func (d *Dir) SlotDirectories() (names []string, err error) {
+	err = d.asUser(func() (err error) { names, err = safefile.ListNames(d.path("pg_replslot")); return err })
 	return names, err
 }
 

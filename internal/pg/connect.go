@@ -88,7 +88,7 @@ func (i *Instance) connConfig() (*pgconn.Config, error) {
 		return nil, err
 	}
 	config.Host, config.Port = i.cfg.Host, uint16(i.cfg.Port)
-	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.runner().Name
+	config.Database, config.User = cmp.Or(i.cfg.Database, conninfo.Database), i.cfg.runner().Name
 	major, _ := i.Version() // if it is unknown, conninfo.Open asks the server
 	config.RuntimeParams = conninfo.Session{Major: major, Superuser: true}.Settings()
 	config.Fallbacks = nil

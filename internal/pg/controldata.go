@@ -119,25 +119,25 @@ const (
 
 // Control runs pg_controldata as the system user. Its errors wrap
 // ErrControlCRC or ErrControlUnreadable, unless the program could not be run.
-func (i *Instance) Control(ctx context.Context) (ControlData, error) {
-	c, err := i.controlOnce(ctx)
+func (d *Dir) Control(ctx context.Context) (ControlData, error) {
+	c, err := d.controlOnce(ctx)
 	for n := 0; n < tornReads && errors.Is(err, ErrControlCRC); n++ {
 		if pauseErr := command.Pause(ctx, tornReadWait); pauseErr != nil {
 			break
 		}
-		c, err = i.controlOnce(ctx)
+		c, err = d.controlOnce(ctx)
 	}
 	if errors.Is(err, ErrControlCRC) || errors.Is(err, ErrControlUnreadable) {
-		return ControlData{}, fmt.Errorf("%s: %w", i.path("global/pg_control"), err)
+		return ControlData{}, fmt.Errorf("%s: %w", d.path("global/pg_control"), err)
 	}
 	return c, err
 }
 
-func (i *Instance) controlOnce(ctx context.Context) (ControlData, error) {
+func (d *Dir) controlOnce(ctx context.Context) (ControlData, error) {
 	out, err := command.Run(ctx, command.Cmd{
-		Path: i.cfg.Program("pg_controldata"),
-		Args: []string{"-D", i.cfg.DataDir},
-		User: &i.cfg.User,
+		Path: d.cfg.Program("pg_controldata"),
+		Args: []string{"-D", d.cfg.DataDir},
+		User: &d.cfg.User,
 	})
 	if err != nil {
 		return ControlData{}, err

@@ -11,16 +11,16 @@ import (
 
 // withCopied extends the WAL of a running standby by what package walcopy has added, which SQL does not show before it is replayed.
 // unreplayed reports that complete records of that are left, or may be.
-func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, segment uint64) (end wal.Position, unreplayed bool) {
+func (d *Dir) withCopied(ctx context.Context, replayed, known wal.Position, segment uint64) (end wal.Position, unreplayed bool) {
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
-	note, found := copiedBeyond(i, known.LSN)
+	note, found := d.copiedBeyond(known.LSN)
 	if !found {
 		return known, false
 	}
 	var whole wal.LSN
-	err := i.asUser(func() (err error) {
-		end, whole, err = i.walDir(i.newestFrom(replayed), segment).CopiedEnd(ctx, replayed.LSN, note)
+	err := d.asUser(func() (err error) {
+		end, whole, err = d.walDir(d.newestFrom(replayed), segment).CopiedEnd(ctx, replayed.LSN, note)
 		return err
 	})
 	if end.LSN <= known.LSN {
@@ -30,13 +30,13 @@ func withCopied(ctx context.Context, i *Instance, replayed, known wal.Position, 
 }
 
 // copiedBeyond returns the note of package walcopy, if WAL beyond an LSN may have been added since the server's start.
-func copiedBeyond(i *Instance, at wal.LSN) (note walfile.Copied, found bool) {
-	if err := i.asUser(func() (err error) { note, err = walfile.ReadCopied(i.path("pg_wal")); return err }); err != nil {
+func (d *Dir) copiedBeyond(at wal.LSN) (note walfile.Copied, found bool) {
+	if err := d.asUser(func() (err error) { note, err = walfile.ReadCopied(d.path("pg_wal")); return err }); err != nil {
 		return walfile.Copied{}, true // an unreadable note may say anything
 	}
 	if note.Until <= at {
 		return note, false
 	}
-	pid, err := i.ReadPidFile()
+	pid, err := d.processes.ReadPidFile()
 	return note, err != nil || pid.PID == note.Postmaster
 }

@@ -31,28 +31,28 @@ const forbiddenBits fs.FileMode = 0o027
 //
 // Its errors wrap ErrDataDirMissing, ErrNotDirectory or ErrDataDirAccess;
 // the last one also when the user cannot even reach the directory.
-func (i *Instance) CheckDataDir() error {
-	info, err := i.statDirectory(i.cfg.DataDir)
+func (d *Dir) CheckDataDir() error {
+	info, err := d.statDirectory(d.cfg.DataDir)
 	if err != nil {
 		return err
 	}
-	if err := i.checkOwner(info); err != nil {
+	if err := d.checkOwner(info); err != nil {
 		return err
 	}
 	if info.Mode().Perm()&forbiddenBits != 0 {
 		return fmt.Errorf("%w: %s has mode %04o, expected 0700 or 0750; run: %s",
-			ErrDataDirAccess, i.cfg.DataDir, info.Mode().Perm(), shell.As(i.cfg.User.Name, "chmod", "0700", i.cfg.DataDir))
+			ErrDataDirAccess, d.cfg.DataDir, info.Mode().Perm(), shell.As(d.cfg.User.Name, "chmod", "0700", d.cfg.DataDir))
 	}
-	if i.cfg.PGData == i.cfg.DataDir {
+	if d.cfg.PGData == d.cfg.DataDir {
 		return nil
 	}
-	_, err = i.statDirectory(i.cfg.PGData)
+	_, err = d.statDirectory(d.cfg.PGData)
 	return err
 }
 
-func (i *Instance) checkOwner(info fs.FileInfo) error {
+func (d *Dir) checkOwner(info fs.FileInfo) error {
 	status, ok := info.Sys().(*syscall.Stat_t)
-	if ok && status.Uid == i.cfg.User.UID {
+	if ok && status.Uid == d.cfg.User.UID {
 		return nil
 	}
 	found := "an unknown user"
@@ -60,15 +60,15 @@ func (i *Instance) checkOwner(info fs.FileInfo) error {
 		found = fmt.Sprintf("uid %d", status.Uid)
 	}
 	return fmt.Errorf("%w: %s belongs to %s, expected %s (uid %d)",
-		ErrDataDirAccess, i.cfg.DataDir, found, i.cfg.User.Name, i.cfg.User.UID)
+		ErrDataDirAccess, d.cfg.DataDir, found, d.cfg.User.Name, d.cfg.User.UID)
 }
 
 // statDirectory stats a directory as the system user. Like the server, it accepts a symbolic link to one.
-func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
+func (d *Dir) statDirectory(path string) (info fs.FileInfo, err error) {
 	if !filepath.IsAbs(path) {
 		return nil, fmt.Errorf("%w: %q is not an absolute path", ErrNotDirectory, path)
 	}
-	err = i.asUser(func() error {
+	err = d.asUser(func() error {
 		info, err = os.Stat(path)
 		return err
 	})
@@ -76,7 +76,7 @@ func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, fmt.Errorf("%w: %s", ErrDataDirMissing, path)
 	case errors.Is(err, fs.ErrPermission):
-		return nil, fmt.Errorf("%w: %s cannot reach %s", ErrDataDirAccess, i.cfg.User.Name, path)
+		return nil, fmt.Errorf("%w: %s cannot reach %s", ErrDataDirAccess, d.cfg.User.Name, path)
 	case errors.Is(err, syscall.ELOOP), errors.Is(err, syscall.ENOTDIR):
 		return nil, fmt.Errorf("%w: %w", ErrNotDirectory, err)
 	case err != nil:
@@ -89,8 +89,8 @@ func (i *Instance) statDirectory(path string) (info fs.FileInfo, err error) {
 
 // BackupLabel reports whether backup_label is there: the directory is a base backup that was never started, or one was being
 // taken from it.
-func (i *Instance) BackupLabel() (bool, error) {
-	return i.fileExists("backup_label")
+func (d *Dir) BackupLabel() (bool, error) {
+	return d.fileExists("backup_label")
 }
 
 // RejoinLabel is the label of a base backup that a rejoin takes of the cluster's primary, while this node's instance is stopped.
@@ -98,8 +98,8 @@ const RejoinLabel = "pgsqlms rejoin"
 
 // IsRejoined reports whether backup_label is that of pg_rewind, or of a base backup with RejoinLabel. Such data have all that the
 // primary had, unlike a backup that is restored. PostgreSQL reads the same lines (read_backup_label).
-func (i *Instance) IsRejoined() bool {
+func (d *Dir) IsRejoined() bool {
 	const most = 1 << 16
-	label, err := i.readFile("backup_label", most)
+	label, err := d.readFile("backup_label", most)
 	return err == nil && (bytes.Contains(label, []byte("\nBACKUP METHOD: pg_rewind\n")) || bytes.Contains(label, []byte("\nLABEL: "+RejoinLabel+"\n")))
 }

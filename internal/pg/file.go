@@ -10,20 +10,20 @@ import (
 )
 
 // asUser runs fn with the credentials of the system user.
-func (i *Instance) asUser(fn func() error) error {
-	return command.AsUser(i.cfg.User, fn)
+func (d *Dir) asUser(fn func() error) error {
+	return command.AsUser(d.cfg.User, fn)
 }
 
 // readFile reads a file of the data directory as the system user.
-func (i *Instance) readFile(name string, most int64) ([]byte, error) {
-	return safefile.ReadAs(i.cfg.User, i.path(name), most)
+func (d *Dir) readFile(name string, most int64) ([]byte, error) {
+	return safefile.ReadAs(d.cfg.User, d.path(name), most)
 }
 
 // fileExists reports whether the data directory has a plain file of that name.
-func (i *Instance) fileExists(name string) (bool, error) {
+func (d *Dir) fileExists(name string) (bool, error) {
 	found := false
-	err := i.asUser(func() error {
-		info, err := os.Lstat(i.path(name))
+	err := d.asUser(func() error {
+		info, err := os.Lstat(d.path(name))
 		if errors.Is(err, fs.ErrNotExist) {
 			return nil
 		}
@@ -31,7 +31,7 @@ func (i *Instance) fileExists(name string) (bool, error) {
 			return err
 		}
 		if !info.Mode().IsRegular() {
-			return safefile.NotRegular(i.path(name))
+			return safefile.NotRegular(d.path(name))
 		}
 		found = true
 		return nil

@@ -32,19 +32,19 @@ func (s Server) IsOn(ctx context.Context, name string) bool {
 // FirstServer queries the role and timeline of the server that this instance's WAL receiver would connect to. It uses no
 // replication slot and works while the instance is down. If the server answers but refuses, Address is set along with the
 // error.
-func (i *Instance) FirstServer(ctx context.Context) (Server, error) {
-	settings, err := i.Settings(ctx, "primary_conninfo")
+func (cl *Remote) FirstServer(ctx context.Context) (Server, error) {
+	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
 		return Server{}, fmt.Errorf("%w: %s", ErrConninfo, err.Error())
 	}
 	if strings.TrimSpace(settings["primary_conninfo"]) == "" {
 		return Server{}, fmt.Errorf("%w: it is empty", ErrConninfo)
 	}
-	c, err := i.Client().ReadLeniently(ctx, settings["primary_conninfo"], i.libpqMajor())
+	c, err := cl.Client().ReadLeniently(ctx, settings["primary_conninfo"], cl.libpqMajor())
 	if err != nil {
 		return Server{}, err
 	}
-	configs, err := i.configs(ctx, c)
+	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return Server{}, err
 	}

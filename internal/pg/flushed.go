@@ -28,12 +28,12 @@ SELECT EXISTS (SELECT FROM ` + connectedReceiverSQL + `) AND NOT EXISTS (
        (pg_catalog.pg_control_system()).system_identifier`
 
 // ConfiguredConninfo returns the primary_conninfo in the configuration, for an instance that is down.
-func (i *Instance) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
-	text, err := i.setting(ctx, "primary_conninfo")
+func (cl *Remote) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
+	text, err := cl.dir.setting(ctx, "primary_conninfo")
 	if err != nil {
 		return Conninfo{}, err
 	}
-	c, err := i.UsableConninfo(ctx, text)
+	c, err := cl.UsableConninfo(ctx, text)
 	if err == nil && c.Empty() {
 		err = errors.New("primary_conninfo is empty")
 	}
@@ -49,8 +49,8 @@ var ErrPrimary = errors.New("found a primary, expected a standby")
 // It waits for the WAL receiver to exit, which may still write and flush what it was sent. A restarted standby does not know
 // what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as received, and
 // the replay position counts.
-func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wal.Position, error) {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) FlushedAt(ctx context.Context, c Conninfo, system string) (wal.Position, error) {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return wal.Position{}, err
 	}
@@ -71,8 +71,8 @@ func (i *Instance) FlushedAt(ctx context.Context, c Conninfo, system string) (wa
 }
 
 // IsPrimaryAt reports whether another server answers as a primary of that system. It does not wait for a WAL receiver.
-func (i *Instance) IsPrimaryAt(ctx context.Context, c Conninfo, system string) bool {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) IsPrimaryAt(ctx context.Context, c Conninfo, system string) bool {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return false
 	}
@@ -99,8 +99,8 @@ func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 }
 
 // RecordLengthAt returns the length of the WAL record that starts at begin, read from a standby over a replication connection.
-func (i *Instance) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Position) (uint32, error) {
-	configs, err := i.configs(ctx, c)
+func (cl *Remote) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Position) (uint32, error) {
+	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return 0, err
 	}

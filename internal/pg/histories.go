@@ -28,14 +28,14 @@ type HistoryFile struct {
 
 // HistoryFiles returns the history files in pg_wal in ascending order of timelines, read as the system user. Timeline 1 has
 // none.
-func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
-	err = i.asUser(func() error {
-		timelines, err := i.historyFiles()
+func (d *Dir) HistoryFiles() (files []HistoryFile, err error) {
+	err = d.asUser(func() error {
+		timelines, err := d.historyFiles()
 		if err != nil {
 			return fmt.Errorf("cannot list the write-ahead log: %w", err)
 		}
 		for _, t := range timelines {
-			if f, found := i.historyFile(t); found {
+			if f, found := d.historyFile(t); found {
 				files = append(files, f)
 			}
 		}
@@ -46,9 +46,9 @@ func (i *Instance) HistoryFiles() (files []HistoryFile, err error) {
 
 // RemoveHistory removes the history file of timeline t from pg_wal, as the system user. The server must not run. It refuses
 // while pg_wal has a segment of t, which replayTimelineFromFiles would then take for the WAL that the server replays.
-func (i *Instance) RemoveHistory(_ context.Context, t wal.Timeline) error {
-	return i.asUser(func() error {
-		names, err := safefile.ListNames(i.path("pg_wal"))
+func (d *Dir) RemoveHistory(_ context.Context, t wal.Timeline) error {
+	return d.asUser(func() error {
+		names, err := safefile.ListNames(d.path("pg_wal"))
 		if err != nil {
 			return err
 		}
@@ -57,14 +57,14 @@ func (i *Instance) RemoveHistory(_ context.Context, t wal.Timeline) error {
 				return fmt.Errorf("pg_wal has the segment %s, expected none of timeline %d", name, t)
 			}
 		}
-		return os.Remove(i.path(historyPath(t)))
+		return os.Remove(d.path(historyPath(t)))
 	})
 }
 
 // historyFile reads one history file; found is false if it has been removed. It runs as the system user.
-func (i *Instance) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
+func (d *Dir) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 	file.History.Timeline = t
-	path := i.path(historyPath(t))
+	path := d.path(historyPath(t))
 	f, err := safefile.Open(path, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return file, false

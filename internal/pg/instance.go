@@ -7,8 +7,11 @@ import (
 	"pgsqlms/internal/pg/process"
 )
 
-// Config says where an instance is and how it is run.
-type Config struct {
+// Config describes an instance to New. All its parts read the same one.
+type Config = DirConfig
+
+// DirConfig says where an instance is and how it is run.
+type DirConfig struct {
 	BinDir  string // directory of postgres, pg_ctl and pg_controldata
 	PGData  string // what the server is started with; holds its configuration
 	DataDir string // what holds the data; PGData when empty
@@ -27,9 +30,11 @@ type Config struct {
 	RunsAs *command.User
 }
 
-// Instance is one PostgreSQL instance.
+// Instance is one PostgreSQL instance. Its own methods need the running server, or several of its parts.
 type Instance struct {
 	*process.Table // its processes
+	*Dir           // its files and programs
+	*Remote        // its connections to other servers
 
 	cfg Config
 }
@@ -40,23 +45,42 @@ func New(c Config) *Instance {
 		c.DataDir = c.PGData
 	}
 	i := &Instance{cfg: c}
-	i.Table = process.NewTable(c.DataDir, c.User, i.runner())
+	i.Table = process.NewTable(c.DataDir, c.User, c.runner())
+	i.Dir = NewDir(&i.cfg, i.Table)
+	i.Remote = NewRemote(i.Dir)
 	return i
 }
 
+// Dir is the data directory of an instance, with the programs that read it. No method needs a connection.
+type Dir struct {
+	cfg       *DirConfig
+	processes *process.Table
+}
+
+// NewDir returns the directory c.DataDir. It keeps c instead of a copy, so that it cannot disagree with its instance.
+func NewDir(c *DirConfig, processes *process.Table) *Dir { return &Dir{cfg: c, processes: processes} }
+
+// Remote asks other servers on behalf of an instance, which need not run.
+type Remote struct {
+	dir *Dir
+}
+
+// NewRemote returns the client that connects with the user, files and settings of dir.
+func NewRemote(dir *Dir) *Remote { return &Remote{dir: dir} }
+
 // runner returns the user that the server runs as. Connections are made as that user.
-func (i *Instance) runner() command.User {
-	if i.cfg.RunsAs != nil {
-		return *i.cfg.RunsAs
+func (c DirConfig) runner() command.User {
+	if c.RunsAs != nil {
+		return *c.RunsAs
 	}
-	return i.cfg.User
+	return c.User
 }
 
 // path returns the path of a file in the data directory.
-func (i *Instance) path(name string) string { return filepath.Join(i.cfg.DataDir, name) }
+func (d *Dir) path(name string) string { return filepath.Join(d.cfg.DataDir, name) }
 
 // Program returns the path of one of PostgreSQL's programs.
-func (c Config) Program(name string) string {
+func (c DirConfig) Program(name string) string {
 	if name == "postgres" {
 		return c.serverProgram()
 	}
@@ -64,7 +88,7 @@ func (c Config) Program(name string) string {
 }
 
 // Config returns the configuration that the instance was made with.
-func (i *Instance) Config() Config { return i.cfg }
+func (d *Dir) Config() DirConfig { return *d.cfg }
 
 // WithDataDir returns the same instance with its data in another directory, for data that a rejoin has moved.
 func (i *Instance) WithDataDir(dir string) *Instance {

@@ -12,22 +12,22 @@ import (
 
 // EndsWithShutdown reports whether the last record of the WAL, which ends at end, is the checkpoint of a clean shutdown. Only
 // the last two pages are read; the last one alone when the one before is in a segment that is no longer there.
-func (i *Instance) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error) {
+func (d *Dir) EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error) {
 	before := twoPagesBefore(end.LSN)
 	for _, start := range []wal.LSN{before, before + walfile.PageSize} {
 		var record string
-		if record, err = i.lastRecord(ctx, start, end); err == nil {
+		if record, err = d.lastRecord(ctx, start, end); err == nil {
 			return isShutdownCheckpoint(record), nil
 		}
 	}
 	return false, err
 }
 
-func (i *Instance) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (string, error) {
+func (d *Dir) lastRecord(ctx context.Context, start wal.LSN, end wal.Position) (string, error) {
 	result, err := command.Run(ctx, command.Cmd{
-		Path: i.cfg.Program("pg_waldump"), User: &i.cfg.User,
+		Path: d.cfg.Program("pg_waldump"), User: &d.cfg.User,
 		Args: []string{
-			"--path=" + i.path("pg_wal"), fmt.Sprintf("--timeline=%d", end.Timeline), "--start=" + start.String(),
+			"--path=" + d.path("pg_wal"), fmt.Sprintf("--timeline=%d", end.Timeline), "--start=" + start.String(),
 		},
 	})
 	if err != nil {

@@ -95,13 +95,13 @@ func (i *Instance) Replaced() (file string, err error) {
 }
 
 // InstalledVersion returns the version of the installed executable, formatted as in Report.
-func (i *Instance) InstalledVersion(ctx context.Context) (string, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+func (d *Dir) InstalledVersion(ctx context.Context) (string, error) {
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
 	if err != nil {
 		return "", err
 	}
 	if _, err := parseVersionOutput(out.Stdout); err != nil {
-		return "", fmt.Errorf("%s --version: %w", i.cfg.Program("postgres"), err)
+		return "", fmt.Errorf("%s --version: %w", d.cfg.Program("postgres"), err)
 	}
 	_, version, _ := strings.Cut(command.FirstLine(out.Stdout), ") ")
 	return version, nil

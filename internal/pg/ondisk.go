@@ -14,24 +14,24 @@ import (
 // If the WAL cannot be read within localEndWait, or is of a version after NewestMajor, Read is false and End is as far as it got.
 //
 // A running standby keeps receiving WAL unless its receiver was halted.
-func (i *Instance) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
-	c, err := i.Control(ctx)
+func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
+	c, err := d.Control(ctx)
 	if err != nil {
 		return WALPosition{}, err
 	}
-	return i.walPositionOf(ctx, c)
+	return d.walPositionOf(ctx, c)
 }
 
 // walPositionOf reads pg_wal from the position in pg_control. A base backup has the pg_control of its source server, but its
 // WAL is read the same way.
-func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
+func (d *Dir) walPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
-		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", i.path("global/pg_control"))
+		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", d.path("global/pg_control"))
 	}
 	s := WALPosition{System: c.SystemIdentifier, End: c.Replayed(), Replayed: c.Replayed()}
-	s.End, s.Read = i.localEnd(ctx, s, c.Segment)
-	_, s.Unreplayed = copiedBeyond(i, s.Replayed.LSN) // only SQL could show that it is replayed
-	if s.End.LSN == c.Checkpoint {                    // nothing could be read, but the checkpoint record itself exists
+	s.End, s.Read = d.localEnd(ctx, s, c.Segment)
+	_, s.Unreplayed = d.copiedBeyond(s.Replayed.LSN) // only SQL could show that it is replayed
+	if s.End.LSN == c.Checkpoint {                   // nothing could be read, but the checkpoint record itself exists
 		s.End.LSN++
 	}
 	return s, nil
@@ -39,19 +39,19 @@ func (i *Instance) walPositionOf(ctx context.Context, c ControlData) (WALPositio
 
 // EndAfter returns how far the local WAL continues after the fork point from, diverging from theirs, as far as it can be read
 // in time. It returns from if nothing follows.
-func (i *Instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
-	c, err := i.Control(ctx)
+func (d *Dir) EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position {
+	c, err := d.Control(ctx)
 	if err != nil {
 		return from
 	}
-	end, _ := i.endAfter(ctx, from, theirs, c.Segment)
+	end, _ := d.endAfter(ctx, from, theirs, c.Segment)
 	return end
 }
 
 // endAfter is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
 // next timeline has the same LSNs and is no divergence.
-func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
-	end, read := i.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
+func (d *Dir) endAfter(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
+	end, read := d.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}
@@ -60,24 +60,24 @@ func (i *Instance) endAfter(ctx context.Context, fork wal.Position, theirs wal.H
 
 // AskPrimaryOffline is AskPrimary for an instance that is down. It checks whether the WAL on disk is in the history of the
 // configured primary, before the instance connects on its own. held is the result of WALPositionOnDisk. It does not try to stream.
-func (i *Instance) AskPrimaryOffline(ctx context.Context, held WALPosition) (Upstream, error) {
-	f, err := i.offlineStandbyState(ctx, held)
+func (cl *Remote) AskPrimaryOffline(ctx context.Context, held WALPosition) (Upstream, error) {
+	f, err := cl.offlineStandbyState(ctx, held)
 	if err != nil {
 		return Upstream{}, err
 	}
-	return i.askAs(ctx, f)
+	return cl.askAs(ctx, f)
 }
 
-func (i *Instance) offlineStandbyState(ctx context.Context, held WALPosition) (standbyState, error) {
-	settings, err := i.Settings(ctx, "primary_conninfo")
+func (cl *Remote) offlineStandbyState(ctx context.Context, held WALPosition) (standbyState, error) {
+	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
 		return standbyState{}, err
 	}
-	c, err := i.Control(ctx)
+	c, err := cl.dir.Control(ctx)
 	if err != nil {
 		return standbyState{}, err
 	}
-	major, _ := i.Version()
+	major, _ := cl.dir.Version()
 	return standbyState{ // it will have replayed all of it before it connects
 		conninfo: settings["primary_conninfo"], systemIdentifier: c.SystemIdentifier, segment: c.Segment,
 		replayed: held.End, end: held.End, complete: held.Read, offline: true, mayHaveMore: major > NewestMajor,
@@ -86,17 +86,17 @@ func (i *Instance) offlineStandbyState(ctx context.Context, held WALPosition) (s
 
 // CrashEnd returns where a crash recovery would end. It reads pg_wal the same way: from the REDO location of the last
 // checkpoint, record by record, up to the first one that is not valid. No process of the server may run.
-func (i *Instance) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd, err error) {
+func (d *Dir) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd, err error) {
 	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
 	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
-		return found, fmt.Errorf("%s does not say where a replay begins", i.path("global/pg_control"))
+		return found, fmt.Errorf("%s does not say where a replay begins", d.path("global/pg_control"))
 	}
-	history, err := i.knownHistory(c.LatestTimeline())
+	history, err := d.knownHistory(c.LatestTimeline())
 	if err != nil {
 		return found, err
 	}
-	err = i.asUser(func() (err error) {
-		found, err = i.walDir(history, c.Segment).CrashEnd(ctx, system, c.Redo)
+	err = d.asUser(func() (err error) {
+		found, err = d.walDir(history, c.Segment).CrashEnd(ctx, system, c.Redo)
 		return err
 	})
 	found.End.Timeline = history.Timeline

@@ -15,7 +15,7 @@ var errOtherInstance = errors.New("another server listens there")
 // directory it belongs to another instance, whose role must not be taken for ours. A postmaster always has a postmaster.pid and
 // exits when that is gone; if the file is unreadable, the working directory decides.
 func (i *Instance) checkPeer(peer *syscall.Ucred) error {
-	if user := i.runner(); peer.Uid != user.UID {
+	if user := i.cfg.runner(); peer.Uid != user.UID {
 		return fmt.Errorf("%w: process %d of uid %d, expected one of %s (uid %d)",
 			errOtherInstance, peer.Pid, peer.Uid, user.Name, user.UID)
 	}

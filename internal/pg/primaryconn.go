@@ -16,8 +16,8 @@ import (
 
 // connectPrimary connects to the first reachable server in primary_conninfo, as the WAL receiver would. As with libpq, a server
 // that refuses ends the search, unless it is starting up.
-func (i *Instance) connectPrimary(ctx context.Context, conninfo string) (*Conn, Upstream, error) {
-	configs, err := i.configsOf(ctx, conninfo)
+func (cl *Remote) connectPrimary(ctx context.Context, conninfo string) (*Conn, Upstream, error) {
+	configs, err := cl.configsOf(ctx, conninfo)
 	if err != nil {
 		return nil, Upstream{}, err
 	}
@@ -87,12 +87,12 @@ func (e severalErrors) Error() string { return strings.ReplaceAll(e.joined.Error
 func (e severalErrors) Unwrap() error { return e.joined }
 
 // configsOf parses a primary_conninfo and returns its connection settings. Its errors wrap ErrConninfo.
-func (i *Instance) configsOf(ctx context.Context, text string) ([]*pgconn.Config, error) {
-	c, err := i.UsableConninfo(ctx, text)
+func (cl *Remote) configsOf(ctx context.Context, text string) ([]*pgconn.Config, error) {
+	c, err := cl.UsableConninfo(ctx, text)
 	if err != nil {
 		return nil, err
 	}
-	return i.configs(ctx, c)
+	return cl.configs(ctx, c)
 }
 
 // validateSessionAttrs returns a check that implements target_session_attrs. Whether a session can write is inferred from the

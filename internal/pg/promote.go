@@ -101,10 +101,10 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 
 // PromotionSignalled reports whether an instance that was told to promote will start no further WAL receiver: its startup process
 // has consumed the request, or is stopped with the signal pending.
-func (i *Instance) PromotionSignalled() (bool, error) {
-	if stopped, pending, err := i.PromoteSignal(); stopped || err != nil {
+func (d *Dir) PromotionSignalled() (bool, error) {
+	if stopped, pending, err := d.processes.PromoteSignal(); stopped || err != nil {
 		return pending, err
 	}
-	waits, err := i.fileExists(promoteFile)
+	waits, err := d.fileExists(promoteFile)
 	return !waits, err
 }

@@ -24,8 +24,8 @@ func (i *Instance) PromotedByFiles(ctx context.Context, before wal.Timeline) (bo
 }
 
 // NewestTimeline returns the newest timeline with a real history file in pg_wal, or 1.
-func (i *Instance) NewestTimeline() (newest wal.Timeline, err error) {
-	files, err := i.HistoryFiles()
+func (d *Dir) NewestTimeline() (newest wal.Timeline, err error) {
+	files, err := d.HistoryFiles()
 	for _, f := range files {
 		if !f.Skipped {
 			newest = max(newest, f.History.Timeline)

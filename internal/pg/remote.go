@@ -48,17 +48,17 @@ func (i *Instance) conninfoInForce(ctx context.Context) (string, error) {
 // ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
 // server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an error; see
 // conninfo.Client.Configs.
-func (i *Instance) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error) {
-	configs, err := i.configs(ctx, c)
+func (cl *Remote) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error) {
+	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return nil, err
 	}
 	var errs []error
 	for n, config := range configs {
-		if err := i.Client().ForSQL(ctx, config, c); err != nil {
+		if err := cl.Client().ForSQL(ctx, config, c); err != nil {
 			return nil, err
 		}
-		config.Database = cmp.Or(i.cfg.Database, config.Database)
+		config.Database = cmp.Or(cl.dir.Config().Database, config.Database)
 		conn, err := conninfo.Open(ctx, config)
 		if err == nil {
 			return &Conn{conn: conn}, nil
@@ -69,8 +69,8 @@ func (i *Instance) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error)
 }
 
 // ReportAt returns the report of another server.
-func (i *Instance) ReportAt(ctx context.Context, c Conninfo) (Report, error) {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) ReportAt(ctx context.Context, c Conninfo) (Report, error) {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return Report{}, err
 	}

@@ -9,9 +9,9 @@ import (
 
 // Restoring reports whether restore_command has written something within the given time. PostgreSQL removes RECOVERYXLOG before
 // it requests another file (RestoreArchivedFile in xlogarchive.c), and some programs write into one with a longer name first.
-func (i *Instance) Restoring(lately time.Duration) (yes bool) {
-	_ = i.asUser(func() error {
-		files, err := os.ReadDir(i.path("pg_wal"))
+func (d *Dir) Restoring(lately time.Duration) (yes bool) {
+	_ = d.asUser(func() error {
+		files, err := os.ReadDir(d.path("pg_wal"))
 		yes = slices.ContainsFunc(files, func(file os.DirEntry) bool {
 			if !strings.HasPrefix(file.Name(), "RECOVERYXLOG") {
 				return false

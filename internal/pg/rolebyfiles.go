@@ -8,8 +8,8 @@ import (
 // IsStandbyByFiles reports, without a connection, whether the running instance is a standby. It goes by pg_control, which a
 // promotion updates last, before writes are accepted. A crashed primary started as a standby first runs crash recovery;
 // standby.signal then shows what follows.
-func (i *Instance) IsStandbyByFiles(ctx context.Context) (bool, error) {
-	control, err := i.Control(ctx)
+func (d *Dir) IsStandbyByFiles(ctx context.Context) (bool, error) {
+	control, err := d.Control(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -19,18 +19,18 @@ func (i *Instance) IsStandbyByFiles(ctx context.Context) (bool, error) {
 	case StateArchiveRecovery:
 		return true, nil
 	case StateCrashRecovery, StateStartingUp:
-		return i.StandbySignal()
+		return d.StandbySignal()
 	}
 	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
 }
 
 // PromotingByFiles is Promoting without a connection: the promote file exists, or standby.signal is already gone. Between those
 // two stages it cannot detect the promotion.
-func (i *Instance) PromotingByFiles() (bool, error) {
-	ordered, err := i.fileExists(promoteFile)
+func (d *Dir) PromotingByFiles() (bool, error) {
+	ordered, err := d.fileExists(promoteFile)
 	if err != nil || ordered {
 		return ordered, err
 	}
-	standby, err := i.StandbySignal()
+	standby, err := d.StandbySignal()
 	return err == nil && !standby, err
 }

@@ -8,12 +8,12 @@ import (
 )
 
 // SenderIsStandby reports whether the server at address, one of those in primary_conninfo, is itself a standby.
-func (i *Instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
-	settings, err := i.Settings(ctx, "primary_conninfo")
+func (cl *Remote) SenderIsStandby(ctx context.Context, address string) (bool, error) {
+	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
 		return false, err
 	}
-	configs, err := i.configsOf(ctx, conninfo.OfReceiver(settings["primary_conninfo"]))
+	configs, err := cl.configsOf(ctx, conninfo.OfReceiver(settings["primary_conninfo"]))
 	if err != nil {
 		return false, err
 	}

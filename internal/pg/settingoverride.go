@@ -11,16 +11,16 @@ const autoConf = "postgresql.auto.conf"
 // SettingOverride returns where a setting is overridden in a place that administrators tend to miss: "start_opts", or the path of
 // postgresql.auto.conf, which ALTER SYSTEM and pg_basebackup -R write and a copy brings along. Both take precedence over
 // postgresql.conf. Otherwise it returns "". A running server knows better; see Checkup.
-func (i *Instance) SettingOverride(name string) string {
-	options, err := SplitOptions(i.cfg.StartOpts)
+func (d *Dir) SettingOverride(name string) string {
+	options, err := SplitOptions(d.cfg.StartOpts)
 	if _, set := SettingsInOptions(options)[strings.ToLower(name)]; err == nil && set {
 		return "start_opts"
 	}
-	text, err := i.readFile(autoConf, safefile.MaxLarge)
+	text, err := d.readFile(autoConf, safefile.MaxLarge)
 	if err != nil || !inAutoConf(string(text), name) {
 		return ""
 	}
-	return i.path(autoConf)
+	return d.path(autoConf)
 }
 
 // SettingsInOptions returns what a server's options set as -c name=value, -cname=value or --name=value, by lower-case name. A hyphen

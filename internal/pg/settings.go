@@ -17,11 +17,11 @@ import (
 // run. Each name is a program run of some ten milliseconds; they run concurrently.
 //
 // A value may hold a password, as primary_conninfo does: keep it out of logs.
-func (i *Instance) Settings(ctx context.Context, names ...string) (map[string]string, error) {
+func (d *Dir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	values, errs := make([]string, len(names)), make([]error, len(names))
 	var running sync.WaitGroup
 	for n, name := range names {
-		running.Go(func() { values[n], errs[n] = i.setting(ctx, name) })
+		running.Go(func() { values[n], errs[n] = d.setting(ctx, name) })
 	}
 	running.Wait()
 	if err := errors.Join(errs...); err != nil {
@@ -44,12 +44,12 @@ func first(errs []error) error {
 	return nil
 }
 
-func (i *Instance) setting(ctx context.Context, name string) (string, error) {
-	args, err := i.serverArgs("-c", serverlog.EnglishOnly, "-C", name)
+func (d *Dir) setting(ctx context.Context, name string) (string, error) {
+	args, err := d.serverArgs("-c", serverlog.EnglishOnly, "-C", name)
 	if err != nil {
 		return "", err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: args, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: args, User: &d.cfg.User})
 	if err != nil {
 		return "", fmt.Errorf("cannot find out setting %s: %w", name, err)
 	}
@@ -65,12 +65,12 @@ func (i *Instance) setting(ctx context.Context, name string) (string, error) {
 }
 
 // serverArgs returns the server's command-line arguments, followed by more.
-func (i *Instance) serverArgs(more ...string) ([]string, error) {
-	options, err := SplitOptions(i.cfg.StartOpts)
+func (d *Dir) serverArgs(more ...string) ([]string, error) {
+	options, err := SplitOptions(d.cfg.StartOpts)
 	if err != nil {
 		return nil, err
 	}
-	args := append([]string{"-D", i.cfg.PGData}, options...)
+	args := append([]string{"-D", d.cfg.PGData}, options...)
 	return append(args, more...), nil
 }
 

@@ -22,11 +22,11 @@ import (
 // Promote.
 //
 // It runs as the system user. If the name is taken by something other than a regular file, the error wraps ErrNotRegular.
-func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
+func (d *Dir) SkipTimeline(_ context.Context, t wal.Timeline) error {
 	if t < 2 {
 		return fmt.Errorf("cannot skip timeline %d: expected 2 or higher, no promotion begins a lower one", t)
 	}
-	err := i.asUser(func() error { return i.createHistory(t) })
+	err := d.asUser(func() error { return d.createHistory(t) })
 	if err != nil {
 		return fmt.Errorf("cannot keep a promotion from beginning timeline %d once more: %w", t, err)
 	}
@@ -34,8 +34,8 @@ func (i *Instance) SkipTimeline(_ context.Context, t wal.Timeline) error {
 }
 
 // createHistory writes the placeholder history file. Even if a crash truncates it, it holds only a comment.
-func (i *Instance) createHistory(t wal.Timeline) error {
-	return safefile.CreateOnce(i.cfg.DataDir, i.path(historyPath(t)), fmt.Sprintf(
+func (d *Dir) createHistory(t wal.Timeline) error {
+	return safefile.CreateOnce(d.cfg.DataDir, d.path(historyPath(t)), fmt.Sprintf(
 		"# pgsqlms: another node began timeline %d, which is not known here. No timeline of this node may have that\n"+
 			"# number. While there is no history file of a higher number, a standby does not start with this file.\n", t))
 }
@@ -43,14 +43,14 @@ func (i *Instance) createHistory(t wal.Timeline) error {
 // removeSkippedTimelines removes the placeholders of SkipTimeline that no promotion followed, here or on the primary they were
 // fetched from. These are history files without a parent, which PostgreSQL never writes. Those below a real history file stay,
 // because standbys request them.
-func (i *Instance) removeSkippedTimelines() error {
-	return i.asUser(func() error {
-		known, err := i.historyFiles()
+func (d *Dir) removeSkippedTimelines() error {
+	return d.asUser(func() error {
+		known, err := d.historyFiles()
 		if err != nil {
 			return err
 		}
-		for _, t := range i.danglingTimelines(known) {
-			if err := os.Remove(i.path(historyPath(t))); err != nil {
+		for _, t := range d.danglingTimelines(known) {
+			if err := os.Remove(d.path(historyPath(t))); err != nil {
 				return fmt.Errorf("a history file without a parent, with which a standby does not start: %w", err)
 			}
 		}
@@ -60,10 +60,10 @@ func (i *Instance) removeSkippedTimelines() error {
 
 // danglingTimelines returns the placeholder timelines that no unbroken run of history files connects to a later real one. known
 // is in ascending order.
-func (i *Instance) danglingTimelines(known []wal.Timeline) (found []wal.Timeline) {
+func (d *Dir) danglingTimelines(known []wal.Timeline) (found []wal.Timeline) {
 	useful := wal.Timeline(0)
 	for _, t := range slices.Backward(known) {
-		h, err := i.History(t)
+		h, err := d.History(t)
 		switch {
 		case err != nil, len(h.Ancestors) > 0, t+1 == useful:
 			useful = t

@@ -39,8 +39,8 @@ type Source struct {
 }
 
 // replication connects to a server as this instance's WAL receiver would.
-func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
-	configs, err := i.configs(ctx, c)
+func (cl *Remote) replication(ctx context.Context, c Conninfo) (*Conn, error) {
+	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return nil, err
 	}
@@ -61,8 +61,8 @@ func (i *Instance) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 
 // AskSource describes a server, and checks whether an instance with these replay and end positions could stream from it. A zero
 // end is not compared. slot may be empty; another one is acquired briefly.
-func (i *Instance) AskSource(ctx context.Context, c Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
-	conn, err := i.replication(ctx, c)
+func (cl *Remote) AskSource(ctx context.Context, c Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
+	conn, err := cl.replication(ctx, c)
 	if err != nil {
 		return s, err
 	}
@@ -87,7 +87,7 @@ func (i *Instance) AskSource(ctx context.Context, c Conninfo, slot string, repla
 	if s.History, err = conn.history(ctx, s.End.Timeline); err != nil || end.IsZero() {
 		return s, err
 	}
-	if s.Divergence, s.Compared, err = i.divergence(ctx, conn, standbyState{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
+	if s.Divergence, s.Compared, err = cl.divergence(ctx, conn, standbyState{replayed: replayed, end: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
 		return s, err
 	}
 	err = conn.startReplication(ctx, slot, s.History.Onward(end), s.End)
@@ -164,8 +164,8 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
         FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) AS location WHERE location LIKE '/%')`
 
 // AskRewindSource queries a primary's RewindSource over SQL.
-func (i *Instance) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return s, err
 	}
@@ -203,8 +203,8 @@ SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE p
 
 // AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their files
 // for that.
-func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err error) {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err error) {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return 0, err
 	}
@@ -218,13 +218,13 @@ func (i *Instance) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err e
 
 // TryBackup checks that a server can provide what pg_basebackup needs, and releases it again: two replication connections at
 // once, and a temporary slot for the WAL written during the copy (StartLogStreamer in pg_basebackup.c).
-func (i *Instance) TryBackup(ctx context.Context, c Conninfo) error {
-	data, err := i.replication(ctx, c)
+func (cl *Remote) TryBackup(ctx context.Context, c Conninfo) error {
+	data, err := cl.replication(ctx, c)
 	if err != nil {
 		return err
 	}
 	defer data.Close()
-	log, err := i.replication(ctx, c)
+	log, err := cl.replication(ctx, c)
 	if err != nil {
 		return fmt.Errorf("a second connection for replication: %w", err)
 	}
@@ -259,8 +259,8 @@ func (c *Conn) terminate(ctx context.Context) error {
 }
 
 // CheckpointAt runs CHECKPOINT on another server and waits for it.
-func (i *Instance) CheckpointAt(ctx context.Context, c Conninfo) error {
-	conn, err := i.ConnectRemote(ctx, c)
+func (cl *Remote) CheckpointAt(ctx context.Context, c Conninfo) error {
+	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return err
 	}

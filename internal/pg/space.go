@@ -25,8 +25,8 @@ type Space struct {
 
 // Space returns the free space for the data directory, pg_wal, and tablespaces on other file systems, as the system user. With
 // an error it returns what it could determine.
-func (i *Instance) Space() (found []Space, err error) {
-	err = i.asUser(func() error {
+func (d *Dir) Space() (found []Space, err error) {
+	err = d.asUser(func() error {
 		seen := map[uint64]bool{}
 		look := func(path string, again bool) error {
 			var s syscall.Statfs_t
@@ -44,11 +44,11 @@ func (i *Instance) Space() (found []Space, err error) {
 			return nil
 		}
 		for _, name := range []string{"", "pg_wal"} {
-			if err := look(filepath.Join(i.cfg.DataDir, name), true); err != nil {
+			if err := look(filepath.Join(d.cfg.DataDir, name), true); err != nil {
 				return err
 			}
 		}
-		links := filepath.Join(i.cfg.DataDir, "pg_tblspc")
+		links := filepath.Join(d.cfg.DataDir, "pg_tblspc")
 		entries, err := os.ReadDir(links)
 		if err != nil {
 			return err

@@ -10,23 +10,23 @@ import (
 const StandbySignalFile = "standby.signal"
 
 // StandbySignal reports whether standby.signal exists, so that the next start is as a standby.
-func (i *Instance) StandbySignal() (bool, error) { return i.fileExists(StandbySignalFile) }
+func (d *Dir) StandbySignal() (bool, error) { return d.fileExists(StandbySignalFile) }
 
 // SetStandby durably creates an empty standby.signal, so that the next start is as a standby. It refuses unsupported versions,
 // which would ignore the file. It runs as the system user, so a planted link gains that user nothing.
 //
 // The error wraps ErrNotRegular if the name is taken by another kind of file, and fs.ErrPermission if the directory is not
 // writable.
-func (i *Instance) SetStandby(_ context.Context) error {
-	if _, err := i.Version(); err != nil {
+func (d *Dir) SetStandby(_ context.Context) error {
+	if _, err := d.Version(); err != nil {
 		return err
 	}
-	if err := i.asUser(i.createSignal); err != nil {
+	if err := d.asUser(d.createSignal); err != nil {
 		return fmt.Errorf("cannot make the next start one as a standby: %w", err)
 	}
 	return nil
 }
 
-func (i *Instance) createSignal() error {
-	return safefile.CreateOnce(i.cfg.DataDir, i.path(StandbySignalFile), "")
+func (d *Dir) createSignal() error {
+	return safefile.CreateOnce(d.cfg.DataDir, d.path(StandbySignalFile), "")
 }

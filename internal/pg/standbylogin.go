@@ -39,11 +39,11 @@ const noLoginTestSQL = `(state = 'startup' AND application_name = '` + conninfo.
 //
 // That cannot be done if the node's name is in another network, for which pg_hba.conf may have other rules, or if the server asks for a
 // password in cleartext. A standby then logs in at its primary, which tests what all nodes share.
-func (i *Instance) TryStandbyLogin(ctx context.Context, c Conninfo, node string) LoginRefusal {
+func (cl *Remote) TryStandbyLogin(ctx context.Context, c Conninfo, node string) LoginRefusal {
 	try := func(at Conninfo) (refusal LoginRefusal, err error) {
-		_, err = i.TryReplication(ctx, at)
+		_, err = cl.TryReplication(ctx, at)
 		if refusal = loginRefusalOf(err); refusal.Cause != "" {
-			refusal.Role = cmp.Or(c.Value("user"), i.runner().Name)
+			refusal.Role = cmp.Or(c.Value("user"), cl.dir.Config().runner().Name)
 		}
 		return refusal, err
 	}
@@ -52,7 +52,7 @@ func (i *Instance) TryStandbyLogin(ctx context.Context, c Conninfo, node string)
 			return refusal
 		}
 	}
-	if standby, _ := i.StandbySignal(); standby { // a primary is refused by its own pg_hba.conf
+	if standby, _ := cl.dir.StandbySignal(); standby { // a primary is refused by its own pg_hba.conf
 		if refusal, _ := try(c); refusal.Cause.OfAllNodes() {
 			return refusal
 		}

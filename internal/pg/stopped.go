@@ -55,8 +55,8 @@ func (d damage) Is(target error) bool { return target == ErrDamaged }
 func (d damage) Unwrap() error { return d.error }
 
 // RejoinVersion is Version, but its error wraps ErrDamaged if PG_VERSION or the directory is missing or is not PostgreSQL's.
-func (i *Instance) RejoinVersion() (int, error) {
-	major, err := i.Version()
+func (d *Dir) RejoinVersion() (int, error) {
+	major, err := d.Version()
 	if errors.Is(err, ErrDataDirMissing) || errors.Is(err, ErrVersionMissing) || errors.Is(err, ErrVersionGarbage) {
 		err = damage{err}
 	}
@@ -68,14 +68,14 @@ const ControlSize = 8192
 
 // markControlDamage marks an error of Control as ErrDamaged if the file itself is bad and not merely unreadable.
 // pg_controldata's exit code is the same for both.
-func (i *Instance) markControlDamage(err error) error {
+func (d *Dir) markControlDamage(err error) error {
 	if errors.Is(err, ErrControlCRC) {
 		return damage{err}
 	}
 	if !errors.Is(err, ErrControlUnreadable) {
 		return err
 	}
-	text, readErr := i.readFile("global/pg_control", safefile.MaxSmall)
+	text, readErr := d.readFile("global/pg_control", safefile.MaxSmall)
 	if errors.Is(readErr, fs.ErrNotExist) || readErr == nil && len(text) != ControlSize {
 		return damage{err}
 	}
@@ -83,12 +83,12 @@ func (i *Instance) markControlDamage(err error) error {
 }
 
 // RejoinControl runs pg_controldata as Control does. Its errors also wrap ErrDamaged if the file itself is bad.
-func (i *Instance) RejoinControl(ctx context.Context) (RejoinControl, error) {
-	basic, err := i.Control(ctx)
+func (d *Dir) RejoinControl(ctx context.Context) (RejoinControl, error) {
+	basic, err := d.Control(ctx)
 	if err != nil {
-		return RejoinControl{}, i.markControlDamage(err)
+		return RejoinControl{}, d.markControlDamage(err)
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("pg_controldata"), Args: []string{"-D", i.cfg.DataDir}, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("pg_controldata"), Args: []string{"-D", d.cfg.DataDir}, User: &d.cfg.User})
 	if err != nil {
 		return RejoinControl{}, err
 	}
@@ -117,8 +117,8 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 }
 
 // StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance.
-func (i *Instance) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
-	end, _ = i.localEnd(ctx, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
+func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
+	end, _ = d.localEnd(ctx, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
 	return c.ReplayedBeforeStreaming(end), end
 }
 

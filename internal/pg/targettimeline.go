@@ -42,11 +42,11 @@ func StaleTargetTimeline(files []HistoryFile, replayed wal.Timeline, started tim
 
 // staleTargetTimeline applies StaleTargetTimeline to this standby. Nothing can be concluded until replay has reached the end of
 // the WAL that pg_wal and the archive held at its start.
-func (i *Instance) staleTargetTimeline(f standbyState, theirs wal.History) (wal.Timeline, error) {
+func (cl *Remote) staleTargetTimeline(f standbyState, theirs wal.History) (wal.Timeline, error) {
 	if !f.complete {
 		return 0, nil
 	}
-	files, err := i.HistoryFiles()
+	files, err := cl.dir.HistoryFiles()
 	if err != nil {
 		return 0, err
 	}

@@ -14,18 +14,18 @@ import (
 
 // History parses a timeline's history file in pg_wal, read as the system user. Timeline 1 has no file and no ancestors. A file
 // that is not there wraps fs.ErrNotExist.
-func (i *Instance) History(t wal.Timeline) (wal.History, error) {
+func (d *Dir) History(t wal.Timeline) (wal.History, error) {
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
 	}
 	name := historyPath(t)
-	text, err := i.readFile(name, safefile.MaxLarge)
+	text, err := d.readFile(name, safefile.MaxLarge)
 	if err != nil {
 		return wal.History{}, err
 	}
 	h, err := wal.ParseHistory(t, string(text))
 	if err != nil {
-		return wal.History{}, fmt.Errorf("%s: %w", i.path(name), err)
+		return wal.History{}, fmt.Errorf("%s: %w", d.path(name), err)
 	}
 	return h, nil
 }
@@ -34,8 +34,8 @@ func (i *Instance) History(t wal.Timeline) (wal.History, error) {
 func historyPath(t wal.Timeline) string { return filepath.Join("pg_wal", t.HistoryFile()) }
 
 // historyFiles returns the timelines that have a history file in pg_wal, in ascending order.
-func (i *Instance) historyFiles() ([]wal.Timeline, error) {
-	names, err := safefile.ListNames(i.path("pg_wal"))
+func (d *Dir) historyFiles() ([]wal.Timeline, error) {
+	names, err := safefile.ListNames(d.path("pg_wal"))
 	if err != nil {
 		return nil, err
 	}
@@ -79,8 +79,8 @@ func (i *Instance) replayTimelineFromFiles(w walEnds) (wal.Timeline, error) {
 
 // positionInHistory returns the position of an LSN in the history of timeline t. Without t's history file the LSN is taken to
 // be on t.
-func (i *Instance) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Position, error) {
-	h, err := i.knownHistory(t)
+func (d *Dir) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Position, error) {
+	h, err := d.knownHistory(t)
 	if err != nil {
 		return wal.Position{}, err
 	}
@@ -88,8 +88,8 @@ func (i *Instance) positionInHistory(t wal.Timeline, place wal.LSN) (wal.Positio
 }
 
 // knownHistory is History, but returns a history without ancestors if the file is missing.
-func (i *Instance) knownHistory(t wal.Timeline) (wal.History, error) {
-	h, err := i.History(t)
+func (d *Dir) knownHistory(t wal.Timeline) (wal.History, error) {
+	h, err := d.History(t)
 	if errors.Is(err, fs.ErrNotExist) {
 		return wal.History{Timeline: t}, nil
 	}
@@ -97,13 +97,13 @@ func (i *Instance) knownHistory(t wal.Timeline) (wal.History, error) {
 }
 
 // storedTimelines returns the timelines of which pg_wal has the segment that holds the last byte before end, in ascending order.
-func (i *Instance) storedTimelines(end wal.LSN, segmentBytes uint64) ([]wal.Timeline, error) {
+func (d *Dir) storedTimelines(end wal.LSN, segmentBytes uint64) ([]wal.Timeline, error) {
 	if end == 0 {
 		return nil, nil
 	}
 	var names []string
-	err := i.asUser(func() (err error) {
-		names, err = safefile.ListNames(i.path("pg_wal"))
+	err := d.asUser(func() (err error) {
+		names, err = safefile.ListNames(d.path("pg_wal"))
 		return err
 	})
 	if err != nil {

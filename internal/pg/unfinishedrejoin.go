@@ -13,7 +13,7 @@ import (
 
 // RealDataDir returns the data directory's path with symbolic links resolved, whether it exists or not. It runs as the system
 // user.
-func (c Config) RealDataDir() (string, error) {
+func (c DirConfig) RealDataDir() (string, error) {
 	path := safefile.Resolve(filepath.Clean(c.DataDir))
 	if _, err := os.Readlink(path); err == nil { // a loop of links
 		return "", fmt.Errorf("%s: %w", c.DataDir, syscall.ELOOP)
@@ -23,9 +23,9 @@ func (c Config) RealDataDir() (string, error) {
 
 // UnfinishedRejoin returns the work directory of a running or interrupted rejoin; empty if there is none. Any file of that name
 // counts. It looks as the system user, and finds none in a parent directory that this user cannot search.
-func (i *Instance) UnfinishedRejoin() (found string, err error) {
-	err = i.asUser(func() error {
-		dir, err := i.cfg.RealDataDir()
+func (d *Dir) UnfinishedRejoin() (found string, err error) {
+	err = d.asUser(func() error {
+		dir, err := d.cfg.RealDataDir()
 		if err == nil {
 			_, err = os.Lstat(dir + RejoinSuffix)
 		}

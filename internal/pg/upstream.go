@@ -138,16 +138,16 @@ func (i *Instance) standbyStateOrOffline(ctx context.Context) (standbyState, err
 	return i.offlineStandbyState(ctx, held)
 }
 
-func (i *Instance) askAs(ctx context.Context, self standbyState) (Upstream, error) {
+func (cl *Remote) askAs(ctx context.Context, self standbyState) (Upstream, error) {
 	if strings.TrimSpace(self.conninfo) == "" {
 		return Upstream{}, fmt.Errorf("%w: it is empty", ErrConninfo)
 	}
-	conn, u, err := i.connectPrimary(ctx, self.conninfo)
+	conn, u, err := cl.connectPrimary(ctx, self.conninfo)
 	if err != nil || u.Refusal != "" {
 		return u, err
 	}
 	defer conn.Close()
-	err = i.ask(ctx, conn, self, &u)
+	err = cl.ask(ctx, conn, self, &u)
 	var said *pgconn.PgError
 	if errors.As(err, &said) {
 		u.Refusal, u.Cause, err = serverMessage(said), causeOf(err), nil
@@ -210,7 +210,7 @@ func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err e
 	if f.end, err = i.endPosition(w, replaying, f.replayed); err != nil {
 		return standbyState{}, err
 	}
-	f.end, _ = withCopied(ctx, i, f.replayed, f.end, w.segmentBytes)
+	f.end, _ = i.withCopied(ctx, f.replayed, f.end, w.segmentBytes)
 	c, err := i.Connect(ctx)
 	if err != nil {
 		return standbyState{}, err
@@ -226,7 +226,7 @@ func (i *Instance) queryStandbyState(ctx context.Context) (f standbyState, err e
 }
 
 // ask sends the commands that a WAL receiver would, until one gets a bad answer. A server's error is returned as is.
-func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream) error {
+func (cl *Remote) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream) error {
 	r, err := c.single(ctx, "IDENTIFY_SYSTEM", 3)
 	if err != nil {
 		return err
@@ -245,7 +245,7 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 	if u.History, err = c.history(ctx, end.Timeline); err != nil {
 		return err
 	}
-	if u.Divergence, u.Compared, err = i.divergence(ctx, c, f, u.History, end.LSN); err != nil {
+	if u.Divergence, u.Compared, err = cl.divergence(ctx, c, f, u.History, end.LSN); err != nil {
 		return err
 	}
 	if f.offline {
@@ -257,15 +257,15 @@ func (i *Instance) ask(ctx context.Context, c *Conn, f standbyState, u *Upstream
 		u.Behind = true
 		return nil
 	}
-	return i.askForWAL(ctx, c, f, u, end)
+	return cl.askForWAL(ctx, c, f, u, end)
 }
 
 // askForWAL is the last step of ask, for a running standby that may follow a server whose WAL ends at end.
-func (i *Instance) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Upstream, end wal.Position) (err error) {
+func (cl *Remote) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Upstream, end wal.Position) (err error) {
 	if u.Delayed = f.delayed; u.Delayed {
 		return nil
 	}
-	if u.StaleTargetTimeline, err = i.staleTargetTimeline(f, u.History); err != nil {
+	if u.StaleTargetTimeline, err = cl.staleTargetTimeline(f, u.History); err != nil {
 		return err
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
@@ -277,11 +277,11 @@ func (i *Instance) askForWAL(ctx context.Context, c *Conn, f standbyState, u *Up
 }
 
 // divergence compares the local WAL with that of the server at c, which has this history and end.
-func (i *Instance) divergence(ctx context.Context, c *Conn, f standbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
+func (cl *Remote) divergence(ctx context.Context, c *Conn, f standbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
 	local := LocalWAL{
-		Replayed: f.replayed, End: f.end, Unread: f.offline && !f.complete, MayHaveMore: f.mayHaveMore, History: i.knownHistory,
+		Replayed: f.replayed, End: f.end, Unread: f.offline && !f.complete, MayHaveMore: f.mayHaveMore, History: cl.dir.knownHistory,
 		EndAfter: func(fork wal.Position, theirs wal.History) (wal.Position, bool) {
-			return i.endAfter(ctx, fork, theirs, f.segment)
+			return cl.dir.endAfter(ctx, fork, theirs, f.segment)
 		},
 	}
 	return local.Compare(ServerWAL{History: theirs, End: end, IsStandby: func() (bool, error) { return c.isStandby(ctx) }})

@@ -32,23 +32,23 @@ const NewestMajor = walfile.NewestMajor
 
 // Version returns the major version of the data, 12 or higher, from PG_VERSION. Its errors wrap ErrDataDirMissing,
 // ErrNotDirectory, ErrDataDirAccess, ErrVersionMissing, ErrVersionGarbage, ErrVersionUnsupported or ErrNotRegular.
-func (i *Instance) Version() (int, error) {
-	text, err := i.readFile("PG_VERSION", safefile.MaxSmall)
+func (d *Dir) Version() (int, error) {
+	text, err := d.readFile("PG_VERSION", safefile.MaxSmall)
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := i.statDirectory(i.cfg.DataDir); err != nil {
+		if _, err := d.statDirectory(d.cfg.DataDir); err != nil {
 			return 0, err
 		}
-		return 0, fmt.Errorf("%w: %s holds no data of PostgreSQL", ErrVersionMissing, i.cfg.DataDir)
+		return 0, fmt.Errorf("%w: %s holds no data of PostgreSQL", ErrVersionMissing, d.cfg.DataDir)
 	}
 	if err != nil {
-		if _, dirErr := i.statDirectory(i.cfg.DataDir); dirErr != nil {
+		if _, dirErr := d.statDirectory(d.cfg.DataDir); dirErr != nil {
 			return 0, dirErr
 		}
 		return 0, err
 	}
 	major, err := ParseVersionFile(string(text))
 	if err != nil {
-		return 0, fmt.Errorf("%s: %w", i.path("PG_VERSION"), err)
+		return 0, fmt.Errorf("%s: %w", d.path("PG_VERSION"), err)
 	}
 	return major, nil
 }
@@ -73,22 +73,22 @@ var versionOutput = pattern.New(`^[\w-]+ \([^()]+\) ([0-9]{1,4})([^0-9].*)?$`)
 
 // CheckVersion runs `postgres --version` and compares the program's major
 // version with the data's. A difference wraps ErrVersionMismatch.
-func (i *Instance) CheckVersion(ctx context.Context) error {
-	data, err := i.Version()
+func (d *Dir) CheckVersion(ctx context.Context) error {
+	data, err := d.Version()
 	if err != nil {
 		return err
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
 	if err != nil {
 		return err
 	}
 	program, err := parseVersionOutput(out.Stdout)
 	if err != nil {
-		return fmt.Errorf("%s --version: %w", i.cfg.Program("postgres"), err)
+		return fmt.Errorf("%s --version: %w", d.cfg.Program("postgres"), err)
 	}
 	if program != data {
 		return fmt.Errorf("%w: %s is version %d, the data in %s is of version %d",
-			ErrVersionMismatch, i.cfg.Program("postgres"), program, i.cfg.DataDir, data)
+			ErrVersionMismatch, d.cfg.Program("postgres"), program, d.cfg.DataDir, data)
 	}
 	return nil
 }
@@ -120,8 +120,8 @@ func isNumber(s string) bool {
 }
 
 // ProgramVersion returns the major version of the programs in BinDir.
-func (i *Instance) ProgramVersion(ctx context.Context) (int, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: i.cfg.Program("postgres"), Args: []string{"--version"}, User: &i.cfg.User})
+func (d *Dir) ProgramVersion(ctx context.Context) (int, error) {
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
 	if err != nil {
 		return 0, err
 	}

@@ -92,8 +92,8 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 }
 
 // WaitsAt queries the Waits of another node's server; see ConnectRemote.
-func (i *Instance) WaitsAt(ctx context.Context, conninfo Conninfo) (Waits, error) {
-	c, err := i.ConnectRemote(ctx, conninfo)
+func (cl *Remote) WaitsAt(ctx context.Context, conninfo Conninfo) (Waits, error) {
+	c, err := cl.ConnectRemote(ctx, conninfo)
 	if err != nil {
 		return Waits{}, err
 	}

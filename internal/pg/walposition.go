@@ -72,7 +72,7 @@ func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Pos
 	if s.End, err = i.endPosition(w, replaying, s.Replayed); err != nil {
 		return WALPosition{}, err
 	}
-	s.End, s.Unreplayed = withCopied(ctx, i, s.Replayed, s.End, w.segmentBytes)
+	s.End, s.Unreplayed = i.withCopied(ctx, s.Replayed, s.End, w.segmentBytes)
 	if !s.Complete {
 		s.End, s.Read = i.localEnd(ctx, s, w.segmentBytes)
 	}
