@@ -14,12 +14,12 @@ import (
 
 // The files for the archive are listed with their marks. The 1 MB segments are complete up to where their timeline was left.
 func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
-	i := New(Config{PGData: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
-	require.NoError(t, os.MkdirAll(i.path(archiveStatus), 0o700))
+	d := dirOf(DirConfig{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
+	require.NoError(t, os.MkdirAll(d.path(archiveStatus), 0o700))
 	write := func(name string, marks ...ArchiveMark) {
-		require.NoError(t, os.WriteFile(i.path("pg_wal/"+name), make([]byte, 1<<20), 0o600))
+		require.NoError(t, os.WriteFile(d.path("pg_wal/"+name), make([]byte, 1<<20), 0o600))
 		for _, mark := range marks {
-			require.NoError(t, os.WriteFile(i.path(filepath.Join(archiveStatus, name+string(mark))), nil, 0o600))
+			require.NoError(t, os.WriteFile(d.path(filepath.Join(archiveStatus, name+string(mark))), nil, 0o600))
 		}
 	}
 	segment := func(t, n string) string { return "0000000" + t + strings.Repeat("0", 15) + n }
@@ -34,21 +34,21 @@ func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
 	write("xlogtemp.77")
 
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 5<<20 + 7}}}
-	files, err := i.WALFiles(h)
+	files, err := d.WALFiles(h)
 	require.NoError(t, err)
 	require.Equal(t, []WALFile{
 		{segment("1", "3"), ArchiveDone}, {segment("1", "4"), Unmarked}, {segment("1", "5") + ".partial", ArchiveReady},
 		{"00000002.history", ArchiveDone}, {segment("2", "5"), ArchiveReady},
 	}, files)
 	require.Equal(t, wal.Timeline(1), files[2].Timeline())
-	require.Equal(t, []string{segment("1", "5") + ".partial", segment("2", "5")}, Unarchived(i.cfg.DataDir))
+	require.Equal(t, []string{segment("1", "5") + ".partial", segment("2", "5")}, Unarchived(d.cfg.DataDir))
 
 	for _, mark := range []ArchiveMark{ArchiveReady, ArchiveDone, ArchiveDone, Unmarked} {
-		require.NoError(t, i.MarkWALFile(segment("1", "4"), mark))
-		files, err = i.WALFiles(h)
+		require.NoError(t, d.MarkWALFile(segment("1", "4"), mark))
+		files, err = d.WALFiles(h)
 		require.NoError(t, err)
 		require.Equal(t, mark, files[1].Mark)
-		archived, err := i.IsArchived(segment("1", "4"))
+		archived, err := d.IsArchived(segment("1", "4"))
 		require.NoError(t, err)
 		require.Equal(t, mark == ArchiveDone, archived)
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/pg/conninfo"
+
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 )
@@ -22,12 +24,12 @@ const backupOptionsMajor = 15
 
 // Connector opens replication connections. It is the client for other servers, or an instance, which embeds one.
 type Connector interface {
-	replication(ctx context.Context, c Conninfo) (*Conn, error)
+	replication(ctx context.Context, c conninfo.Conninfo) (*Conn, error)
 }
 
 // Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the backup
 // leaves out (sendDir in basebackup.c).
-func (t BackupTrial) Run(ctx context.Context, from Connector, c Conninfo) (warnings []string, err error) {
+func (t BackupTrial) Run(ctx context.Context, from Connector, c conninfo.Conninfo) (warnings []string, err error) {
 	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*Conn, error) { return from.replication(ctx, c) })
 	if err != nil {
 		return nil, err

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
@@ -140,8 +141,8 @@ func (i *Instance) Checkup(ctx context.Context) (Checkup, error) {
 }
 
 // CheckupAt runs Conn.Checkup on another node's server; see ConnectRemote.
-func (cl *Remote) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, error) {
-	c, err := cl.ConnectRemote(ctx, conninfo)
+func (cl *Remote) CheckupAt(ctx context.Context, at conninfo.Conninfo) (Checkup, error) {
+	c, err := cl.ConnectRemote(ctx, at)
 	if err != nil {
 		return Checkup{}, err
 	}
@@ -151,8 +152,8 @@ func (cl *Remote) CheckupAt(ctx context.Context, conninfo Conninfo) (Checkup, er
 
 // TryReplication opens a replication connection to another server as this instance's WAL receiver would, and returns that
 // server's system identifier. It briefly uses a WAL sender, but no slot.
-func (cl *Remote) TryReplication(ctx context.Context, conninfo Conninfo) (string, error) {
-	c, err := cl.replication(ctx, conninfo)
+func (cl *Remote) TryReplication(ctx context.Context, at conninfo.Conninfo) (string, error) {
+	c, err := cl.replication(ctx, at)
 	if err != nil {
 		return "", err
 	}

@@ -38,12 +38,12 @@ func TestReadingWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 	require.NoError(t, os.Mkdir(filepath.Join(dir, "pg_wal"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "pg_wal", "000000010000000000000001"), make([]byte, 8192), 0o600))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), []byte("15\n"), 0o600))
-	i := New(Config{PGData: dir, DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	d := dirOf(DirConfig{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
 	control, from := ControlData{Timeline: 1, Segment: 16 << 20}, wal.Position{Timeline: 1, LSN: 0x1000028}
 	synctest.Test(t, func(t *testing.T) {
-		_, err := i.ReplayEnd(stalled(t, 0), control, from)
+		_, err := d.ReplayEnd(stalled(t, 0), control, from)
 		require.ErrorContains(t, err, context.DeadlineExceeded.Error())
-		_, err = i.ReplayEnd(stalled(t, time.Minute), control, from)
+		_, err = d.ReplayEnd(stalled(t, time.Minute), control, from)
 		assert.NotContains(t, fmt.Sprint(err), context.DeadlineExceeded.Error())
 	})
 }
@@ -64,8 +64,8 @@ func TestOnlyMissingWALEndsAReplayAtItsBeginning(t *testing.T) {
 		dir := t.TempDir()
 		require.NoError(t, os.MkdirAll(filepath.Join(dir, c.directory), 0o700))
 		require.NoError(t, os.WriteFile(filepath.Join(dir, "PG_VERSION"), fmt.Appendln(nil, c.major), 0o600))
-		i := New(Config{PGData: dir, DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
-		end, err := i.ReplayEnd(t.Context(), control, from)
+		d := dirOf(DirConfig{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+		end, err := d.ReplayEnd(t.Context(), control, from)
 		assert.Equal(t, from, end, name)
 		assert.Equal(t, c.known, err == nil, "%s: %v", name, err)
 	}

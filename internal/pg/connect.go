@@ -15,12 +15,11 @@ import (
 	"pgsqlms/internal/pg/conninfo"
 )
 
-const (
-	// templateDatabase is the fallback database, which every cluster has.
-	templateDatabase = "template1"
-	// closeTimeout limits sending the Terminate message.
-	closeTimeout = time.Second
-)
+// templateDatabase is the fallback database, which every cluster has.
+const templateDatabase = "template1"
+
+// closeTimeout limits sending the Terminate message.
+const closeTimeout = time.Second
 
 // Conn is a connection to a server. Its methods return when their ctx ends; the connection is unusable after that.
 type Conn struct {

@@ -12,10 +12,10 @@ import (
 )
 
 // UsableConninfo is ReadConninfo for callers that want to connect. Its errors wrap ErrConninfo.
-func (cl *Remote) UsableConninfo(ctx context.Context, text string) (Conninfo, error) {
+func (cl *Remote) UsableConninfo(ctx context.Context, text string) (conninfo.Conninfo, error) {
 	c, err := cl.ReadConninfo(ctx, text)
 	if err != nil {
-		return Conninfo{}, conninfo.Unusable(err)
+		return conninfo.Conninfo{}, conninfo.Unusable(err)
 	}
 	return c, nil
 }
@@ -45,7 +45,7 @@ func (cl *Remote) Client() conninfo.Client {
 }
 
 // ReadConninfo parses a primary_conninfo as this instance's WAL receiver would; see conninfo.Client.Read.
-func (cl *Remote) ReadConninfo(ctx context.Context, text string) (Conninfo, error) {
+func (cl *Remote) ReadConninfo(ctx context.Context, text string) (conninfo.Conninfo, error) {
 	return cl.Client().Read(ctx, text, cl.libpqMajor())
 }
 
@@ -56,7 +56,7 @@ func (cl *Remote) libpqMajor() int {
 }
 
 // configs returns the settings for a replication connection to each server that c names. Its errors wrap ErrConninfo.
-func (cl *Remote) configs(ctx context.Context, c Conninfo) ([]*pgconn.Config, error) {
+func (cl *Remote) configs(ctx context.Context, c conninfo.Conninfo) ([]*pgconn.Config, error) {
 	configs, err := cl.Client().Configs(ctx, c)
 	for _, config := range configs {
 		config.ValidateConnect = validateSessionAttrs(c.TargetSessionAttrs())

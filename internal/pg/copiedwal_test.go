@@ -13,11 +13,11 @@ import (
 
 func TestAnUnreadableNoteCountsAsCopiedWAL(t *testing.T) {
 	dir := t.TempDir()
-	i := New(Config{PGData: dir, DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
-	_, found := i.copiedBeyond(1)
+	d := dirOf(DirConfig{DataDir: dir, User: command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}})
+	_, found := d.copiedBeyond(1)
 	assert.False(t, found, "there is no note")
 
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "pg_wal", "pgsqlms.copied"), 0o700))
-	_, found = i.copiedBeyond(1)
+	_, found = d.copiedBeyond(1)
 	assert.True(t, found)
 }

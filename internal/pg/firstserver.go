@@ -6,6 +6,7 @@ import (
 	"net"
 	"strings"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/wal"
 )
 
@@ -35,10 +36,10 @@ func (s Server) IsOn(ctx context.Context, name string) bool {
 func (cl *Remote) FirstServer(ctx context.Context) (Server, error) {
 	settings, err := cl.dir.Settings(ctx, "primary_conninfo")
 	if err != nil {
-		return Server{}, fmt.Errorf("%w: %s", ErrConninfo, err.Error())
+		return Server{}, fmt.Errorf("%w: %s", conninfo.ErrConninfo, err.Error())
 	}
 	if strings.TrimSpace(settings["primary_conninfo"]) == "" {
-		return Server{}, fmt.Errorf("%w: it is empty", ErrConninfo)
+		return Server{}, fmt.Errorf("%w: it is empty", conninfo.ErrConninfo)
 	}
 	c, err := cl.Client().ReadLeniently(ctx, settings["primary_conninfo"], cl.libpqMajor())
 	if err != nil {

@@ -28,10 +28,10 @@ SELECT EXISTS (SELECT FROM ` + connectedReceiverSQL + `) AND NOT EXISTS (
        (pg_catalog.pg_control_system()).system_identifier`
 
 // ConfiguredConninfo returns the primary_conninfo in the configuration, for an instance that is down.
-func (cl *Remote) ConfiguredConninfo(ctx context.Context) (Conninfo, error) {
+func (cl *Remote) ConfiguredConninfo(ctx context.Context) (conninfo.Conninfo, error) {
 	text, err := cl.dir.setting(ctx, "primary_conninfo")
 	if err != nil {
-		return Conninfo{}, err
+		return conninfo.Conninfo{}, err
 	}
 	c, err := cl.UsableConninfo(ctx, text)
 	if err == nil && c.Empty() {
@@ -49,7 +49,7 @@ var ErrPrimary = errors.New("found a primary, expected a standby")
 // It waits for the WAL receiver to exit, which may still write and flush what it was sent. A restarted standby does not know
 // what it had received until it has replayed it; that is an error. Afterwards it reports a segment boundary as received, and
 // the replay position counts.
-func (cl *Remote) FlushedAt(ctx context.Context, c Conninfo, system string) (wal.Position, error) {
+func (cl *Remote) FlushedAt(ctx context.Context, c conninfo.Conninfo, system string) (wal.Position, error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return wal.Position{}, err
@@ -71,7 +71,7 @@ func (cl *Remote) FlushedAt(ctx context.Context, c Conninfo, system string) (wal
 }
 
 // IsPrimaryAt reports whether another server answers as a primary of that system. It does not wait for a WAL receiver.
-func (cl *Remote) IsPrimaryAt(ctx context.Context, c Conninfo, system string) bool {
+func (cl *Remote) IsPrimaryAt(ctx context.Context, c conninfo.Conninfo, system string) bool {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return false
@@ -99,7 +99,7 @@ func (c *Conn) awaitNoReceiver(ctx context.Context, system string) error {
 }
 
 // RecordLengthAt returns the length of the WAL record that starts at begin, read from a standby over a replication connection.
-func (cl *Remote) RecordLengthAt(ctx context.Context, c Conninfo, begin wal.Position) (uint32, error) {
+func (cl *Remote) RecordLengthAt(ctx context.Context, c conninfo.Conninfo, begin wal.Position) (uint32, error) {
 	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return 0, err

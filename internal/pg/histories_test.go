@@ -16,12 +16,12 @@ import (
 )
 
 func TestHistoryFiles(t *testing.T) {
-	i := New(Config{PGData: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
-	_, err := i.HistoryFiles()
+	d := dirOf(DirConfig{DataDir: t.TempDir(), User: command.User{UID: uint32(os.Geteuid())}})
+	_, err := d.HistoryFiles()
 	require.ErrorIs(t, err, fs.ErrNotExist)
 
-	require.NoError(t, os.Mkdir(i.path("pg_wal"), 0o700))
-	path := func(name string) string { return filepath.Join(i.path("pg_wal"), name) }
+	require.NoError(t, os.Mkdir(d.path("pg_wal"), 0o700))
+	path := func(name string) string { return filepath.Join(d.path("pg_wal"), name) }
 	write := func(name, text string) {
 		require.NoError(t, os.WriteFile(path(name), []byte(text), 0o600))
 	}
@@ -36,7 +36,7 @@ func TestHistoryFiles(t *testing.T) {
 	written := time.Date(2026, 11, 21, 14, 0, 0, 0, time.UTC)
 	require.NoError(t, os.Chtimes(path("00000003.history"), written, written))
 
-	files, err := i.HistoryFiles()
+	files, err := d.HistoryFiles()
 	require.NoError(t, err)
 	require.Len(t, files, 6)
 	for n, f := range files {

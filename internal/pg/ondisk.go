@@ -86,7 +86,7 @@ func (cl *Remote) offlineStandbyState(ctx context.Context, held WALPosition) (st
 
 // CrashEnd returns where a crash recovery would end. It reads pg_wal the same way: from the REDO location of the last
 // checkpoint, record by record, up to the first one that is not valid. No process of the server may run.
-func (d *Dir) CrashEnd(ctx context.Context, c ControlData) (found CrashEnd, err error) {
+func (d *Dir) CrashEnd(ctx context.Context, c ControlData) (found walfile.CrashEnd, err error) {
 	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
 	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
 		return found, fmt.Errorf("%s does not say where a replay begins", d.path("global/pg_control"))

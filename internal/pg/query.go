@@ -15,6 +15,7 @@ type row [][]byte
 
 func (r row) null(n int) bool { return n >= len(r) || r[n] == nil }
 
+// text returns column n; empty for NULL.
 func (r row) text(n int) string {
 	if r.null(n) {
 		return ""
@@ -22,6 +23,7 @@ func (r row) text(n int) string {
 	return string(r[n])
 }
 
+// bool reports whether column n is true.
 func (r row) bool(n int) bool { return r.text(n) == "t" }
 
 // lsn parses column n as an LSN; nil for NULL.

@@ -13,7 +13,7 @@ const ReloadsConninfoMajor = 13
 
 // Conninfo returns the primary_conninfo in effect. It falls back to the configuration if the instance does not answer within
 // half the time, or if the value in effect is invalid and only a restart can replace it. Its errors never quote the value.
-func (i *Instance) Conninfo(ctx context.Context) (Conninfo, error) {
+func (i *Instance) Conninfo(ctx context.Context) (conninfo.Conninfo, error) {
 	if text, err := i.conninfoInForce(ctx); err == nil {
 		c, err := i.UsableConninfo(ctx, text)
 		if !IsConninfoRefused(err) {
@@ -25,7 +25,7 @@ func (i *Instance) Conninfo(ctx context.Context) (Conninfo, error) {
 	}
 	text, err := i.setting(ctx, "primary_conninfo")
 	if err != nil {
-		return Conninfo{}, err
+		return conninfo.Conninfo{}, err
 	}
 	return i.UsableConninfo(ctx, text)
 }
@@ -48,7 +48,7 @@ func (i *Instance) conninfoInForce(ctx context.Context) (string, error) {
 // ConnectRemote opens an SQL connection to database postgres on another server, as the system user and with the settings of c. The
 // server's pg_hba.conf must allow that, separately from replication. Unsupported settings are an error; see
 // conninfo.Client.Configs.
-func (cl *Remote) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error) {
+func (cl *Remote) ConnectRemote(ctx context.Context, c conninfo.Conninfo) (*Conn, error) {
 	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return nil, err
@@ -69,7 +69,7 @@ func (cl *Remote) ConnectRemote(ctx context.Context, c Conninfo) (*Conn, error) 
 }
 
 // ReportAt returns the report of another server.
-func (cl *Remote) ReportAt(ctx context.Context, c Conninfo) (Report, error) {
+func (cl *Remote) ReportAt(ctx context.Context, c conninfo.Conninfo) (Report, error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return Report{}, err

@@ -44,6 +44,7 @@ func first(errs []error) error {
 	return nil
 }
 
+// setting is Settings for one name.
 func (d *Dir) setting(ctx context.Context, name string) (string, error) {
 	args, err := d.serverArgs("-c", serverlog.EnglishOnly, "-C", name)
 	if err != nil {

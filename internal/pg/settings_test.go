@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"context"
 	"os"
 	"os/user"
 	"path/filepath"
@@ -19,13 +20,13 @@ func TestSettingsThatAreNotWhole(t *testing.T) {
 	require.NoError(t, err)
 	account, err := command.LookupUser(t.Context(), me.Username)
 	require.NoError(t, err)
-	instance := New(Config{BinDir: bin, PGData: bin, User: account})
+	d := dirOf(DirConfig{BinDir: bin, PGData: bin, User: account})
 	for answer, want := range map[string]string{`/data\n`: "/data", `\n`: "", ``: "late", `/da`: "late"} {
 		script := "#!/bin/sh\nprintf '" + answer + "'\n"
 		require.NoError(t, os.WriteFile(filepath.Join(bin, "postgres"), []byte(script), 0o755))
-		settings, err := instance.Settings(t.Context(), "data_directory")
+		settings, err := d.Settings(t.Context(), "data_directory")
 		if want == "late" {
-			assert.True(t, IsTimeout(err), "%q: %v", answer, err)
+			assert.ErrorIs(t, err, context.DeadlineExceeded, "%q: %v", answer, err)
 			continue
 		}
 		require.NoError(t, err, "%q", answer)

@@ -39,7 +39,7 @@ type Source struct {
 }
 
 // replication connects to a server as this instance's WAL receiver would.
-func (cl *Remote) replication(ctx context.Context, c Conninfo) (*Conn, error) {
+func (cl *Remote) replication(ctx context.Context, c conninfo.Conninfo) (*Conn, error) {
 	configs, err := cl.configs(ctx, c)
 	if err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (cl *Remote) replication(ctx context.Context, c Conninfo) (*Conn, error) {
 
 // AskSource describes a server, and checks whether an instance with these replay and end positions could stream from it. A zero
 // end is not compared. slot may be empty; another one is acquired briefly.
-func (cl *Remote) AskSource(ctx context.Context, c Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
+func (cl *Remote) AskSource(ctx context.Context, c conninfo.Conninfo, slot string, replayed, end wal.Position) (s Source, err error) {
 	conn, err := cl.replication(ctx, c)
 	if err != nil {
 		return s, err
@@ -164,7 +164,7 @@ SELECT (SELECT rolsuper FROM pg_catalog.pg_roles WHERE rolname = current_user)
         FROM pg_catalog.pg_tablespace, pg_catalog.pg_tablespace_location(oid) AS location WHERE location LIKE '/%')`
 
 // AskRewindSource queries a primary's RewindSource over SQL.
-func (cl *Remote) AskRewindSource(ctx context.Context, c Conninfo) (s RewindSource, err error) {
+func (cl *Remote) AskRewindSource(ctx context.Context, c conninfo.Conninfo) (s RewindSource, err error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return s, err
@@ -203,7 +203,7 @@ SELECT sum(pg_catalog.pg_database_size(oid)) FROM pg_catalog.pg_database WHERE p
 
 // AskSize returns the total size in bytes of the databases that the role may connect to. The server stats each of their files
 // for that.
-func (cl *Remote) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err error) {
+func (cl *Remote) AskSize(ctx context.Context, c conninfo.Conninfo) (bytes uint64, err error) {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return 0, err
@@ -218,7 +218,7 @@ func (cl *Remote) AskSize(ctx context.Context, c Conninfo) (bytes uint64, err er
 
 // TryBackup checks that a server can provide what pg_basebackup needs, and releases it again: two replication connections at
 // once, and a temporary slot for the WAL written during the copy (StartLogStreamer in pg_basebackup.c).
-func (cl *Remote) TryBackup(ctx context.Context, c Conninfo) error {
+func (cl *Remote) TryBackup(ctx context.Context, c conninfo.Conninfo) error {
 	data, err := cl.replication(ctx, c)
 	if err != nil {
 		return err
@@ -259,7 +259,7 @@ func (c *Conn) terminate(ctx context.Context) error {
 }
 
 // CheckpointAt runs CHECKPOINT on another server and waits for it.
-func (cl *Remote) CheckpointAt(ctx context.Context, c Conninfo) error {
+func (cl *Remote) CheckpointAt(ctx context.Context, c conninfo.Conninfo) error {
 	conn, err := cl.ConnectRemote(ctx, c)
 	if err != nil {
 		return err

@@ -39,8 +39,8 @@ const noLoginTestSQL = `(state = 'startup' AND application_name = '` + conninfo.
 //
 // That cannot be done if the node's name is in another network, for which pg_hba.conf may have other rules, or if the server asks for a
 // password in cleartext. A standby then logs in at its primary, which tests what all nodes share.
-func (cl *Remote) TryStandbyLogin(ctx context.Context, c Conninfo, node string) LoginRefusal {
-	try := func(at Conninfo) (refusal LoginRefusal, err error) {
+func (cl *Remote) TryStandbyLogin(ctx context.Context, c conninfo.Conninfo, node string) LoginRefusal {
+	try := func(at conninfo.Conninfo) (refusal LoginRefusal, err error) {
 		_, err = cl.TryReplication(ctx, at)
 		if refusal = loginRefusalOf(err); refusal.Cause != "" {
 			refusal.Role = cmp.Or(c.Value("user"), cl.dir.Config().runner().Name)

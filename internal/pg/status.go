@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/wal"
 )
 
@@ -16,11 +17,11 @@ type Status struct {
 	Closed Closed
 
 	// Primary only.
-	Current                 wal.Position // how far it has written; zero on a standby
-	Flush                   wal.LSN      // how far it has flushed
-	SynchronousStandbyNames string       // set on a standby too, without effect there
-	NoWALSenders            bool         // max_wal_senders is 0, so commits wait for no standby
-	Waiters                 []Waiter     // its processes that wait for storage
+	Current                 wal.Position     // how far it has written; zero on a standby
+	Flush                   wal.LSN          // how far it has flushed
+	SynchronousStandbyNames string           // set on a standby too, without effect there
+	NoWALSenders            bool             // max_wal_senders is 0, so commits wait for no standby
+	Waiters                 []process.Waiter // its processes that wait for storage
 
 	// Standby only. An LSN is nil if the server returns NULL.
 	Receive      *wal.LSN  // the last LSN received; only a segment boundary after a restart
@@ -33,7 +34,7 @@ type Status struct {
 	Standbys []Standby
 
 	// Route is the one in effect; zero if the role may not read primary_conninfo.
-	Route Route
+	Route conninfo.Route
 
 	// ActualAddress is the address at which it was reached, if not the configured one.
 	ActualAddress *ActualAddress

@@ -18,13 +18,13 @@ func TestDataDirBehindLinks(t *testing.T) {
 	require.NoError(t, os.Symlink("../data", filepath.Join(top, "real/sub/main")))
 	require.NoError(t, os.Symlink("ring", filepath.Join(top, "ring")))
 	for _, there := range []bool{false, true} {
-		dir, err := Config{DataDir: top + "/dir/main"}.RealDataDir()
+		dir, err := DirConfig{DataDir: top + "/dir/main"}.RealDataDir()
 		require.NoError(t, err)
 		require.Equal(t, top+"/real/data", dir)
 		if !there {
 			require.NoError(t, os.Mkdir(dir, 0o700))
 		}
 	}
-	_, err = Config{DataDir: top + "/ring"}.RealDataDir()
+	_, err = DirConfig{DataDir: top + "/ring"}.RealDataDir()
 	require.ErrorIs(t, err, syscall.ELOOP)
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
@@ -138,9 +139,10 @@ func (i *Instance) standbyStateOrOffline(ctx context.Context) (standbyState, err
 	return i.offlineStandbyState(ctx, held)
 }
 
+// askAs connects to the primary as a standby in that state would, and reports whether it could stream.
 func (cl *Remote) askAs(ctx context.Context, self standbyState) (Upstream, error) {
 	if strings.TrimSpace(self.conninfo) == "" {
-		return Upstream{}, fmt.Errorf("%w: it is empty", ErrConninfo)
+		return Upstream{}, fmt.Errorf("%w: it is empty", conninfo.ErrConninfo)
 	}
 	conn, u, err := cl.connectPrimary(ctx, self.conninfo)
 	if err != nil || u.Refusal != "" {

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pgsqlms/internal/pg/process"
 )
 
 // waitersSQL lists "pid=wait" of the processes that wait for storage:
@@ -25,22 +27,22 @@ const maxWaiters = 8
 
 // readWaiters parses the result of waitersSQL, with the writers of WAL first. If there is a writer, those waiting for its lock
 // are omitted: they would appear stuck while it makes progress.
-func readWaiters(text string) (found []Waiter) {
+func readWaiters(text string) (found []process.Waiter) {
 	for _, word := range strings.Fields(text) {
 		number, wait, _ := strings.Cut(word, "=")
 		if pid, err := strconv.Atoi(number); err == nil {
-			found = append(found, Waiter{PID: pid, Wait: Wait(wait)})
+			found = append(found, process.Waiter{PID: pid, Wait: process.Wait(wait)})
 		}
 	}
-	if slices.ContainsFunc(found, func(w Waiter) bool { return w.Wait.IsWALIO() }) {
-		found = slices.DeleteFunc(found, func(w Waiter) bool { return w.Wait.IsWALLock() })
+	if slices.ContainsFunc(found, func(w process.Waiter) bool { return w.Wait.IsWALIO() }) {
+		found = slices.DeleteFunc(found, func(w process.Waiter) bool { return w.Wait.IsWALLock() })
 	}
-	rank := func(w Waiter) int {
+	rank := func(w process.Waiter) int {
 		if w.Wait.IsWALIO() {
 			return 0
 		}
 		return 1
 	}
-	slices.SortFunc(found, func(a, b Waiter) int { return cmp.Or(rank(a)-rank(b), a.PID-b.PID) })
+	slices.SortFunc(found, func(a, b process.Waiter) int { return cmp.Or(rank(a)-rank(b), a.PID-b.PID) })
 	return found[:min(len(found), maxWaiters)]
 }

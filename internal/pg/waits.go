@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/probe"
 )
 
@@ -92,8 +93,8 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *Conn) (bool, error) {
 }
 
 // WaitsAt queries the Waits of another node's server; see ConnectRemote.
-func (cl *Remote) WaitsAt(ctx context.Context, conninfo Conninfo) (Waits, error) {
-	c, err := cl.ConnectRemote(ctx, conninfo)
+func (cl *Remote) WaitsAt(ctx context.Context, at conninfo.Conninfo) (Waits, error) {
+	c, err := cl.ConnectRemote(ctx, at)
 	if err != nil {
 		return Waits{}, err
 	}

@@ -27,17 +27,17 @@ WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index) AND (collprovide
 // being dropped, or lacks its locale or a preloaded library, which the shared catalogs show.
 func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
 	needs := Needs{Libraries: map[string][]string{}}
-	preloaded, err := query(ctx, i, "", preloadedSQL, 2)
+	preloaded, err := rowsIn(ctx, i, "", preloadedSQL, 2)
 	if err != nil {
 		return needs, err
 	}
 	for _, r := range preloaded {
 		needs.add(r[0], r[1], "")
 	}
-	databases, err := query(ctx, i, "", databasesSQL, 2)
+	databases, err := rowsIn(ctx, i, "", databasesSQL, 2)
 	for _, database := range databases {
 		needs.add(database[0], "", Provider(database[1]))
-		used, err := query(ctx, i, database[0], usedSQL, 2)
+		used, err := rowsIn(ctx, i, database[0], usedSQL, 2)
 		if err != nil && (!pg.IsServerError(err) || pg.IsTransient(err) || pg.IsAuth(err)) {
 			return needs, err
 		}
@@ -57,8 +57,8 @@ func (n *Needs) add(database, file string, provider Provider) {
 	}
 }
 
-// query runs one query in a database of the local server; in the usual one if the name is empty.
-func query(ctx context.Context, i *pg.Instance, database, sql string, columns int) ([][]string, error) {
+// rowsIn runs one query in a database of the local server; in the usual one if the name is empty.
+func rowsIn(ctx context.Context, i *pg.Instance, database, sql string, columns int) ([][]string, error) {
 	conn, err := i.InDatabase(database).Connect(ctx)
 	if err != nil {
 		return nil, err

@@ -32,7 +32,7 @@ func started(t *testing.T, settings ...string) (*pg.Instance, func(database stri
 	return i, func(database string, statements ...string) {
 		t.Helper()
 		for _, statement := range statements {
-			_, err := query(t.Context(), i, database, statement, 0)
+			_, err := rowsIn(t.Context(), i, database, statement, 0)
 			require.NoError(t, err, statement)
 		}
 	}
