@@ -53,7 +53,7 @@ func (i *Instance) listenAddresses() (ways []ActualAddress) {
 	}
 	for _, host := range []string{i.socketDir(file), localHost(file.Listen)} {
 		if host != "" && (file.Port != i.cfg.Port || !sameHost(host, i.cfg.Host)) {
-			ways = append(ways, ActualAddress{host, file.Port})
+			ways = append(ways, ActualAddress{Host: host, Port: file.Port})
 		}
 	}
 	return ways

@@ -269,7 +269,7 @@ func (i *Instance) refusesAndFinds(t *testing.T, right *server) {
 	defer conn.Close()
 	status, err := conn.Status(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, &ActualAddress{right.cfg.Host, right.cfg.Port}, status.ActualAddress)
+	require.Equal(t, &ActualAddress{Host: right.cfg.Host, Port: right.cfg.Port}, status.ActualAddress)
 }
 
 // Over TCP, too.

@@ -50,7 +50,7 @@ func (l *Launched) Exited() (bool, error) {
 		return ended, how
 	}
 	if said := l.exitReason(); said != "" {
-		return ended, &StartupError{said, how}
+		return ended, &StartupError{Message: said, Exit: how}
 	}
 	return ended, how
 }

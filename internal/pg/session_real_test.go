@@ -81,7 +81,9 @@ func TestRealCheckupFindsCommitDefaults(t *testing.T) {
 	s.sql(`CREATE ROLE "A b" LOGIN; ALTER ROLE "A b" IN DATABASE template1 SET "Synchronous_Commit" = local; ALTER ROLE app SET synchronous_commit = off;
 		ALTER DATABASE postgres SET synchronous_commit = 0; ALTER ROLE ALL SET synchronous_commit = off`)
 	found := must(s.CheckupAt(t.Context(), s.loginAs(ReplicationRole, here.Major)))
-	require.Equal(t, []SessionDefault{{"A b", "template1", "local"}, {"", "postgres", "0"}, {"", "", "off"}}, found.CommitDefaults)
+	require.Equal(t, []SessionDefault{
+		{Role: "A b", Database: "template1", Value: "local"}, {Database: "postgres", Value: "0"}, {Value: "off"},
+	}, found.CommitDefaults)
 	assert.Equal(t, here.Major >= 17, found.Settings["allow_alter_system"] == "on")
 	for _, d := range found.CommitDefaults {
 		s.sql(d.ResetSQL("synchronous_commit"))
