@@ -136,9 +136,10 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 // newAgent reads the parameters and builds the parts for one action.
 func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal.Journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
+	conf := config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
-		Req: action.New(req, sys.Cluster), Conf: config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR")), Log: log, Journal: journal,
-		CRM: sys.Cluster, Host: sys.Host, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
+		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, CRM: sys.Cluster, Host: sys.Host},
+		Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
 		RunDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
 		Environ: p.Environ, Program: p.Version, LimitsOf: limitsOf,
 	}

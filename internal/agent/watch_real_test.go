@@ -66,7 +66,7 @@ func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 		}()
 
 		stopping, _ := agenttest.New(map[string]string{})
-		stopping.Conf = a.Conf
+		*stopping.Conf = *a.Conf
 		stopping.UseRunDir(a.RunDir)
 		stopping.Req.Request = ocf.ParseRequest([]string{"stop"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_timeout=60000"}, time.Now())

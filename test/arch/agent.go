@@ -13,7 +13,8 @@ const (
 // agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
 var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
-	{"action", "config"},
+	{"config"},
+	{"action"},
 	{"state", "journal", "peers", "validate"},
 	{"nodes", "delay", "nodestatus", "managed", "configure", "site", "crash/claim", "leftover", "server/replay", "stops", "selftest"},
 	{"server"},

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/reason"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
@@ -17,20 +18,15 @@ import (
 // Request is Pacemaker's request for one action, with what can be derived from it.
 type Request struct {
 	ocf.Request
-	names    nodeNamer
+	cluster  system.Cluster
 	nodeName string // cached by NodeName
 
 	StopsInDoubt bool // the transition may stop more instances than the lists say; see package stops
 }
 
-// nodeNamer asks the cluster for the local node's name.
-type nodeNamer interface {
-	NodeName(ctx context.Context) (string, error)
-}
-
 // New returns the Request of one action.
-func New(req ocf.Request, names nodeNamer) *Request {
-	return &Request{Request: req, names: names, nodeName: req.Node()}
+func New(req ocf.Request, cluster system.Cluster) *Request {
+	return &Request{Request: req, cluster: cluster, nodeName: req.Node()}
 }
 
 // Attribute returns the full name of one of the resource's private node attributes.
@@ -41,7 +37,7 @@ func (r *Request) NodeName(ctx context.Context) (string, error) {
 	if r.nodeName != "" {
 		return r.nodeName, nil
 	}
-	name, err := r.names.NodeName(ctx)
+	name, err := r.cluster.NodeName(ctx)
 	if err != nil {
 		return "", reason.ClusterTools.Because(err)
 	}

@@ -38,8 +38,9 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
+	conf := config.Config{Parameters: parameters.Parameters{SyncGuard: true}}
 	a := &Agent{&assembly.Parts{
-		Req: action.New(req, cluster), Log: log, CRM: cluster, Conf: config.Config{Parameters: parameters.Parameters{SyncGuard: true}},
+		Env:      action.Env{Req: action.New(req, cluster), Conf: &conf, Log: log, CRM: cluster},
 		LimitsOf: func(*assembly.Parts, background.Name) background.Limits { return background.Limits{} },
 	}}
 	a.Disk = &FakeDisk{}

@@ -64,7 +64,7 @@ func NewRealAgent(t *testing.T) RealInstance {
 
 	data := filepath.Join(dir, "data")
 	a, _ := New(map[string]string{})
-	a.Conf = config.Config{
+	*a.Conf = config.Config{
 		Parameters: parameters.Parameters{BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432},
 		User:       user, LogPath: filepath.Join(dir, "log"),
 	}

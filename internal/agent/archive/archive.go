@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
 )
 
@@ -37,27 +36,12 @@ const (
 
 // Keeper publishes the archive's progress, and makes a new primary archive what the previous one had not.
 type Keeper struct {
-	req      *action.Request
-	log      *ocf.Logger
-	crm      Cluster
-	db       Postgres
-	host     Host
-	state    state.Section[State]
-	launcher *background.Launcher
-	dir      *state.Dir
-	server   *server.View
-	scores   *score.Keeper
-}
-
-// New returns the Keeper of one action.
-func New(
-	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], launcher *background.Launcher, dir *state.Dir, server *server.View, scores *score.Keeper,
-) *Keeper {
-	return &Keeper{
-		req: req, log: log, crm: crm, db: db, host: host, state: state, launcher: launcher, dir: dir, server: server,
-		scores: scores,
-	}
+	action.Env
+	State    state.Section[State]
+	Launcher *background.Launcher
+	Dir      *state.Dir
+	Server   *server.View
+	Scores   *score.Keeper
 }
 
 // State is what this node knows about the archive.
@@ -77,25 +61,25 @@ func (s State) KeptByStart() State {
 
 // Monitor publishes the last archived file of a primary on timeline t, or starts the backfill if earlier files may be missing.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
-	st := ar.state.Get()
-	if !ar.req.Recurring() || system.Within(ar.host, st.ArchiveCheckedAt, checkInterval) {
+	st := ar.State.Get()
+	if !ar.Req.Recurring() || system.Within(ar.Host, st.ArchiveCheckedAt, checkInterval) {
 		return
 	}
-	ar.state.Update(func(st *State) { st.ArchiveCheckedAt = ar.host.Now() })
-	h, err := ar.server.History(t)
+	ar.State.Update(func(st *State) { st.ArchiveCheckedAt = ar.Host.Now() })
+	h, err := ar.Server.History(t)
 	if err != nil {
 		return
 	}
-	files, err := ar.db.WALFiles(h)
+	files, err := ar.DB.WALFiles(h)
 	if err != nil {
-		ar.log.Debugf("it is not known what the archive has: %v", err)
+		ar.Log.Debugf("it is not known what the archive has: %v", err)
 		return
 	}
 	ar.closeGap(ctx, files)
 	last, pending := progress(files, t)
 	switch {
 	case !isArchiving(files, t):
-	case st.needsBackfill(ar.host, ar.server.PromotedAt(), t, pending):
+	case st.needsBackfill(ar.Host, ar.Server.PromotedAt(), t, pending):
 		ar.StartBackfill(ctx)
 	case len(pending) == 0 && last != "":
 		ar.publishArchived(ctx, last)

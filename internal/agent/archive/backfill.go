@@ -20,19 +20,19 @@ const LockSuffix = ".archive"
 
 // StartBackfill starts the backfill process, unless it is running.
 func (ar *Keeper) StartBackfill(ctx context.Context) {
-	if err := ar.launcher.Start(ctx, background.BackfillArchive); err != nil {
-		ar.log.Infof("whether the archive has all WAL is checked by a later monitor: %v", err)
+	if err := ar.Launcher.Start(ctx, background.BackfillArchive); err != nil {
+		ar.Log.Infof("whether the archive has all WAL is checked by a later monitor: %v", err)
 	}
 }
 
 // Backfill is the body of the backfill process.
 func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := ar.host.TryLock(ar.dir.Path(LockSuffix))
+	lock, err := ar.Host.TryLock(ar.Dir.Path(LockSuffix))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // another backfill is running
 	}
 	defer lock.Close()
-	conn, err := ar.db.Connect(ctx)
+	conn, err := ar.DB.Connect(ctx)
 	if pg.IsStartingUp(err) {
 		conn, err = ar.connectAfterPromotion(ctx)
 	}
@@ -46,7 +46,7 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 		err = bf.run(ctx)
 	}
 	if err != nil {
-		ar.log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
+		ar.Log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
 	}
 	return ocf.Success, nil
 }
@@ -55,10 +55,10 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, err error) {
 	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
-	settings, err := ar.db.Settings(ctx, "archive_mode")
+	settings, err := ar.DB.Settings(ctx, "archive_mode")
 	if err == nil && settings["archive_mode"] != "off" {
 		var published map[string]string
-		if published, err = ar.crm.PrivateOfAll(ctx, ar.req.Attribute(attrArchived)); err == nil {
+		if published, err = ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attrArchived)); err == nil {
 			err = (&backfill{ar: ar}).unmarkBeforePromotion(published)
 		}
 	}
@@ -66,7 +66,7 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 		return nil, err
 	}
 	err = timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
-		if conn, err = ar.db.Connect(ctx); pg.IsStartingUp(err) {
+		if conn, err = ar.DB.Connect(ctx); pg.IsStartingUp(err) {
 			return false, nil
 		}
 		return true, err
@@ -97,12 +97,12 @@ func (bf *backfill) prepare(ctx context.Context) (wal.Timeline, error) {
 	if err != nil {
 		return 0, err
 	}
-	if !status.InRecovery && bf.ar.state.Get().ArchiveReviewedFor == status.Current.Timeline {
+	if !status.InRecovery && bf.ar.State.Get().ArchiveReviewedFor == status.Current.Timeline {
 		return status.Current.Timeline, nil
 	}
 	wait, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
-	published, err := bf.ar.crm.PrivateOfAll(wait, bf.ar.req.Attribute(attrArchived))
+	published, err := bf.ar.CRM.PrivateOfAll(wait, bf.ar.Req.Attribute(attrArchived))
 	if err == nil && status.InRecovery {
 		status, err = bf.awaitPromotion(wait, published)
 	}
@@ -126,11 +126,11 @@ func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]str
 
 // unmarkBeforePromotion removes the marks of the files that the last primary may not have archived.
 func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
-	t, err := bf.ar.db.NewestTimeline()
+	t, err := bf.ar.DB.NewestTimeline()
 	if err != nil {
 		return err
 	}
-	h, err := bf.ar.server.History(t)
+	h, err := bf.ar.Server.History(t)
 	if err != nil {
 		return err
 	}
@@ -141,7 +141,7 @@ func (bf *backfill) unmarkBeforePromotion(published map[string]string) error {
 
 // review removes the marks of files that the archive may lack, and publishes a gap if some of them no longer exist here.
 func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[string]string) error {
-	h, err := bf.ar.server.History(t)
+	h, err := bf.ar.Server.History(t)
 	if err != nil {
 		return err
 	}
@@ -151,15 +151,15 @@ func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[st
 	}
 	bf.ar.inheritGaps(ctx)
 	if last == "" {
-		bf.ar.log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
-	} else if files, err := bf.ar.db.WALFiles(h); err == nil {
-		control, _ := bf.ar.db.Control(ctx) // without the segment size, no gap is found
+		bf.ar.Log.Infof("it is not known what the last primary had archived: all WAL of its timeline that is here is archived again")
+	} else if files, err := bf.ar.DB.WALFiles(h); err == nil {
+		control, _ := bf.ar.DB.Control(ctx) // without the segment size, no gap is found
 		if from, to := gap(last, files, control.Segment); from != "" {
 			bf.ar.publishGap(ctx, from, to)
 		}
 	}
 	bf.archiveFirstSegment(ctx, h)
-	bf.ar.state.Save(func(st *State) { st.ArchiveReviewedFor = t })
+	bf.ar.State.Save(func(st *State) { st.ArchiveReviewedFor = t })
 	return nil
 }
 
@@ -170,13 +170,13 @@ func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 		return
 	}
 	if err := bf.conn.EndFirstSegment(ctx, h.Parent().End); err != nil {
-		bf.ar.log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v", h.Timeline, err)
+		bf.ar.Log.Infof("the archive gets the first WAL file of timeline %d only when that is full: %v", h.Timeline, err)
 	}
 }
 
 // unmarkAfter removes the .done marks of earlier timelines' complete files after last, the last file known to be archived.
 func (bf *backfill) unmarkAfter(h wal.History, last string) error {
-	files, err := bf.ar.db.WALFiles(h)
+	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
 		return err
 	}
@@ -189,16 +189,16 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 		doubtful = append(doubtful, f.Name)
 	}
 	bf.seen = append(bf.seen, doubtful...)
-	return bf.ar.db.MarkWALFiles(doubtful, pg.Unmarked)
+	return bf.ar.DB.MarkWALFiles(doubtful, pg.Unmarked)
 }
 
 // archivePending marks the files that the archive already has as done, and hands the others to the archiver.
 func (bf *backfill) archivePending(ctx context.Context, t wal.Timeline) error {
-	h, err := bf.ar.server.History(t)
+	h, err := bf.ar.Server.History(t)
 	if err != nil {
 		return err
 	}
-	files, err := bf.ar.db.WALFiles(h)
+	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
 		return err
 	}
@@ -208,23 +208,23 @@ func (bf *backfill) archivePending(ctx context.Context, t wal.Timeline) error {
 	}
 	has, err := bf.refused(ctx, h, names)
 	if err != nil {
-		bf.ar.log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
-		bf.ar.state.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.host.Now() })
+		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
+		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })
 	if len(has) > 0 {
-		bf.ar.log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", describeFiles(has))
+		bf.ar.Log.Warnf("the archive refuses %s of the last timeline, and takes others: they are taken for archived", describeFiles(has))
 	}
 	if len(rest) > 0 && err == nil {
-		bf.ar.log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", describeFiles(rest))
+		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", describeFiles(rest))
 	}
-	if err := bf.ar.db.MarkWALFiles(has, pg.ArchiveDone); err != nil {
+	if err := bf.ar.DB.MarkWALFiles(has, pg.ArchiveDone); err != nil {
 		return err
 	}
-	if err := bf.ar.db.MarkUnarchivedReady(rest); err != nil {
+	if err := bf.ar.DB.MarkUnarchivedReady(rest); err != nil {
 		return err
 	}
-	return bf.ar.db.WakeArchiver()
+	return bf.ar.DB.WakeArchiver()
 }
 
 // describeFiles names a sorted list of files in a message.

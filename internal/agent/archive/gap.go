@@ -29,12 +29,12 @@ func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string)
 
 // publishGap warns about WAL that no node has any more, and publishes the range for `pgsqlms check`.
 func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
-	ar.log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more",
+	ar.Log.Warnf("the archive lacks WAL from %s to before %s: the last primary had not archived it, and it is not here any more",
 		from, to)
-	if err := ar.crm.SetPrivate(ctx, ar.req.Node(), crm.ArchiveGapAttribute(ar.req.Instance), from+" "+to); err != nil {
-		ar.log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
+	if err := ar.CRM.SetPrivate(ctx, ar.Req.Node(), crm.ArchiveGapAttribute(ar.Req.Instance), from+" "+to); err != nil {
+		ar.Log.Infof("pgsqlms check does not know what the archive lacks: %v", err)
 	}
-	ar.state.Save(func(st *State) { st.ArchiveGapEnd = to })
+	ar.State.Save(func(st *State) { st.ArchiveGapEnd = to })
 }
 
 // inheritGaps takes over the gaps that earlier primaries have published, because only a primary sees the backup that closes them.
@@ -42,9 +42,9 @@ func (ar *Keeper) publishGap(ctx context.Context, from, to string) {
 func (ar *Keeper) inheritGaps(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
-	published, err := ar.crm.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.req.Instance))
+	published, err := ar.CRM.PrivateOfAll(ctx, crm.ArchiveGapAttribute(ar.Req.Instance))
 	if err != nil {
-		ar.log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
+		ar.Log.Debugf("it is not known whether an earlier primary has found a gap in the archive: %v", err)
 		return
 	}
 	last := ""
@@ -54,27 +54,27 @@ func (ar *Keeper) inheritGaps(ctx context.Context) {
 			last = max(last, to)
 		}
 	}
-	ar.state.Save(func(st *State) { st.ArchiveGapEnd = last })
+	ar.State.Save(func(st *State) { st.ArchiveGapEnd = last })
 }
 
 // closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary leaves a
 // backup history file.
 func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
-	after := ar.state.Get().ArchiveGapEnd
+	after := ar.State.Get().ArchiveGapEnd
 	isLaterBackup := func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }
 	if after == "" || !slices.ContainsFunc(files, isLaterBackup) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	name := crm.ArchiveGapAttribute(ar.req.Instance)
-	published, err := ar.crm.PrivateOfAll(ctx, name)
+	name := crm.ArchiveGapAttribute(ar.Req.Instance)
+	published, err := ar.CRM.PrivateOfAll(ctx, name)
 	if err == nil {
 		err = parallel.Each(slices.Collect(maps.Keys(published)), func(node string) error {
-			return ar.crm.DeletePrivate(ctx, node, name)
+			return ar.CRM.DeletePrivate(ctx, node, name)
 		})
 	}
 	if err == nil {
-		ar.state.Update(func(st *State) { st.ArchiveGapEnd = "" })
+		ar.State.Update(func(st *State) { st.ArchiveGapEnd = "" })
 	}
 }

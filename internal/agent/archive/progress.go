@@ -17,36 +17,36 @@ const attrArchived = "archived"
 
 // publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a while.
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
-	st, scores := ar.state.Get(), ar.scores.Last()
+	st, scores := ar.State.Get(), ar.Scores.Last()
 	// The nodes are part of what is compared, because one that was away has lost the attribute.
 	published := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ")
-	if st.ArchivePublished == published && system.Within(ar.host, st.ArchivePublishedAt, timing.RepublishInterval) {
+	if st.ArchivePublished == published && system.Within(ar.Host, st.ArchivePublishedAt, timing.RepublishInterval) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
 	err := parallel.Each(scores.Nodes, func(node string) error {
-		return ar.crm.SetPrivate(ctx, node, ar.req.Attribute(attrArchived), last)
+		return ar.CRM.SetPrivate(ctx, node, ar.Req.Attribute(attrArchived), last)
 	})
 	if err != nil {
-		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
+		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 		return
 	}
-	ar.state.Update(func(st *State) { st.ArchivePublished, st.ArchivePublishedAt = published, ar.host.Now() })
+	ar.State.Update(func(st *State) { st.ArchivePublished, st.ArchivePublishedAt = published, ar.Host.Now() })
 }
 
 // PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made more progress.
 func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Timeline) {
-	h, err := ar.server.History(t)
+	h, err := ar.Server.History(t)
 	if err != nil {
 		return
 	}
-	files, err := ar.db.WALFiles(h)
+	files, err := ar.DB.WALFiles(h)
 	if last, _ := progress(files, t); err == nil && last != "" && isArchiving(files, t) {
-		err = ar.crm.SetPrivate(ctx, self, ar.req.Attribute(attrArchived), last)
+		err = ar.CRM.SetPrivate(ctx, self, ar.Req.Attribute(attrArchived), last)
 	}
 	if err != nil {
-		ar.log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
+		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
 	}
 }
 

@@ -19,7 +19,7 @@ var (
 
 // refused returns the files that the archive refuses because it has them. With an error, it returns those found so far.
 func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := bf.ar.db.MarkWALFiles(names, pg.Unmarked); err != nil {
+	if err := bf.ar.DB.MarkWALFiles(names, pg.Unmarked); err != nil {
 		return nil, err
 	}
 	var histories, others []string
@@ -101,7 +101,7 @@ func (bf *backfill) refusedSegments(ctx context.Context, h wal.History, names []
 // offerEach offers every file that the archive seems to have. The binary search has tried only some, and a backfill on a node that
 // was lost may have left gaps. An archive that has become unavailable refuses them, too; that is an error.
 func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string) error {
-	if _, err := bf.ar.db.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
+	if _, err := bf.ar.DB.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
 		return err
 	}
 	return bf.checkAccepts(ctx, h)
@@ -111,20 +111,20 @@ func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string
 func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err error) {
 	before, err := bf.conn.Archived(ctx)
 	if err == nil {
-		err = bf.ar.db.MarkWALFile(name, pg.ArchiveReady)
+		err = bf.ar.DB.MarkWALFile(name, pg.ArchiveReady)
 	}
 	if err != nil {
 		return false, err
 	}
 	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
 	err = bf.await(ctx, func(now pg.Archived) (bool, error) {
-		if taken, err = bf.ar.db.IsArchived(name); taken || err != nil {
+		if taken, err = bf.ar.DB.IsArchived(name); taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {
 			return false, nil
 		}
-		return true, bf.ar.db.MarkWALFile(name, pg.Unmarked)
+		return true, bf.ar.DB.MarkWALFile(name, pg.Unmarked)
 	})
 	return taken, err
 }
@@ -145,7 +145,7 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 		case tries.enough(now):
 			return false, errArchiveFails
 		}
-		files, err := bf.ar.db.WALFiles(h)
+		files, err := bf.ar.DB.WALFiles(h)
 		if err == nil && !slices.ContainsFunc(files, func(f pg.WALFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
 			err = bf.conn.SwitchSegment(ctx)
 		}
@@ -177,7 +177,7 @@ func (bf *backfill) await(ctx context.Context, done func(pg.Archived) (bool, err
 	return timing.Poll(ctx, pollInterval, func() (bool, error) {
 		if time.Since(woken) >= archiverRetries*time.Second { // the archiver pauses for a second between attempts
 			woken = time.Now()
-			if err := bf.ar.db.WakeArchiver(); err != nil {
+			if err := bf.ar.DB.WakeArchiver(); err != nil {
 				return false, err
 			}
 		}

@@ -6,7 +6,6 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
 	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/configure"
 	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
@@ -29,6 +28,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/selftest"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/site"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
@@ -43,20 +43,13 @@ import (
 	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/background"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
 // Parts holds all parts of the agent for one action.
 type Parts struct {
-	Req  *action.Request
-	Conf config.Config
-	Log  *ocf.Logger
-
-	CRM  system.Cluster
-	DB   system.Postgres
+	action.Env
 	Open func(pg.Config) system.Postgres
-	Host system.Host
 	Disk system.RecordFile
 
 	RunDir  string   // the directory of the files that package state manages
@@ -121,75 +114,85 @@ func (a *Parts) Assemble() {
 func (a *Parts) Wire() {
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
-	all := a.State.All()
-	a.Peers = peers.New(a.Req, a.Log, a.CRM)
-	a.Nodes = nodes.New(a.Req, a.CRM, a.Host, state.Field(all, nodesPart))
-	a.Delay = delay.New(a.Req, a.Log, a.CRM, state.Field(all, delayPart))
-	a.Status = nodestatus.New(a.Req, a.Log, a.CRM, a.Host, a.Program, state.Field(all, nodestatusPart))
-	a.SelfTest = selftest.New(a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, selftestPart))
-	a.Claim = claim.New(a.Req, a.Log, a.DB, a.Host, a.Launcher, a.Dir)
-	a.Settings = configure.New(a.Req, a.Conf.Settings, a.Log, a.DB, state.Field(all, configurePart))
-	a.Site = site.New(a.Conf.RemotePrimary, a.Log, a.DB)
-	a.Server = server.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Open, a.Host, state.Field(all, serverPart), state.Field(all, replayPart), a.Dir, a.Claim, a.Settings)
-	view := a.Server.View
-	a.Demoted = demoted.New(a.Req, a.Log, a.CRM, a.DB, state.Field(all, demotedPart), a.Server)
-	a.Validator = validate.New(a.Req, &a.Conf, a.CRM, a.DB)
-	a.Scores = score.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, state.Field(all, scorePart), view, a.Nodes)
-	a.Cause = cause.New(a.Req, a.Log, a.CRM, a.Host, a.Journal, a.Launcher, a.Dir, a.Scores)
-	a.Records = record.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, a.Disk, a.Program, state.Field(all, recordPart), a.Journal, a.Peers, view,
-		a.Cause, a.notStreaming,
-	)
-	a.wireProtocols(all)
+	a.Peers = &peers.View{Env: a.Env}
+	a.Nodes = &nodes.Reader{Env: a.Env, State: section[nodes.State](a)}
+	a.Delay = &delay.Publisher{Env: a.Env, State: section[delay.State](a)}
+	a.Status = &nodestatus.Reporter{Env: a.Env, Version: a.Program, State: section[nodestatus.State](a)}
+	a.SelfTest = &selftest.Tester{Env: a.Env, State: section[selftest.State](a)}
+	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
+	a.Settings = &configure.Keeper{Env: a.Env, State: section[configure.State](a)}
+	a.Site = &site.Follower{Env: a.Env}
+	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
+	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings}
+	a.Demoted = &demoted.Starter{Env: a.Env, State: section[demoted.State](a), Server: a.Server}
+	a.Validator = &validate.Validator{Env: a.Env}
+	a.Scores = &score.Keeper{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
+	a.Cause = &cause.Finder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
+	a.Records = &record.Keeper{
+		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal, Peers: a.Peers,
+		Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
+	}
+	a.wireProtocols()
 }
 
 // wireProtocols builds the parts that may depend on the record.
-func (a *Parts) wireProtocols(all state.Section[ActionState]) {
+func (a *Parts) wireProtocols() {
 	view := a.Server.View
-	a.Storage = storage.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, storagePart), a.Dir, a.Status, a.Server, a.Scores, a.Records,
-	)
-	a.Judge = judge.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, state.Field(all, judgePart), a.Validator)
-	a.Promoter = promotion.New(a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, promotionPart), a.Server)
-	a.Archive = archive.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, archivePart), a.Launcher, a.Dir, view, a.Scores,
-	)
-	a.KeptRows = keptrows.New(a.Req, a.Log, a.DB, a.Records)
-	a.Outsiders = outsider.New(&a.Conf, a.Log, a.DB, a.Host, state.Field(all, outsiderPart), a.Launcher, a.Dir, a.Nodes)
-	a.Slots = slots.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, slotsPart), view, a.Scores)
-	a.Consumers = consumers.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, consumersPart), a.Nodes)
-	a.List = syncrep.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, syncrepPart), a.Peers, view, a.Scores, a.Records, a.Nodes,
-	)
-	a.Upstream = upstream.New(a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, upstreamPart), a.Peers, a.Nodes, a.Scores, a.Records)
-	a.Divergence = diverge.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, divergePart), a.Journal, a.Launcher, a.Peers, a.Status,
-		view, a.Scores, a.Records,
-	)
-	a.Ballots = ballot.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, ballotPart), a.Journal, a.Peers, view, a.Scores, a.Records,
-		a.Archive,
-	)
-	a.Receiver = hold.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, a.Launcher, a.Dir, view.Replay, a.Records, a.Divergence, a.Ballots, a.Upstream, a.Slots,
-	)
-	a.CatchUp = catchup.New(a.Req, a.Log, a.DB, a.Host, state.Field(all, catchupPart), a.Server, a.Ballots, a.Receiver)
-	a.Voter = vote.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, votePart), a.Journal, &a.Background, a.Dir, a.Peers,
-		a.Status, view, a.Scores, a.Cause, a.Records, a.List, a.Ballots, a.Receiver, a.Nodes, a.CatchUp, a.Outsiders,
-	)
-	a.Crashes = crash.New(
-		a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, state.Field(all, crashPart), a.Dir, a.Claim, a.Server, a.Scores, a.Records,
-		a.readLastMonitor,
-	)
-	a.Restarts = restart.New(
-		a.Req, a.Log, a.CRM, a.DB, a.Host, state.Field(all, restartPart), a.Launcher, a.Status, a.Claim, a.Server, a.Nodes,
-	)
-	a.Standby = standby.New(
-		a.Req, &a.Conf, a.Log, a.DB, a.Host, state.Field(all, standbyPart), a.Peers, a.Status, a.Server, a.Scores, a.Records,
-		a.Slots, a.List, a.Upstream, a.Divergence, a.Receiver, a.Voter, a.Restarts,
-	)
-	a.Leftovers = leftover.New(a.Req, &a.Conf, a.Log, a.CRM, a.Host, a.Program, state.Field(all, leftoverPart))
-	a.Primary = primary.New(a.Req, &a.Conf, a.Log, a.CRM, a.DB, a.Host, view, a.Scores, a.Records, a.List, a.Ballots)
+	a.Storage = &storage.Checker{
+		Env: a.Env, State: section[storage.State](a), Dir: a.Dir, Status: a.Status, Server: a.Server, Scores: a.Scores,
+		Records: a.Records,
+	}
+	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
+	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
+	a.Archive = &archive.Keeper{
+		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
+	}
+	a.KeptRows = &keptrows.Discarder{Env: a.Env, Records: a.Records}
+	a.Outsiders = &outsider.Fetcher{Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes}
+	a.Slots = &slots.Manager{Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores}
+	a.Consumers = &consumers.Keeper{Env: a.Env, State: section[consumers.State](a), Nodes: a.Nodes}
+	a.List = &syncrep.Keeper{
+		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores, Records: a.Records,
+		Nodes: a.Nodes,
+	}
+	a.Upstream = &upstream.Router{
+		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores, Records: a.Records,
+	}
+	a.Divergence = &diverge.Judge{
+		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers, Status: a.Status,
+		Server: view, Scores: a.Scores, Records: a.Records,
+	}
+	a.Ballots = &ballot.Box{
+		Env: a.Env, State: section[ballot.State](a), Journal: a.Journal, Peers: a.Peers, Server: view, Scores: a.Scores,
+		Records: a.Records, Archive: a.Archive,
+	}
+	a.Receiver = &hold.Holder{
+		Env: a.Env, Launcher: a.Launcher, Dir: a.Dir, Replay: view.Replay, Records: a.Records, Divergence: a.Divergence,
+		Ballots: a.Ballots, Upstream: a.Upstream, Slots: a.Slots,
+	}
+	a.CatchUp = &catchup.Runner{
+		Env: a.Env, State: section[catchup.State](a), Server: a.Server, Ballots: a.Ballots, Receiver: a.Receiver,
+	}
+	a.Voter = &vote.Voter{
+		Env: a.Env, State: section[vote.State](a), Journal: a.Journal, Background: &a.Background, Dir: a.Dir, Peers: a.Peers,
+		Status: a.Status, Server: view, Scores: a.Scores, Cause: a.Cause, Records: a.Records, List: a.List, Ballots: a.Ballots,
+		Receiver: a.Receiver, Nodes: a.Nodes, CatchUp: a.CatchUp, Outsiders: a.Outsiders,
+	}
+	a.Crashes = &crash.Handler{
+		Env: a.Env, State: section[crash.State](a), Dir: a.Dir, Claim: a.Claim, Server: a.Server, Scores: a.Scores,
+		Records: a.Records, ReadLastMonitor: a.readLastMonitor,
+	}
+	a.Restarts = &restart.Planner{
+		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim, Server: a.Server,
+		Nodes: a.Nodes,
+	}
+	a.Standby = &standby.Monitor{
+		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server, Scores: a.Scores,
+		Records: a.Records, Slots: a.Slots, List: a.List, Upstream: a.Upstream, Divergence: a.Divergence, Receiver: a.Receiver,
+		Voter: a.Voter, Restarts: a.Restarts,
+	}
+	a.Leftovers = &leftover.Finder{Env: a.Env, Version: a.Program, State: section[leftover.State](a)}
+	a.Primary = &primary.Monitor{
+		Env: a.Env, Server: view, Scores: a.Scores, Records: a.Records, List: a.List, Ballots: a.Ballots,
+	}
 }

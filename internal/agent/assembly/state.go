@@ -95,35 +95,8 @@ type (
 	SelftestState   = selftest.State
 )
 
-// The selectors of those parts, for state.Field.
-
-func nodestatusPart(m *ActionState) *nodestatus.State { return &m.NodestatusState }
-func serverPart(m *ActionState) *server.State         { return &m.ServerState }
-func replayPart(m *ActionState) *replay.State         { return &m.ReplayState }
-func scorePart(m *ActionState) *score.State           { return &m.ScoreState }
-func recordPart(m *ActionState) *record.State         { return &m.RecordState }
-func storagePart(m *ActionState) *storage.State       { return &m.StorageState }
-func judgePart(m *ActionState) *judge.State           { return &m.JudgeState }
-func promotionPart(m *ActionState) *promotion.State   { return &m.PromotionState }
-func archivePart(m *ActionState) *archive.State       { return &m.ArchiveState }
-func outsiderPart(m *ActionState) *outsider.State     { return &m.OutsiderState }
-func slotsPart(m *ActionState) *slots.State           { return &m.SlotsState }
-func consumersPart(m *ActionState) *consumers.State   { return &m.ConsumersState }
-func upstreamPart(m *ActionState) *upstream.State     { return &m.UpstreamState }
-func syncrepPart(m *ActionState) *syncrep.State       { return &m.SyncrepState }
-func divergePart(m *ActionState) *diverge.State       { return &m.DivergeState }
-func ballotPart(m *ActionState) *ballot.State         { return &m.BallotState }
-func votePart(m *ActionState) *vote.State             { return &m.VoteState }
-func catchupPart(m *ActionState) *catchup.State       { return &m.CatchupState }
-func crashPart(m *ActionState) *crash.State           { return &m.CrashState }
-func restartPart(m *ActionState) *restart.State       { return &m.RestartState }
-func configurePart(m *ActionState) *configure.State   { return &m.ConfigureState }
-func nodesPart(m *ActionState) *nodes.State           { return &m.NodesState }
-func delayPart(m *ActionState) *delay.State           { return &m.DelayState }
-func demotedPart(m *ActionState) *demoted.State       { return &m.DemotedState }
-func leftoverPart(m *ActionState) *leftover.State     { return &m.LeftoverState }
-func selftestPart(m *ActionState) *selftest.State     { return &m.SelftestState }
-func standbyPart(m *ActionState) *standby.State       { return &m.StandbyState }
+// section returns the part of the state file that has the type T.
+func section[T any](a *Parts) state.Section[T] { return state.FieldOfType[T](a.State.All()) }
 
 // keptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (m ActionState) keptByStart() ActionState {

@@ -19,7 +19,7 @@ type finding struct {
 }
 
 // file returns the file that holds the last finding.
-func (f *Finder) file() state.File { return f.dir.File("-cause.json") }
+func (f *Finder) file() state.File { return f.Dir.File("-cause.json") }
 
 // readFinding returns the finding that Find saved last, or the zero value if there is none.
 func (f *Finder) readFinding() finding {

@@ -19,11 +19,11 @@ const findTimeout = 10 * time.Second
 
 // FindLater launches Find in the background, on the first notification of a transition that changes the primary.
 func (f *Finder) FindLater(ctx context.Context) {
-	if f.req.Notify.Phase() == action.PrePromote && len(f.req.Notify.Demote) > 0 {
+	if f.Req.Notify.Phase() == action.PrePromote && len(f.Req.Notify.Demote) > 0 {
 		return
 	}
-	if err := f.launcher.Start(ctx, background.FindCause); err != nil {
-		f.log.Debugf("the cause of this role change is not determined: %v", err)
+	if err := f.Launcher.Start(ctx, background.FindCause); err != nil {
+		f.Log.Debugf("the cause of this role change is not determined: %v", err)
 	}
 }
 
@@ -38,20 +38,20 @@ func needsCause(n ocf.Notification, self string) bool {
 func (f *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, findTimeout)
 	defer cancel()
-	n := f.req.Notify
+	n := f.Req.Notify
 	var writeErr error
 	_ = parallel.Beside(
 		func() {
-			if needsCause(n, f.req.Node()) && !f.demotesRefusedCandidate(ctx) {
-				writeErr = f.file().Replace(f.causeOf(ctx, f.req.Transition()))
+			if needsCause(n, f.Req.Node()) && !f.demotesRefusedCandidate(ctx) {
+				writeErr = f.file().Replace(f.causeOf(ctx, f.Req.Transition()))
 			}
 		},
 		func() error {
 			soon, cancel := context.WithTimeout(ctx, timing.AttrdTimeout) // any later, the promotion has changed them
 			defer cancel()
-			scores, err := f.scores.Read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
+			scores, err := f.Scores.Read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
 			if err == nil {
-				f.journal.NoteScores(scores)
+				f.Journal.NoteScores(scores)
 			}
 			return err
 		})
@@ -61,26 +61,26 @@ func (f *Finder) Find(ctx context.Context) (ocf.ExitCode, error) {
 // causeOf asks Pacemaker why a transition takes the role from the old primary. It answers for the case that this node is promoted,
 // whichever node the transition names: no other node reads the answer.
 func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
-	tenure := past.Tenure{From: t.OldPrimary, To: f.req.Node()}
-	found := finding{From: t.OldPrimary, FoundAt: f.host.Now(), HasSuccessor: len(f.req.Notify.Promote) > 0}
+	tenure := past.Tenure{From: t.OldPrimary, To: f.Req.Node()}
+	found := finding{From: t.OldPrimary, FoundAt: f.Host.Now(), HasSuccessor: len(f.Req.Notify.Promote) > 0}
 	if t.Kind == election.Switchover {
-		if cib, err := f.crm.CIB(ctx); err == nil {
-			found.Cause, found.Subject = tenure.MoveCause(cib, f.req.Instance)
+		if cib, err := f.CRM.CIB(ctx); err == nil {
+			found.Cause, found.Subject = tenure.MoveCause(cib, f.Req.Instance)
 			found.Command = cib.CommandOf(found.Subject)
 		}
 	}
 	if found.Cause != "" {
 		return found
 	}
-	if state, err := f.crm.State(ctx); err == nil {
-		tenure.Until = f.host.Now().Add(time.Second) // a fencing may have ended meanwhile
+	if state, err := f.CRM.State(ctx); err == nil {
+		tenure.Until = f.Host.Now().Add(time.Second) // a fencing may have ended meanwhile
 		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
 			state.Fencings = nil // the node has rejoined since it was last fenced
 		}
 		if len(state.Fencings)+len(state.Failures) > 0 {
 			tenure.Since = past.TenureBegan(f.record(ctx))
 		}
-		found.Cause, found.Subject = tenure.EndCause(state, f.req.Instance)
+		found.Cause, found.Subject = tenure.EndCause(state, f.Req.Instance)
 	}
 	switch {
 	case found.Cause != "":
@@ -94,13 +94,13 @@ func (f *Finder) causeOf(ctx context.Context, t election.Transition) finding {
 
 // demotesRefusedCandidate reports whether the saved finding still holds. Pacemaker also demotes a node whose promotion has failed.
 func (f *Finder) demotesRefusedCandidate(ctx context.Context) bool {
-	found, demoted := f.readFinding(), f.req.Transition().OldPrimary
+	found, demoted := f.readFinding(), f.Req.Transition().OldPrimary
 	return found.From != "" && found.From != demoted && f.stillHolds(found, f.record(ctx), demoted)
 }
 
 // record returns the promotion record, which is empty if it cannot be read.
 func (f *Finder) record(ctx context.Context) *election.Record {
-	text, _, _ := f.crm.Property(ctx, f.req.Instance)
+	text, _, _ := f.CRM.Property(ctx, f.Req.Instance)
 	record, _ := election.ParseRecord(text)
 	return &record
 }

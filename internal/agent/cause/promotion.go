@@ -22,7 +22,7 @@ var lasting = []election.Cause{election.CauseFenced, election.CauseFailed, elect
 // still has it.
 func (f *Finder) OldPrimary(t election.Transition, record *election.Record) string {
 	// Whether a primary is promoted again decides on the repair of diverged nodes, so only a lasting cause may tell that.
-	found, self := f.readFinding(), f.req.Node()
+	found, self := f.readFinding(), f.Req.Node()
 	ofAnother := found.From != self && t.OldPrimary != self
 	if (ofAnother || t.OldPrimary == "" && slices.Contains(lasting, found.Cause)) && f.stillHolds(found, record, t.OldPrimary) {
 		return found.From
@@ -32,7 +32,7 @@ func (f *Finder) OldPrimary(t election.Transition, record *election.Record) stri
 
 // stillHolds reports whether a finding is about the last primary. demoted is the node that Pacemaker takes for that, if any.
 func (f *Finder) stillHolds(found finding, record *election.Record, demoted string) bool {
-	recent := system.Within(f.host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
+	recent := system.Within(f.Host, found.FoundAt, maxAge) && found.FoundAt.After(past.TenureBegan(record))
 	return recent && record != nil && found.From == record.Node && !slices.Contains(record.Successors(), demoted) &&
 		(found.HasSuccessor || slices.Contains(lasting, found.Cause))
 }

@@ -45,7 +45,7 @@ func TestDemotionWithoutTheSystemUser(t *testing.T) {
 		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"},
 			time.Now())
 		a := agenttest.On(t, &agenttest.FakeCluster{}, req)
-		a.Conf = config.Read(ctx, withNameService(c.answer), req, "")
+		*a.Conf = config.Read(ctx, withNameService(c.answer), req, "")
 		cancel()
 		assert.Equal(t, c.want, ocf.CodeOf(a.Server.StartStandby(t.Context())))
 		assert.Equal(t, c.want, ocf.CodeOf(a.Validator.CheckAll(t.Context())), "nor does a start")

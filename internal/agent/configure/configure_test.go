@@ -10,12 +10,15 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/settings"
 )
 
 type fakePostgres struct {
+	system.Postgres
 	change settings.Change
 	err    error
 	calls  []string
@@ -54,11 +57,13 @@ func TestMonitor(t *testing.T) {
 	}
 }
 
-func monitor(t *testing.T, wanted string, db Postgres, s *State, deadline time.Time) {
+func monitor(t *testing.T, wanted string, db system.Postgres, s *State, deadline time.Time) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true)
 	defer log.Close()
 	section := state.Section[State]{Update: func(change func(*State)) { change(s) }}
-	New(action.New(ocf.Request{Deadline: deadline}, nil), wanted, log, db, section).Monitor(t.Context())
+	env := action.Env{Req: action.New(ocf.Request{Deadline: deadline}, nil), Conf: &config.Config{}, Log: log, DB: db}
+	env.Conf.Settings = wanted
+	(&Keeper{Env: env, State: section}).Monitor(t.Context())
 }
 
 func TestAMonitorRemovesTheLastSetting(t *testing.T) {

@@ -6,33 +6,16 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/managed"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/crm"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/metadata"
 )
-
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	CIB(ctx context.Context) (crm.CIB, error)
-	State(ctx context.Context) (crm.State, error)
-}
-
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	ChangeSetting(ctx context.Context, name, value string) error
-	ConfiguredSlots(ctx context.Context) (logical.State, error)
-	Connect(ctx context.Context) (system.Conn, error)
-	PrimarySlots(ctx context.Context) (logical.State, error)
-}
 
 // State is this package's part of the state file.
 type State struct {
@@ -43,22 +26,9 @@ type State struct {
 
 // Keeper keeps the setting. None of its failures fails an action.
 type Keeper struct {
-	req   *action.Request
-	conf  *config.Config
-	log   *ocf.Logger
-	crm   Cluster
-	db    Postgres
-	host  system.Clock
-	state state.Section[State]
-	nodes *nodes.Reader
-}
-
-// New returns the Keeper of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host system.Clock,
-	state state.Section[State], nodes *nodes.Reader,
-) *Keeper {
-	return &Keeper{req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, nodes: nodes}
+	action.Env
+	State state.Section[State]
+	Nodes *nodes.Reader
 }
 
 // session is a connection to this node's instance, and what was found there.
@@ -72,31 +42,31 @@ type session struct {
 
 // run does a task, if the parameters ask for it and PostgreSQL can copy slots.
 func (k *Keeper) run(ctx context.Context, task func(context.Context, *session) error) {
-	if !k.conf.LogicalFailover || !k.conf.Slots {
+	if !k.Conf.LogicalFailover || !k.Conf.Slots {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
 	if err := k.inSession(ctx, task); err != nil {
-		k.log.Warnf("the logical slots could not be prepared for a failover: %v", err)
+		k.Log.Warnf("the logical slots could not be prepared for a failover: %v", err)
 	}
 }
 
 func (k *Keeper) inSession(ctx context.Context, task func(context.Context, *session) error) (err error) {
 	s := &session{Keeper: k}
-	if s.self, err = k.req.NodeName(ctx); err != nil {
+	if s.self, err = k.Req.NodeName(ctx); err != nil {
 		return err
 	}
 	if s.others, err = k.otherNodes(ctx, s.self); err != nil {
 		return err
 	}
-	switch s.conn, err = k.db.Connect(ctx); {
+	switch s.conn, err = k.DB.Connect(ctx); {
 	case err == nil:
 		defer s.conn.Close()
 		s.found, err = s.conn.LogicalSlots(ctx)
-	case pg.IsStartingUp(err) && k.req.Action == metadata.Promote: // the monitors' tasks need SQL
+	case pg.IsStartingUp(err) && k.Req.Action == metadata.Promote: // the monitors' tasks need SQL
 		s.conn = nil
-		s.found, err = k.db.ConfiguredSlots(ctx)
+		s.found, err = k.DB.ConfiguredSlots(ctx)
 	}
 	if err != nil || !s.found.Supported() {
 		return err
@@ -106,11 +76,11 @@ func (k *Keeper) inSession(ctx context.Context, task func(context.Context, *sess
 
 // otherNodes returns the other nodes that have PostgreSQL. If Pacemaker does not answer, the last topology will do.
 func (k *Keeper) otherNodes(ctx context.Context, self string) (others []standby, err error) {
-	all := k.nodes.Last()
-	if len(all) == 0 || k.req.Recurring() { // a promotion does not wait for the CIB
+	all := k.Nodes.Last()
+	if len(all) == 0 || k.Req.Recurring() { // a promotion does not wait for the CIB
 		part, cancel := timing.Part(ctx, pacemakerShare)
 		defer cancel()
-		if all, err = k.nodes.Recent(part); len(all) == 0 {
+		if all, err = k.Nodes.Recent(part); len(all) == 0 {
 			return nil, err
 		}
 	}
@@ -127,12 +97,12 @@ const pacemakerShare = 0.6
 
 // await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must not fight.
 func (s *session) await(ctx context.Context, slots []string) error {
-	forAll, _ := settings.Parse(s.conf.Settings) // a value that cannot be parsed sets nothing
+	forAll, _ := settings.Parse(s.Conf.Settings) // a value that cannot be parsed sets nothing
 	if _, set := forAll[logical.Setting]; set || s.found.Fixed {
 		return nil
 	}
-	last := state.Field(s.state, func(st *State) *managed.Value { return &st.ConsumersManaged })
-	setting := managed.Setting{Name: logical.Setting, Parameter: metadata.LogicalFailover, Log: s.log, Last: last}
+	last := state.Field(s.State, func(st *State) *managed.Value { return &st.ConsumersManaged })
+	setting := managed.Setting{Name: logical.Setting, Parameter: metadata.LogicalFailover, Log: s.Log, Last: last}
 	setting.CheckOverwritten(s.found.Setting)
 	if s.found.RefusesMissing() && len(slots) > 0 {
 		slots = slices.DeleteFunc(slots, func(name string) bool { _, exists := s.found.Slot(name); return !exists })
@@ -144,9 +114,9 @@ func (s *session) await(ctx context.Context, slots []string) error {
 	if value == s.found.Setting {
 		return nil
 	}
-	s.log.Infof("%s is set to '%s'", logical.Setting, value)
+	s.Log.Infof("%s is set to '%s'", logical.Setting, value)
 	if s.conn == nil {
-		return setting.Change(ctx, s.db, value)
+		return setting.Change(ctx, s.DB, value)
 	}
 	return setting.Change(ctx, s.conn, value)
 }

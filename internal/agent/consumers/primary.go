@@ -64,12 +64,12 @@ func (s *session) commitRule(status pg.Status) (election.Rule, error) {
 
 // streaming returns the names of the receivers that have caught up and have not stalled, and notes where the others stand.
 func (k *Keeper) streaming(status pg.Status) (names []string) {
-	before, behind := k.state.Get().ConsumersBehind, map[string]flush{}
+	before, behind := k.State.Get().ConsumersBehind, map[string]flush{}
 	for _, row := range status.Standbys {
 		if row.State != "streaming" || row.Flush == nil {
 			continue
 		}
-		last := flush{*row.Flush, k.host.Now()}
+		last := flush{*row.Flush, k.Host.Now()}
 		if seen, found := before[row.ApplicationName]; found && seen.LSN == last.LSN {
 			last = seen
 		}
@@ -77,11 +77,11 @@ func (k *Keeper) streaming(status pg.Status) (names []string) {
 		if lacks {
 			behind[row.ApplicationName] = last
 		}
-		if !lacks || system.Within(k.host, last.Since, stallTime) {
+		if !lacks || system.Within(k.Host, last.Since, stallTime) {
 			names = append(names, row.ApplicationName)
 		}
 	}
-	k.state.Update(func(st *State) { st.ConsumersBehind = behind })
+	k.State.Update(func(st *State) { st.ConsumersBehind = behind })
 	return names
 }
 
@@ -106,14 +106,14 @@ func withFollowers(nodes []standby, slots []logical.Slot, streaming []string) []
 func (k *Keeper) markAway(ctx context.Context, all []standby) {
 	ctx, cancel := timing.Part(ctx, pacemakerShare)
 	defer cancel()
-	s, err := k.crm.State(ctx)
+	s, err := k.CRM.State(ctx)
 	if err != nil {
-		k.log.Infof("it is not known for which standbys the consumers of logical slots need not wait: %v", err)
+		k.Log.Infof("it is not known for which standbys the consumers of logical slots need not wait: %v", err)
 		return
 	}
 	for _, node := range s.Nodes {
 		if n := slices.IndexFunc(all, func(s standby) bool { return s.name == node.Name }); n >= 0 {
-			all[n].away = !node.Unclean && (!node.Online || s.IsStopped(k.req.Instance, node.Name))
+			all[n].away = !node.Unclean && (!node.Online || s.IsStopped(k.Req.Instance, node.Name))
 		}
 	}
 }
@@ -123,12 +123,12 @@ func (k *Keeper) markAway(ctx context.Context, all []standby) {
 func (k *Keeper) markNotStreaming(ctx context.Context, all []standby) {
 	ctx, cancel := timing.Part(ctx, pacemakerShare)
 	defer cancel()
-	cib, err := k.crm.CIB(ctx)
+	cib, err := k.CRM.CIB(ctx)
 	if err != nil {
-		k.log.Infof("it is not known which standbys cannot stream: %v", err)
+		k.Log.Infof("it is not known which standbys cannot stream: %v", err)
 		return
 	}
 	for n := range all {
-		all[n].notStreaming = election.ShowsNoStreaming(cib.Status(all[n].name, k.req.Instance))
+		all[n].notStreaming = election.ShowsNoStreaming(cib.Status(all[n].name, k.Req.Instance))
 	}
 }

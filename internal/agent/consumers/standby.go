@@ -17,11 +17,11 @@ const standbyInterval = 10 * time.Second
 
 // MonitorStandby prepares a streaming standby for its promotion, and lets PostgreSQL copy the primary's slots.
 func (k *Keeper) MonitorStandby(ctx context.Context, status pg.Status) {
-	if !k.req.Recurring() || !status.Streams() || system.Within(k.host, k.state.Get().ConsumersCheckedAt, standbyInterval) {
+	if !k.Req.Recurring() || !status.Streams() || system.Within(k.Host, k.State.Get().ConsumersCheckedAt, standbyInterval) {
 		return
 	}
 	k.run(ctx, func(ctx context.Context, s *session) error {
-		k.state.Update(func(st *State) { st.ConsumersCheckedAt = k.host.Now() })
+		k.State.Update(func(st *State) { st.ConsumersCheckedAt = k.Host.Now() })
 		return errors.Join(s.awaitAll(ctx), s.dropReplaced(ctx))
 	})
 }
@@ -44,7 +44,7 @@ func (s *session) dropReplaced(ctx context.Context) error {
 	if len(own) == 0 {
 		return nil
 	}
-	primary, err := s.db.PrimarySlots(ctx)
+	primary, err := s.DB.PrimarySlots(ctx)
 	if err != nil {
 		return fmt.Errorf("it is not known whether the primary has logical slot %s: %w", own[0].Name, err)
 	}
@@ -52,7 +52,7 @@ func (s *session) dropReplaced(ctx context.Context) error {
 		if there, _ := primary.Slot(slot.Name); !there.Failover || !there.Valid {
 			continue
 		}
-		s.log.Infof("logical slot %s is dropped, so that PostgreSQL copies the primary's slot of that name", slot.Name)
+		s.Log.Infof("logical slot %s is dropped, so that PostgreSQL copies the primary's slot of that name", slot.Name)
 		if err := s.conn.DropSlot(ctx, slot.Name); err != nil {
 			return fmt.Errorf("%s: %w", slot.Name, err)
 		}

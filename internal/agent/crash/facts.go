@@ -20,52 +20,52 @@ const restartInterval = 5 * time.Minute
 
 // crashedPrimary reads pg_control, and reports whether a start would be a primary's crash recovery.
 func (h *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
-	if standby, err := h.db.StandbySignal(); err != nil || standby {
+	if standby, err := h.DB.StandbySignal(); err != nil || standby {
 		return pg.ControlData{}, false
 	}
-	control, err := h.db.Control(ctx)
+	control, err := h.DB.Control(ctx)
 	return control, err == nil && control.State == pg.StateInProduction
 }
 
 // measureBacklog returns and logs the bytes of WAL that a start has to replay.
 func (h *Handler) measureBacklog(ctx context.Context, control pg.ControlData) (bytes uint64, known bool) {
-	_, bytes, err := h.db.Backlog(ctx, control)
+	_, bytes, err := h.DB.Backlog(ctx, control)
 	if err != nil {
-		h.log.Infof("it is not known how much WAL there is to replay: %v", err)
+		h.Log.Infof("it is not known how much WAL there is to replay: %v", err)
 		return 0, false
 	}
-	h.log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over",
+	h.Log.Infof("the last primary has crashed and has %d MB of WAL to replay: with more than %d MB another node takes over",
 		bytes>>20, failoverBacklog>>20)
 	return bytes, true
 }
 
 // checkRestart ends the orphaned backends, and returns and logs why a restart in place might lose commits.
 func (h *Handler) checkRestart(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) error {
-	err := h.server.EndOrphans(ctx) // they may still write WAL, and send it
+	err := h.Server.EndOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
-		proof := restartProof{self: h.req.Node(), guard: h.conf.SyncGuard, record: m.Record, held: m.Held}
-		err = proveRestart(ctx, h.db, control, proof, runningStandbys(s, h.req.Instance, h.req.Node()))
+		proof := restartProof{self: h.Req.Node(), guard: h.Conf.SyncGuard, record: m.Record, held: m.Held}
+		err = proveRestart(ctx, h.DB, control, proof, runningStandbys(s, h.Req.Instance, h.Req.Node()))
 	}
 	if err != nil {
-		h.log.Warnf("the crashed primary is not started in place: %v", err)
+		h.Log.Warnf("the crashed primary is not started in place: %v", err)
 	}
 	return err
 }
 
 // hasSuccessor reports whether the rules of synchronous replication prove that a standby which is ready may be promoted.
 func (h *Handler) hasSuccessor(ctx context.Context) bool {
-	if !h.conf.SyncGuard {
+	if !h.Conf.SyncGuard {
 		return false
 	}
-	record, err := h.records.Read(ctx)
+	record, err := h.Records.Read(ctx)
 	if err != nil || !record.Synchronous() {
 		return false
 	}
-	members, err := h.crm.Members(ctx)
+	members, err := h.CRM.Members(ctx)
 	if err != nil {
 		return false
 	}
-	scores, err := h.scores.Read(ctx, action.Without(members, h.req.Node()))
+	scores, err := h.Scores.Read(ctx, action.Without(members, h.Req.Node()))
 	var ready []string
 	for node, s := range scores {
 		if score.Ready(s) {
@@ -78,19 +78,19 @@ func (h *Handler) hasSuccessor(ctx context.Context) bool {
 // mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for
 // a start have changed since the watcher began.
 func (h *Handler) mayRestart(m LastMonitor) bool {
-	return !h.server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, h.startsWith()) == h.startsWith()
+	return !h.Server.RestartedWithin(restartInterval) && cmp.Or(m.Parameters.StartsWith, h.startsWith()) == h.startsWith()
 }
 
 // standbysSuffice reports whether the cluster can do without this node, which may come back diverged: the election does not need
 // its vote, Pacemaker has a candidate, and enough standbys are left to confirm the new primary's commits.
 func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
-	if err != nil || !h.conf.SyncGuard || !record.PromotedLast(h.req.Node()) {
+	if err != nil || !h.Conf.SyncGuard || !record.PromotedLast(h.Req.Node()) {
 		return false
 	}
 	var voters []string
 	for node, points := range m.Scores.Scores {
-		i, _ := s.On(h.req.Instance, node)
+		i, _ := s.On(h.Req.Instance, node)
 		if score.Ready(points) && i.Role == crm.RoleUnpromoted && i.Managed && !i.Failed && !i.UnderWay() {
 			voters = append(voters, node)
 		}
@@ -107,13 +107,13 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 func (h *Handler) allRunThisAgent(ctx context.Context, nodes []string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	versions, err := h.crm.PrivateOfAll(ctx, crm.VersionAttribute(h.req.Instance))
+	versions, err := h.CRM.PrivateOfAll(ctx, crm.VersionAttribute(h.Req.Instance))
 	return err == nil && !slices.ContainsFunc(nodes, func(node string) bool { return versions[node] == "" })
 }
 
 // isUnbanned reports whether no constraint keeps the promoted role off a node.
 func (h *Handler) isUnbanned(s crm.State, node string) bool {
-	i, _ := s.On(h.req.Instance, node)
+	i, _ := s.On(h.Req.Instance, node)
 	return !slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
 		return b.Node == node && (b.Resource == i.Clone || b.Resource == i.Resource)
 	})

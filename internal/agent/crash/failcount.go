@@ -16,36 +16,36 @@ func (h *Handler) countCrash(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	h.CorrectCount(ctx) // afterwards an earlier death's double count could not be recognized
-	if err := h.crm.CountFailure(ctx, h.req.Node(), h.req.Instance); err != nil {
-		h.log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
+	if err := h.CRM.CountFailure(ctx, h.Req.Node(), h.Req.Instance); err != nil {
+		h.Log.Infof("Pacemaker does not count that the postmaster was killed: %v", err)
 	}
 }
 
 // ReportedFile returns the path of the file with the fail count from before the last report.
-func (h *Handler) ReportedFile() string { return h.dir.Path(".reported") }
+func (h *Handler) ReportedFile() string { return h.Dir.Path(".reported") }
 
 // CorrectDoubleCount is CorrectCount for a monitor: it does nothing until the recovery is over. Changing an attribute aborts the
 // transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
 func (h *Handler) CorrectDoubleCount(ctx context.Context) {
-	if info, err := h.host.Stat(h.ReportedFile()); err == nil && h.host.Now().Sub(info.Modified) >= correctionDelay {
+	if info, err := h.Host.Stat(h.ReportedFile()); err == nil && h.Host.Now().Sub(info.Modified) >= correctionDelay {
 		h.CorrectCount(ctx)
 	}
 }
 
 // CorrectCount lowers the fail count by one if Pacemaker has counted the last report twice. It tries once for each report.
 func (h *Handler) CorrectCount(ctx context.Context) {
-	text, err := h.host.ReadFile(h.ReportedFile())
+	text, err := h.Host.ReadFile(h.ReportedFile())
 	if errors.Is(err, fs.ErrNotExist) {
 		return
 	}
 	if err == nil {
-		err = h.host.Remove(h.ReportedFile())
+		err = h.Host.Remove(h.ReportedFile())
 	}
 	before, parseErr := strconv.Atoi(string(text))
 	if err == nil && parseErr == nil {
-		err = h.crm.CorrectDoubleCount(ctx, h.req.Node(), h.req.Instance, before)
+		err = h.CRM.CorrectDoubleCount(ctx, h.Req.Node(), h.Req.Instance, before)
 	}
 	if err != nil {
-		h.log.Infof("the fail count of %s may be higher by one than the failures: %v", h.req.Instance, err)
+		h.Log.Infof("the fail count of %s may be higher by one than the failures: %v", h.Req.Instance, err)
 	}
 }

@@ -24,11 +24,11 @@ const (
 )
 
 // keptDownFile returns the path of a file that holds the clone's name as long as the constraint may exist.
-func (h *Handler) keptDownFile() string { return h.dir.Path(".keptdown") }
+func (h *Handler) keptDownFile() string { return h.Dir.Path(".keptdown") }
 
 // IsKeptDown reports whether a constraint may be keeping this instance down.
 func (h *Handler) IsKeptDown() bool {
-	_, err := h.host.Stat(h.keptDownFile())
+	_, err := h.Host.Stat(h.keptDownFile())
 	return err == nil
 }
 
@@ -38,17 +38,17 @@ func (h *Handler) IsKeptDown() bool {
 // constraint instead of a reported failure, it promotes a standby in one transition. Removing the constraint is always safe:
 // that only lets the instance start.
 func (h *Handler) handOver(ctx context.Context, clone string) error {
-	began := h.host.Now()
+	began := h.Host.Now()
 	err := h.KeepDown(ctx, clone)
 	ctx = context.WithoutCancel(ctx)
 	defer h.removeConstraintWithRetries(ctx, clone) // also after an error: the constraint may have been created
 	if err != nil {
-		h.log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
+		h.Log.Infof("the crashed PostgreSQL cannot be kept down while a standby takes over: %v", err)
 		return h.reportIfUnexpected(ctx)
 	}
-	h.log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", h.conf.DataDir)
+	h.Log.Warnf("the postmaster of %s was killed: a standby takes over, and PostgreSQL is started here after that", h.Conf.DataDir)
 	s := h.awaitSuccessor(ctx, began)
-	if !h.failedSince(s, began, func(f crm.Failure) bool { return f.Node == h.req.Node() }) {
+	if !h.failedSince(s, began, func(f crm.Failure) bool { return f.Node == h.Req.Node() }) {
 		h.countCrash(ctx) // otherwise a monitor's failure has been counted
 	}
 	return nil
@@ -57,14 +57,14 @@ func (h *Handler) handOver(ctx context.Context, clone string) error {
 // KeepDown creates the constraint, and only then gives up the watcher's claim. Until then every action waits, so the constraint
 // cannot stop a server that was started meanwhile.
 func (h *Handler) KeepDown(ctx context.Context, clone string) error {
-	err := h.host.WriteFile(h.keptDownFile(), []byte(clone))
+	err := h.Host.WriteFile(h.keptDownFile(), []byte(clone))
 	if err == nil {
-		err = h.crm.KeepCrashedDown(ctx, clone, h.req.Node(), h.host.Now().Add(constraintLifetime))
+		err = h.CRM.KeepCrashedDown(ctx, clone, h.Req.Node(), h.Host.Now().Add(constraintLifetime))
 	}
 	if err != nil {
-		return errors.Join(err, h.claim.EndRestart())
+		return errors.Join(err, h.Claim.EndRestart())
 	}
-	return h.claim.MarkReported()
+	return h.Claim.MarkReported()
 }
 
 // awaitSuccessor waits until another node is the primary or a promotion has failed, and returns the last cluster state that it
@@ -74,12 +74,12 @@ func (h *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm
 	defer cancel()
 	time.Sleep(handoverPollInterval)
 	_ = timing.Poll(ctx, handoverPollInterval, func() (bool, error) {
-		s, err := h.crm.State(ctx)
+		s, err := h.CRM.State(ctx)
 		if err != nil {
 			return false, nil //nolint:nilerr // the next poll tries again
 		}
 		last = s
-		promoted := len(action.Without(s.Primaries(h.req.Instance), h.req.Node())) > 0
+		promoted := len(action.Without(s.Primaries(h.Req.Instance), h.Req.Node())) > 0
 		refused := h.failedSince(s, began, func(f crm.Failure) bool { return f.Task == metadata.Promote })
 		return (promoted || refused) && len(s.UnderWay("")) == 0, nil
 	})
@@ -89,7 +89,7 @@ func (h *Handler) awaitSuccessor(ctx context.Context, began time.Time) (last crm
 // failedSince reports whether the resource has a matching failure at or after since. Pacemaker records whole seconds.
 func (h *Handler) failedSince(s crm.State, since time.Time, matches func(crm.Failure) bool) bool {
 	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool {
-		return f.Resource() == h.req.Instance && !f.At.Before(since.Truncate(time.Second)) && matches(f)
+		return f.Resource() == h.Req.Instance && !f.At.Before(since.Truncate(time.Second)) && matches(f)
 	})
 }
 
@@ -104,15 +104,15 @@ func (h *Handler) removeConstraintWithRetries(ctx context.Context, clone string)
 		return last == nil, nil
 	})
 	if last != nil {
-		h.log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, h.req.Node()), last)
+		h.Log.Warnf("the constraint %s could not be removed: %v", crm.CrashedID(clone, h.Req.Node()), last)
 	}
 }
 
 // AllowStart removes the expired constraint that a killed watcher has left behind. A start calls it.
 func (h *Handler) AllowStart(ctx context.Context) {
-	if clone, err := h.host.ReadFile(h.keptDownFile()); err == nil {
+	if clone, err := h.Host.ReadFile(h.keptDownFile()); err == nil {
 		if err := h.removeConstraint(ctx, string(clone)); err != nil {
-			h.log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), h.req.Node()), err)
+			h.Log.Infof("the next start removes the constraint %s: %v", crm.CrashedID(string(clone), h.Req.Node()), err)
 		}
 	}
 }
@@ -120,20 +120,20 @@ func (h *Handler) AllowStart(ctx context.Context) {
 func (h *Handler) removeConstraint(ctx context.Context, clone string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := h.crm.LetCrashedStart(ctx, clone, h.req.Node())
+	err := h.CRM.LetCrashedStart(ctx, clone, h.Req.Node())
 	if err == nil {
-		_ = h.host.Remove(h.keptDownFile()) // a start may have done so
+		_ = h.Host.Remove(h.keptDownFile()) // a start may have done so
 	}
 	return err
 }
 
 // RemoveLeftoverConstraint removes a constraint of KeepDown, of any node, that has outlived its handover.
 func (h *Handler) RemoveLeftoverConstraint(ctx context.Context, clone, node string) error {
-	h.log.Infof("removing the constraint %s, which was left over from a crash", crm.CrashedID(clone, node))
-	return h.crm.LetCrashedStart(ctx, clone, node)
+	h.Log.Infof("removing the constraint %s, which was left over from a crash", crm.CrashedID(clone, node))
+	return h.CRM.LetCrashedStart(ctx, clone, node)
 }
 
 // RecallKeptDown records a constraint of KeepDown that was found in the CIB, so that AllowStart removes it.
 func (h *Handler) RecallKeptDown(clone string) {
-	_ = h.host.WriteFile(h.keptDownFile(), []byte(clone)) // at worst the expired constraint stays
+	_ = h.Host.WriteFile(h.keptDownFile(), []byte(clone)) // at worst the expired constraint stays
 }

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server/replay"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 )
@@ -18,14 +19,14 @@ const countDelay = time.Second
 // restartOrReport restarts the primary in place, and reports a failure to Pacemaker only if the server does not come back.
 func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err error) {
 	restarted = h.recoverInPlace(ctx)
-	if h.claim.IsTakenOver() {
+	if h.Claim.IsTakenOver() {
 		return false, nil
 	}
 	if restarted {
-		h.log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", h.conf.DataDir)
-		return true, h.claim.Release()
+		h.Log.Warnf("the postmaster of %s was killed: PostgreSQL was started again where it was", h.Conf.DataDir)
+		return true, h.Claim.Release()
 	}
-	if h.server.PostmasterRuns() {
+	if h.Server.PostmasterRuns() {
 		return false, nil // the monitors see whether it makes progress
 	}
 	return false, h.reportIfUnexpected(ctx)
@@ -34,32 +35,32 @@ func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err erro
 // recoverInPlace starts a crashed primary as a primary, and reports whether it accepts connections. Pacemaker would demote,
 // stop, start and promote it to the same end, with notifications between the steps, while no client can write.
 func (h *Handler) recoverInPlace(ctx context.Context) bool {
-	launched, err := h.server.LaunchInPlace(ctx)
+	launched, err := h.Server.LaunchInPlace(ctx)
 	if err == nil {
 		// No action waits for the replay, so it may outlast the watcher's timeout. The monitors see whether it makes progress.
 		wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), replay.WatchTimeout)
 		defer cancel()
-		err = h.server.AwaitInPlace(wait, launched)
+		err = h.Server.AwaitInPlace(wait, launched)
 	}
 	if err != nil {
-		h.log.Warnf("the crashed primary could not be started in place: %v", err)
+		h.Log.Warnf("the crashed primary could not be started in place: %v", err)
 	}
 	return err == nil
 }
 
 // countRestart adds a restart in place to the fail count, and records it for the commands history and explain.
 func (h *Handler) countRestart(crash past.Crash) {
-	defer h.log.ReleaseFile() // the watcher may wait for months
+	defer h.Log.ReleaseFile() // the watcher may wait for months
 	time.Sleep(countDelay)
 	h.countCrash(context.Background())
-	err := h.host.Note(past.RecentPath(h.dir.Name(), h.req.Instance), crash.Entry())
-	if err = errors.Join(err, publishCrash(h.crm, h.req.Instance, crash)); err != nil {
-		h.log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
+	err := h.Host.Note(past.RecentPath(h.Dir.Name(), h.Req.Instance), crash.Entry())
+	if err = errors.Join(err, publishCrash(h.CRM, h.Req.Instance, crash)); err != nil {
+		h.Log.Infof("history and explain may not know on every node that the postmaster was killed: %v", err)
 	}
 }
 
 // publishCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
-func publishCrash(cluster Cluster, resource string, crash past.Crash) error {
+func publishCrash(cluster system.Cluster, resource string, crash past.Crash) error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)

@@ -23,8 +23,8 @@ type State struct {
 
 // NoteParameters saves the current parameters for the watcher.
 func (h *Handler) NoteParameters() {
-	h.state.Update(func(m *State) { m.AfterCrash, m.StartsWith = h.conf.AfterCrash, h.startsWith() })
+	h.State.Update(func(m *State) { m.AfterCrash, m.StartsWith = h.Conf.AfterCrash, h.startsWith() })
 }
 
 // startsWith returns the parameters that affect the start of a server and can be changed while it runs.
-func (h *Handler) startsWith() string { return h.conf.BinDir + " " + h.conf.StartOpts }
+func (h *Handler) startsWith() string { return h.Conf.BinDir + " " + h.Conf.StartOpts }

@@ -24,17 +24,17 @@ type incident struct {
 // replaced only reports: the new program may be PAF, whose actions would not wait for it.
 func (h *Handler) chooseAfterKill(ctx context.Context, s crm.State) recovery {
 	control, crashed := h.crashedPrimary(ctx)
-	if !crashed || h.host.IsReplaced() {
+	if !crashed || h.Host.IsReplaced() {
 		return failOver
 	}
-	return h.resolve(ctx, h.killIncident(ctx, control, h.readLastMonitor(), s))
+	return h.resolve(ctx, h.killIncident(ctx, control, h.ReadLastMonitor(), s))
 }
 
 // killIncident returns the incident for a killed postmaster. The last monitor has left most of the facts.
 func (h *Handler) killIncident(ctx context.Context, control pg.ControlData, last LastMonitor, s crm.State) *incident {
-	_, backlog, err := h.db.Backlog(ctx, control)
+	_, backlog, err := h.DB.Backlog(ctx, control)
 	return &incident{control: control, last: last, cluster: s, facts: facts{
-		trigger: postmasterKilled, afterCrash: cmp.Or(last.Parameters.AfterCrash, h.conf.AfterCrash), backlog: backlog,
+		trigger: postmasterKilled, afterCrash: cmp.Or(last.Parameters.AfterCrash, h.Conf.AfterCrash), backlog: backlog,
 		answers: map[question]bool{backlogKnown: err == nil},
 	}}
 }
@@ -42,21 +42,21 @@ func (h *Handler) killIncident(ctx context.Context, control pg.ControlData, last
 // ShouldHandOver reports whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it. There is a choice only for a crashed primary that Pacemaker plans to promote while other nodes vote.
 func (h *Handler) ShouldHandOver(ctx context.Context, control pg.ControlData) bool {
-	self := h.req.Node()
-	crashed := h.server.WasPrimary(control.State) && control.State != pg.StateShutDown
-	if !crashed || !slices.Contains(h.req.Notify.Promote, self) || len(action.Without(h.req.Transition().Voters, self)) == 0 {
+	self := h.Req.Node()
+	crashed := h.Server.WasPrimary(control.State) && control.State != pg.StateShutDown
+	if !crashed || !slices.Contains(h.Req.Notify.Promote, self) || len(action.Without(h.Req.Transition().Voters, self)) == 0 {
 		return false
 	}
-	f := facts{trigger: starting, afterCrash: h.conf.AfterCrash, answers: map[question]bool{}}
+	f := facts{trigger: starting, afterCrash: h.Conf.AfterCrash, answers: map[question]bool{}}
 	return h.resolve(ctx, &incident{facts: f, control: control}) == failOver
 }
 
 // IsReplayTooLong reports whether another node should take over from a primary that recovers from a backend's crash. It also
 // returns the bytes of WAL that are left to replay.
 func (h *Handler) IsReplayTooLong(ctx context.Context, segment uint64) (left uint64, long bool) {
-	left, err := h.server.Replay.BytesLeft(ctx, segment)
+	left, err := h.Server.Replay.BytesLeft(ctx, segment)
 	f := facts{
-		trigger: backendCrashed, afterCrash: h.conf.AfterCrash, backlog: left, answers: map[question]bool{backlogKnown: err == nil},
+		trigger: backendCrashed, afterCrash: h.Conf.AfterCrash, backlog: left, answers: map[question]bool{backlogKnown: err == nil},
 	}
 	return left, h.resolve(ctx, &incident{facts: f}) == failOver
 }
@@ -78,7 +78,7 @@ func (h *Handler) answer(ctx context.Context, in *incident, q question) (answer 
 	case backlogKnown:
 		in.backlog, answer = h.measureBacklog(ctx, in.control)
 	case hadNoCandidate:
-		answer = in.last.Scores.HadNoCandidate(h.req.Node())
+		answer = in.last.Scores.HadNoCandidate(h.Req.Node())
 	case standbysSuffice, standbysStillSuffice:
 		answer = h.standbysSuffice(ctx, in.last, in.cluster)
 	case restartAllowed:

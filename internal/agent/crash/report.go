@@ -15,7 +15,7 @@ func (h *Handler) reportIfUnexpected(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), claim.WatcherTimeout)
 	defer cancel()
 	state, unexpected, err := h.isUnexpected(ctx)
-	if !unexpected || h.claim.IsTakenOver() {
+	if !unexpected || h.Claim.IsTakenOver() {
 		return err
 	}
 	return h.reportOrLeave(ctx, state)
@@ -25,15 +25,15 @@ func (h *Handler) reportIfUnexpected(ctx context.Context) error {
 // failure too soon. The instance would stay down, and no monitor would run to correct the count. Such a death is left to the
 // next monitor.
 func (h *Handler) reportOrLeave(ctx context.Context, s crm.State) error {
-	left := s.FailuresLeft(h.req.Instance, h.req.Node())
-	_, err := h.host.Stat(h.ReportedFile())
+	left := s.FailuresLeft(h.Req.Instance, h.Req.Node())
+	_, err := h.Host.Stat(h.ReportedFile())
 	uncorrected := err == nil // the fail count may be one too high
 	if left != 2 && (left != 1 || !uncorrected) {
 		return h.reportDeath(ctx)
 	}
-	h.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", h.conf.DataDir)
+	h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since migration-threshold is near", h.Conf.DataDir)
 	h.CorrectCount(ctx)
-	return h.claim.LeaveToMonitor()
+	return h.Claim.LeaveToMonitor()
 }
 
 // reportDeath reports a failure to Pacemaker, and saves the previous fail count for CorrectCount.
@@ -41,14 +41,14 @@ func (h *Handler) reportDeath(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return err // a monitor would rely on a report that was never made
 	}
-	if err := h.claim.MarkReported(); err != nil {
+	if err := h.Claim.MarkReported(); err != nil {
 		return err
 	}
-	h.log.Warnf("the postmaster of %s was killed: Pacemaker is told", h.conf.DataDir)
+	h.Log.Warnf("the postmaster of %s was killed: Pacemaker is told", h.Conf.DataDir)
 	h.CorrectCount(ctx) // otherwise an earlier death would stay counted twice
-	before, countErr := h.crm.ReportedFailures(ctx, h.req.Node(), h.req.Instance)
-	if err := h.crm.ReportFailure(ctx, h.req.Node(), h.req.Instance); err != nil || countErr != nil {
+	before, countErr := h.CRM.ReportedFailures(ctx, h.Req.Node(), h.Req.Instance)
+	if err := h.CRM.ReportFailure(ctx, h.Req.Node(), h.Req.Instance); err != nil || countErr != nil {
 		return errors.Join(err, countErr)
 	}
-	return h.host.WriteFile(h.ReportedFile(), []byte(strconv.Itoa(before)))
+	return h.Host.WriteFile(h.ReportedFile(), []byte(strconv.Itoa(before)))
 }

@@ -16,7 +16,7 @@ import (
 // Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime bounds it.
 // If the watcher is killed, the next monitor launches another one, or finds the dead postmaster itself.
 func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
-	lock, err := h.claim.BecomeWatcher()
+	lock, err := h.Claim.BecomeWatcher()
 	if err != nil {
 		return ocf.Success // there is a watcher already
 	}
@@ -26,7 +26,7 @@ func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
 	for {
 		restarted, err := h.watchOne(ctx, &counting)
 		if err != nil {
-			h.log.Infof("the end of the postmaster is left to the monitors: %v", err)
+			h.Log.Infof("the end of the postmaster is left to the monitors: %v", err)
 		}
 		if !restarted {
 			return ocf.Success
@@ -36,22 +36,22 @@ func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
 
 // watchOne waits for the current postmaster to exit and handles that. It reports whether the server was restarted in place.
 func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (restarted bool, err error) {
-	postmaster, err := h.db.Watch()
+	postmaster, err := h.DB.Watch()
 	if err != nil {
 		return false, err
 	}
 	defer postmaster.Close()
-	h.host.ReleaseMemory() // it may wait for months
+	h.Host.ReleaseMemory() // it may wait for months
 	if err := postmaster.Ended(ctx); err != nil {
 		return false, err
 	}
-	died := h.host.Now()
+	died := h.Host.Now()
 	counting.Wait() // otherwise the previous crash would be counted in the middle of this one's report
 	ctx, cancel := context.WithTimeout(ctx, claim.WatcherTimeout)
 	defer cancel()
 	restarted, err = h.HandleDeath(ctx, postmaster)
 	if restarted {
-		crash := past.Crash{Node: h.req.Node(), Time: died, Took: h.host.Now().Sub(died)}
+		crash := past.Crash{Node: h.Req.Node(), Time: died, Took: h.Host.Now().Sub(died)}
 		counting.Go(func() { h.countRestart(crash) })
 	}
 	return restarted, err
@@ -60,22 +60,22 @@ func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (resta
 // HandleDeath recovers from a killed postmaster, and reports whether the server was restarted in place. A server that was shut
 // down, by whomever, is left to the monitors: it may be back in a moment.
 func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
-	killed, err := h.db.LeftPidFile(postmaster.Pid())
+	killed, err := h.DB.LeftPidFile(postmaster.Pid())
 	if err != nil || !killed {
 		return false, err
 	}
-	claimErr := h.claim.ClaimRestart()
+	claimErr := h.Claim.ClaimRestart()
 	if errors.Is(claimErr, fs.ErrExist) {
 		return false, nil
 	}
 	state, unexpected, err := h.isUnexpected(ctx)
 	if !unexpected {
-		return false, errors.Join(err, h.claim.Release())
+		return false, errors.Join(err, h.Claim.Release())
 	}
 	if claimErr != nil {
-		h.log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
+		h.Log.Infof("the crashed PostgreSQL is left to Pacemaker: %v", claimErr)
 	}
-	instance, _ := state.On(h.req.Instance, h.req.Node())
+	instance, _ := state.On(h.Req.Instance, h.Req.Node())
 	chosen := failOver
 	if claimErr == nil && state.Quorum && instance.Role == crm.RolePromoted {
 		chosen = h.chooseAfterKill(ctx, state)
@@ -83,7 +83,7 @@ func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (r
 	switch {
 	case chosen == restartInPlace:
 		return h.restartOrReport(ctx)
-	case h.claim.IsTakenOver():
+	case h.Claim.IsTakenOver():
 		return false, nil
 	case chosen == handOver:
 		return false, h.handOver(ctx, instance.Clone)
@@ -97,17 +97,17 @@ func (h *Handler) isUnexpected(ctx context.Context) (state crm.State, unexpected
 	var cib crm.CIB
 	var cibErr error
 	var asked sync.WaitGroup
-	asked.Go(func() { cib, cibErr = h.crm.CIB(ctx) })
-	state, err = h.crm.State(ctx)
+	asked.Go(func() { cib, cibErr = h.CRM.CIB(ctx) })
+	state, err = h.CRM.State(ctx)
 	asked.Wait()
-	i, found := state.On(h.req.Instance, h.req.Node())
+	i, found := state.On(h.Req.Instance, h.Req.Node())
 	if err = errors.Join(err, cibErr); err != nil || !found || !i.Managed || i.UnderWay() {
 		return state, false, err
 	}
-	resource, _ := cib.Resource(h.req.Instance)
+	resource, _ := cib.Resource(h.Req.Instance)
 	onFail := unusualOnFail(resource.Ops, i.Role)
 	if onFail != "" {
-		h.log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", h.conf.DataDir, onFail)
+		h.Log.Warnf("the postmaster of %s was killed: the next monitor reports it, since that has on-fail=%s", h.Conf.DataDir, onFail)
 	}
 	return state, onFail == "", nil
 }

@@ -11,15 +11,8 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/topology"
 )
-
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	CIB(ctx context.Context) (crm.CIB, error)
-	SetNodeAttribute(ctx context.Context, node, name, value string) error
-}
 
 // State is this package's part of the state file.
 type State struct {
@@ -28,51 +21,44 @@ type State struct {
 
 // Publisher keeps the attribute equal to the setting.
 type Publisher struct {
-	req   *action.Request
-	log   *ocf.Logger
-	crm   Cluster
-	state state.Section[State]
-}
-
-// New returns the Publisher of one action.
-func New(req *action.Request, log *ocf.Logger, crm Cluster, state state.Section[State]) *Publisher {
-	return &Publisher{req: req, log: log, crm: crm, state: state}
+	action.Env
+	State state.Section[State]
 }
 
 // Publish writes the attribute, or deletes it if delay is zero. It starts no process unless the delay has changed.
 func (p *Publisher) Publish(ctx context.Context, delay time.Duration) {
-	if delay != p.state.Get().PublishedDelay {
+	if delay != p.State.Get().PublishedDelay {
 		p.Verify(ctx, delay)
 	}
 }
 
 // Verify is Publish without trust in the state file.
 func (p *Publisher) Verify(ctx context.Context, delay time.Duration) {
-	if p.req.Node() == "" {
+	if p.Req.Node() == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	if err := p.write(ctx, delay); err != nil {
-		p.log.Infof("the next monitor tries again to publish this node's recovery_min_apply_delay of %s: %v", delay, err)
+		p.Log.Infof("the next monitor tries again to publish this node's recovery_min_apply_delay of %s: %v", delay, err)
 	}
 }
 
 // Note takes the attribute from a CIB that was read for another purpose. The state file is lost at a boot, and an older CIB can
 // take a write back.
 func (p *Publisher) Note(cib crm.CIB) {
-	published := topology.Read(cib, crm.State{}, p.req.Instance).Node(p.req.Node()).Delay
-	p.state.Update(func(st *State) { st.PublishedDelay = published })
+	published := topology.Read(cib, crm.State{}, p.Req.Instance).Node(p.Req.Node()).Delay
+	p.State.Update(func(st *State) { st.PublishedDelay = published })
 }
 
 var errNoQuorum = errors.New("this node has no quorum")
 
 func (p *Publisher) write(ctx context.Context, delay time.Duration) error {
-	cib, err := p.crm.CIB(ctx)
+	cib, err := p.CRM.CIB(ctx)
 	if err != nil {
 		return err
 	}
-	if p.Note(cib); p.state.Get().PublishedDelay == delay {
+	if p.Note(cib); p.State.Get().PublishedDelay == delay {
 		return nil
 	}
 	if !cib.Quorum && cib.NoQuorumPolicy() != crm.NoQuorumIgnore { // a write could make a minority's CIB replace the majority's
@@ -82,10 +68,10 @@ func (p *Publisher) write(ctx context.Context, delay time.Duration) error {
 	if delay == 0 {
 		value, meaning = "", "this node no longer replays WAL with a delay"
 	}
-	if err := p.crm.SetNodeAttribute(ctx, p.req.Node(), topology.Delay.Of(p.req.Instance), value); err != nil {
+	if err := p.CRM.SetNodeAttribute(ctx, p.Req.Node(), topology.Delay.Of(p.Req.Instance), value); err != nil {
 		return err
 	}
-	p.state.Update(func(st *State) { st.PublishedDelay = delay })
-	p.log.Infof("%s", meaning)
+	p.State.Update(func(st *State) { st.PublishedDelay = delay })
+	p.Log.Infof("%s", meaning)
 	return nil
 }

@@ -14,19 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 )
-
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	CIB(ctx context.Context) (crm.CIB, error)
-}
-
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	Processes() (pg.Processes, error)
-}
 
 // Deferral says until when a demotion defers the start of the standby.
 type Deferral string
@@ -49,32 +37,24 @@ const startShare = 0.7
 
 // Starter defers the start, and makes up for it.
 type Starter struct {
-	req    *action.Request
-	log    *ocf.Logger
-	crm    Cluster
-	db     Postgres
-	state  state.Section[State]
-	server *server.Server
-}
-
-// New returns the Starter of one action.
-func New(req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, state state.Section[State], server *server.Server) *Starter {
-	return &Starter{req: req, log: log, crm: crm, db: db, state: state, server: server}
+	action.Env
+	State  state.Section[State]
+	Server *server.Server
 }
 
 // Choose returns how long this demotion can defer the start. It does so only if another node's promotion waits for it, and a monitor
 // will follow.
 func (s *Starter) Choose(ctx context.Context) Deferral {
-	if s.req.Transition().Kind != election.Switchover || !s.req.HasSuccessor() {
+	if s.Req.Transition().Kind != election.Switchover || !s.Req.HasSuccessor() {
 		return NotDeferred
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	cib, err := s.crm.CIB(ctx)
+	cib, err := s.CRM.CIB(ctx)
 	if err != nil {
 		return NotDeferred
 	}
-	resource, _ := cib.Resource(s.req.Instance)
+	resource, _ := cib.Resource(s.Req.Instance)
 	switch {
 	case !slices.ContainsFunc(resource.Ops, func(op crm.Op) bool { return op.Monitors(crm.RoleUnpromoted) }):
 		return NotDeferred
@@ -88,21 +68,21 @@ func (s *Starter) Choose(ctx context.Context) Deferral {
 // the deferral cannot be noted, it starts the standby now.
 func (s *Starter) DeferStart(ctx context.Context, until Deferral) error {
 	if until == NotDeferred {
-		return s.server.StartStandby(ctx)
+		return s.Server.StartStandby(ctx)
 	}
-	if err := s.server.PrepareStandby(ctx); err != nil {
+	if err := s.Server.PrepareStandby(ctx); err != nil {
 		return err
 	}
-	s.state.Update(func(m *State) { m.StartDeferred = until })
-	if err := s.state.Flush(); err != nil {
-		s.state.Update(func(m *State) { m.StartDeferred = NotDeferred })
-		return s.server.StartStandby(ctx)
+	s.State.Update(func(m *State) { m.StartDeferred = until })
+	if err := s.State.Flush(); err != nil {
+		s.State.Update(func(m *State) { m.StartDeferred = NotDeferred })
+		return s.Server.StartStandby(ctx)
 	}
 	return nil
 }
 
 // Deferral returns until when the start of the standby is deferred.
-func (s *Starter) Deferral() Deferral { return s.state.Get().StartDeferred }
+func (s *Starter) Deferral() Deferral { return s.State.Get().StartDeferred }
 
 // StartIfDeferred starts the standby that DeferStart has left. It tries once, and only logs a failure: the caller then finds a server
 // that is down or still starting, and judges it like any other.
@@ -110,13 +90,13 @@ func (s *Starter) StartIfDeferred(ctx context.Context) {
 	if s.Deferral() == NotDeferred {
 		return
 	}
-	s.state.Save(func(m *State) { m.StartDeferred = NotDeferred })
-	if processes, err := s.db.Processes(); err != nil || processes.Running() { // somebody has started it
+	s.State.Save(func(m *State) { m.StartDeferred = NotDeferred })
+	if processes, err := s.DB.Processes(); err != nil || processes.Running() { // somebody has started it
 		return
 	}
 	ctx, cancel := timing.Part(ctx, startShare)
 	defer cancel()
-	if err := s.server.StartStandby(ctx); err != nil {
-		s.log.Warnf("the old primary is not up as a standby: %v", err)
+	if err := s.Server.StartStandby(ctx); err != nil {
+		s.Log.Warnf("the old primary is not up as a standby: %v", err)
 	}
 }

@@ -18,23 +18,23 @@ import (
 // primary, so this comes before all checks of a start. A failure is only logged: PostgreSQL's refusal then says what is wrong.
 func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.ControlData) {
 	refused := j.refusedTimelines(control)
-	if len(refused) == 0 || j.server.MayBeBackup() {
+	if len(refused) == 0 || j.Server.MayBeBackup() {
 		return
 	}
 	var f Facts
 	follows := j.decide(ctx, RefusedTimeline, &f).Outcome == Follows
 	// A record of an earlier timeline may be outdated. With the same number, RefuseOldPrimary could not tell the two primaries apart.
 	if !follows || f.Local.Record.History.Timeline <= refused[0] {
-		j.log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster is on a later "+
+		j.Log.Infof("PostgreSQL refuses the timeline of pg_wal/%s. The file stays: it is not shown that the cluster is on a later "+
 			"timeline, and that this node has not diverged from it", refused[0].HistoryFile())
 		return
 	}
 	for _, t := range refused {
-		if err := j.db.RemoveHistory(ctx, t); err != nil {
-			j.log.Warnf("the history file of an abandoned timeline cannot be removed: %v", err)
+		if err := j.DB.RemoveHistory(ctx, t); err != nil {
+			j.Log.Warnf("the history file of an abandoned timeline cannot be removed: %v", err)
 			return
 		}
-		j.log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, and the cluster "+
+		j.Log.Warnf("removed pg_wal/%s, with which PostgreSQL does not start: this node has no WAL of timeline %d, and the cluster "+
 			"has gone on to timeline %d without it", t.HistoryFile(), t, f.Local.Record.History.Timeline)
 	}
 }
@@ -46,7 +46,7 @@ func (j *Judge) refusedTimelines(control pg.ControlData) (refused []wal.Timeline
 	replayed := control.Replayed()
 	replayed.LSN = max(replayed.LSN, control.Checkpoint+1) // the checkpoint record has to begin before a switch point
 	for t := control.LatestTimeline() + 1; ; t++ {
-		switch h, err := j.db.History(t); {
+		switch h, err := j.DB.History(t); {
 		case errors.Is(err, fs.ErrNotExist):
 			return refused
 		case err != nil:

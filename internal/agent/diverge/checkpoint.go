@@ -22,19 +22,19 @@ const checkpointInterval = 2 * time.Second
 // HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
 // the checkpoint, and costs nothing after it.
 func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
-	st := j.state.Get()
-	if st.CheckpointedOn == t || system.Within(j.host, st.CheckpointLookedAt, checkpointInterval) ||
-		system.Within(j.host, j.server.PromotedAt(), checkpointInterval) {
+	st := j.State.Get()
+	if st.CheckpointedOn == t || system.Within(j.Host, st.CheckpointLookedAt, checkpointInterval) ||
+		system.Within(j.Host, j.Server.PromotedAt(), checkpointInterval) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
 	done, err := j.checkpointIfAsked(ctx, t)
 	if err != nil {
-		j.log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
+		j.Log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
 	}
-	j.state.Update(func(st *State) {
-		if st.CheckpointLookedAt = j.host.Now(); done {
+	j.State.Update(func(st *State) {
+		if st.CheckpointLookedAt = j.Host.Now(); done {
 			st.CheckpointedOn = t
 		}
 	})
@@ -42,15 +42,15 @@ func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 
 // checkpointIfAsked reports whether the first checkpoint on timeline t is complete, or has now been requested.
 func (j *Judge) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done bool, err error) {
-	control, err := j.db.Control(ctx)
+	control, err := j.DB.Control(ctx)
 	if err != nil || control.Timeline == t {
 		return err == nil, err
 	}
-	asked, err := j.crm.PrivateOfAll(ctx, crm.CheckpointAttribute(j.req.Instance))
+	asked, err := j.CRM.PrivateOfAll(ctx, crm.CheckpointAttribute(j.Req.Instance))
 	if err != nil || !slices.Contains(slices.Collect(maps.Values(asked)), t.String()) {
 		return false, err
 	}
-	conn, err := j.server.ConnectToPrimary(ctx)
+	conn, err := j.Server.ConnectToPrimary(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -58,6 +58,6 @@ func (j *Judge) checkpointIfAsked(ctx context.Context, t wal.Timeline) (done boo
 	if err := conn.RequestCheckpoint(ctx); err != nil {
 		return false, err
 	}
-	j.log.Infof("a rejoin waits for the first checkpoint on timeline %d: PostgreSQL is told to complete it at once", t)
+	j.Log.Infof("a rejoin waits for the first checkpoint on timeline %d: PostgreSQL is told to complete it at once", t)
 	return true, nil
 }

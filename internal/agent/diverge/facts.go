@@ -39,7 +39,7 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 			record := j.readRecord(ctx, deadline)
 			f.Record = &record
 		case NeedStored:
-			stored := j.records.StoredIfComplete()
+			stored := j.Records.StoredIfComplete()
 			f.Stored = &stored
 		}
 	}
@@ -48,14 +48,14 @@ func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
 // askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
 func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Answer) {
 	if o == Halted {
-		return AskPatiently(ctx, timing.StandbyQueryTimeout, j.db.AskPrimaryOrUseFiles)
+		return AskPatiently(ctx, timing.StandbyQueryTimeout, j.DB.AskPrimaryOrUseFiles)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if o == BeforeStart {
-		a.Upstream, a.Err = j.db.AskPrimaryOffline(ctx, local.Held)
-	} else if a.Upstream, a.Err = j.server.AskPrimary(ctx); a.Err != nil {
-		j.log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
+		a.Upstream, a.Err = j.DB.AskPrimaryOffline(ctx, local.Held)
+	} else if a.Upstream, a.Err = j.Server.AskPrimary(ctx); a.Err != nil {
+		j.Log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
 	}
 	return a
 }
@@ -81,9 +81,9 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	record, err := j.records.ReadBriefly(ctx)
+	record, err := j.Records.ReadBriefly(ctx)
 	if err != nil {
-		j.log.Warnf("it is not known whether this standby can follow the primary, as the promotion record cannot be read: %v", err)
+		j.Log.Warnf("it is not known whether this standby can follow the primary, as the promotion record cannot be read: %v", err)
 	}
 	return RecordRead{Record: record, Err: err}
 }
@@ -102,28 +102,28 @@ func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 
 // readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
 func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
-	held, h, err := j.server.WALPositionOnDisk(ctx)
+	held, h, err := j.Server.WALPositionOnDisk(ctx)
 	if err != nil {
 		return Local{}
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
 	defer cancel()
-	record, err := j.records.Read(wait)
+	record, err := j.Records.Read(wait)
 	if err != nil && o == BeforeStart {
-		j.log.Warnf("the primary is asked whether this node can follow it, as the promotion record cannot be read: %v", err)
+		j.Log.Warnf("the primary is asked whether this node can follow it, as the promotion record cannot be read: %v", err)
 	}
 	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
 }
 
 // readFiles reads the WAL on the disk, if there is a record to compare it with.
 func (j *Judge) readFiles(ctx context.Context) Local {
-	record, err := j.records.ReadBriefly(ctx)
+	record, err := j.Records.ReadBriefly(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	held, h, err := j.server.WALPositionOnDisk(wait)
+	held, h, err := j.Server.WALPositionOnDisk(wait)
 	if err != nil {
 		return Local{}
 	}
@@ -134,17 +134,17 @@ func (j *Judge) readFiles(ctx context.Context) Local {
 func (j *Judge) readReplayed(ctx context.Context) Local {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	record, err := j.records.Read(ctx)
+	record, err := j.Records.Read(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}
 	var h wal.History
-	held, err := j.server.WALPosition(ctx)
+	held, err := j.Server.WALPosition(ctx)
 	if err == nil {
-		h, err = j.server.History(held.Replayed.Timeline)
+		h, err = j.Server.History(held.Replayed.Timeline)
 	}
 	if err != nil {
-		j.log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
+		j.Log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return Local{}
 	}
 	return Local{Known: true, Held: held, History: h, End: held.Replayed, Record: record}
@@ -163,7 +163,7 @@ func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkTimeout)
 	defer cancel()
-	end := j.db.EndAfter(ctx, fork, theirs)
+	end := j.DB.EndAfter(ctx, fork, theirs)
 	begun := len(record.Next) > 0 && fork.Timeline == theirs.Parent().Timeline && end.Timeline != fork.Timeline // its number is unknown
 	if end == fork || begun {
 		return held.End

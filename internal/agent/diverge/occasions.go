@@ -12,13 +12,13 @@ import (
 // This cannot wait until PostgreSQL runs. A WAL receiver first reports how far the standby has replayed, on whatever timeline,
 // and the primary takes that for an acknowledgement. The WAL on the disk includes what a crashed server has yet to replay.
 func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
-	f := Facts{Promoted: j.peers.CurrentPrimaries(ctx)}
+	f := Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}
 	if !j.hasPrimary(f) {
 		return nil
 	}
 	v := j.decide(ctx, BeforeStart, &f)
 	if v.Outcome == Unknown && f.Answer != nil && f.Answer.Err != nil {
-		j.log.Warnf("it is not known before the start whether this node can follow the primary: %v", f.Answer.Err)
+		j.Log.Warnf("it is not known before the start whether this node can follow the primary: %v", f.Answer.Err)
 	}
 	if v.Outcome == Unknown && f.servesOtherTimelineOfSameNumber() {
 		return j.refuseBeside(ctx, f.Answer.Upstream.Address, f.Answer.Upstream.Timeline)
@@ -28,7 +28,7 @@ func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 
 // RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it.
 func (j *Judge) RefuseAfterStart(ctx context.Context) error {
-	f := Facts{Promoted: j.req.StayingPrimaries()}
+	f := Facts{Promoted: j.Req.StayingPrimaries()}
 	if !j.hasPrimary(f) {
 		return nil
 	}
@@ -37,7 +37,7 @@ func (j *Judge) RefuseAfterStart(ctx context.Context) error {
 }
 
 // hasPrimary reports whether there is a primary to compare with, in the cluster or at the site that it follows.
-func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.conf.RemotePrimary != "" }
+func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.Conf.RemotePrimary != "" }
 
 // awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not show
 // before. An instance that died before the first checkpoint after its promotion accepts connections much earlier, because
@@ -45,9 +45,9 @@ func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.conf.
 func (j *Judge) awaitLocalWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return j.db.ReplayedLocalWAL(wait) })
-	if err != nil && (!pg.IsStartingUp(err) || !j.server.Replay.HasEnded(ctx)) {
-		j.log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
+	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return j.DB.ReplayedLocalWAL(wait) })
+	if err != nil && (!pg.IsStartingUp(err) || !j.Server.Replay.HasEnded(ctx)) {
+		j.Log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}
 }
 
@@ -68,14 +68,14 @@ func (j *Judge) RefuseStillNotStreaming(ctx context.Context, a Answer) error {
 
 // lacksPrimary reports whether Pacemaker says that there is no primary to compare with.
 func (j *Judge) lacksPrimary(ctx context.Context) bool {
-	promoted, answered := j.peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	promoted, answered := j.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
 	return answered && !j.hasPrimary(Facts{Promoted: promoted})
 }
 
 // OnNewPrimary returns the verdict for a WAL receiver that was halted for a vote, when the new primary has answered.
 // The caller passes a divergence to Report.
 func (j *Judge) OnNewPrimary(ctx context.Context, up pg.Upstream) Result {
-	return j.decide(ctx, NewPrimary, &Facts{Promoted: j.req.Notify.Promote, Answer: &Answer{Upstream: up}})
+	return j.decide(ctx, NewPrimary, &Facts{Promoted: j.Req.Notify.Promote, Answer: &Answer{Upstream: up}})
 }
 
 // OnHoldExpired returns the verdict for a WAL receiver that was halted for a vote, when no new primary has answered. It goes by

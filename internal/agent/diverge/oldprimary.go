@@ -18,7 +18,7 @@ import (
 func (j *Judge) firstServer(ctx context.Context) (pg.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	return j.db.FirstServer(ctx)
+	return j.DB.FirstServer(ctx)
 }
 
 // OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left.
@@ -40,20 +40,20 @@ func (j *Judge) askFirstServer(ctx context.Context, left func(wal.Timeline) bool
 // recordOrStored returns the record or, if that cannot be read, what this node has stored, with its votes. It is not complete if
 // nothing is stored, or the last write has failed.
 func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
-	if record, err := j.records.ReadBriefly(ctx); err == nil {
+	if record, err := j.Records.ReadBriefly(ctx); err == nil {
 		return election.Stored{Record: record}, true
 	}
-	return j.records.Stored(), j.records.StoredIfComplete().Record != nil
+	return j.Records.Stored(), j.Records.StoredIfComplete().Record != nil
 }
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby whose replay
 // reaches the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
 func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
-	if j.req.Node() == "" {
+	if j.Req.Node() == "" {
 		return nil
 	}
 	known, _ := j.recordOrStored(ctx)
-	record, promoted := known.Record, action.Without(j.req.Notify.Promoted, j.req.Node())
+	record, promoted := known.Record, action.Without(j.Req.Notify.Promoted, j.Req.Node())
 	// A refused start lasts until a cleanup, so a stored vote counts only if its candidate has been promoted.
 	votes := known.Knowledge(false)
 	elected := record != nil && slices.ContainsFunc(action.Without(promoted, record.Node), votes.HasVotedFor)
@@ -77,7 +77,7 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) er
 // refuseBeside refuses a start beside a primary that is not the cluster's, and shows that.
 func (j *Judge) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
 	refusal := reason.OldPrimaryAnswers.With(address, t)
-	j.status.ShowText(ctx, ocf.Explain(refusal))
+	j.Status.ShowText(ctx, ocf.Explain(refusal))
 	return refusal
 }
 
@@ -94,7 +94,7 @@ func (f Facts) servesOtherTimelineOfSameNumber() bool {
 // refuseBesideUnlistedPrimary is RefuseBeforeStart for the record's last primary, which answers although Pacemaker lists none, as
 // after a wrong report of its fencing.
 func (j *Judge) refuseBesideUnlistedPrimary(ctx context.Context, record *election.Record) error {
-	if j.hasPrimary(Facts{Promoted: j.peers.CurrentPrimaries(ctx)}) {
+	if j.hasPrimary(Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}) {
 		return nil // it has been compared
 	}
 	return j.refuse(ctx, j.decide(ctx, BeforeStart, &Facts{Promoted: []string{record.LastToldToPromote()}}))
@@ -107,7 +107,7 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	if complete && known.Record == nil {
 		return false, false
 	}
-	control, _ := j.db.Control(ctx) // without it, any timeline may be this node's
+	control, _ := j.DB.Control(ctx) // without it, any timeline may be this node's
 	own := control.LatestTimeline()
 	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || !complete && t <= own }
 	if !j.mayAskFor(ctx, control, left) {
@@ -125,7 +125,7 @@ func (j *Judge) mayAskFor(ctx context.Context, control pg.ControlData, left func
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	end, _ := j.db.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
+	end, _ := j.DB.ReplayEnd(ctx, control, wal.Position{Timeline: control.Timeline, LSN: control.Redo})
 	return left(end.Timeline)
 }
 

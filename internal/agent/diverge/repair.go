@@ -22,28 +22,28 @@ const cibShare = 1.0 / 3
 
 // startRepair starts the repair process, unless it is running.
 func (j *Judge) startRepair(ctx context.Context) {
-	if j.conf.Repair == metadata.RepairOff || j.req.Node() == "" { // the action is run by hand
+	if j.Conf.Repair == metadata.RepairOff || j.Req.Node() == "" { // the action is run by hand
 		return
 	}
-	if err := j.launcher.Start(ctx, background.RepairStandby); err != nil {
-		j.log.Infof("the data of this node are not repaired: %v", err)
+	if err := j.Launcher.Start(ctx, background.RepairStandby); err != nil {
+		j.Log.Infof("the data of this node are not repaired: %v", err)
 	}
 }
 
 // AfterFailedStart starts the repair process, which has the start repeated if the data need no repair. One failed start bans the node.
 func (j *Judge) AfterFailedStart(ctx context.Context) {
-	ctx, cancel := j.req.FinalContext(ctx)
+	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
 	j.startRepair(ctx)
 }
 
 // RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.
 func (j *Judge) RepairLost(ctx context.Context) {
-	st := j.state.Get()
-	if j.conf.Repair == metadata.RepairOff || system.Within(j.host, st.RepairBegun, repairInterval) {
+	st := j.State.Get()
+	if j.Conf.Repair == metadata.RepairOff || system.Within(j.Host, st.RepairBegun, repairInterval) {
 		return
 	}
-	j.state.Update(func(st *State) { st.RepairBegun = j.host.Now() })
+	j.State.Update(func(st *State) { st.RepairBegun = j.Host.Now() })
 	j.startRepair(ctx)
 }
 
@@ -51,21 +51,21 @@ func (j *Judge) RepairLost(ctx context.Context) {
 // prevents a start, or a copy of the data that only the repair process removes.
 // It acts only in a probe, the only action on a node that the constraint bans.
 func (j *Judge) ResumeRepair(ctx context.Context) {
-	if j.conf.Repair == metadata.RepairOff || !j.req.Probe() {
+	if j.Conf.Repair == metadata.RepairOff || !j.Req.Probe() {
 		return
 	}
-	if found, err := j.db.UnfinishedRejoin(); err == nil && found != "" || j.db.HasWayBack() {
+	if found, err := j.DB.UnfinishedRejoin(); err == nil && found != "" || j.DB.HasWayBack() {
 		j.startRepair(ctx)
 		return
 	}
 	bounded, cancel := timing.Part(ctx, cibShare)
 	defer cancel()
-	cib, err := j.crm.CIB(bounded)
+	cib, err := j.CRM.CIB(bounded)
 	if err != nil {
-		j.log.Infof("it is not known whether a repair of this node was interrupted: %v", err) // the other nodes ask for another probe
+		j.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err) // the other nodes ask for another probe
 		return
 	}
-	if r, found := cib.Resource(j.req.Instance); found && cib.HasRejoin(r.Clone, j.req.Node()) {
+	if r, found := cib.Resource(j.Req.Instance); found && cib.HasRejoin(r.Clone, j.Req.Node()) {
 		j.startRepair(ctx)
 	}
 }

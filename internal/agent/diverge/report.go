@@ -13,9 +13,9 @@ import (
 // Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance. The node cannot be promoted
 // either: an election finds it off the record's lineage, and the score that a new primary leaves to a voter is withdrawn first.
 func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
-	j.scores.WithdrawOwn(ctx)
-	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.conf.DataDir)
-	j.status.ShowText(ctx, e.Text)
+	j.Scores.WithdrawOwn(ctx)
+	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.Conf.DataDir)
+	j.Status.ShowText(ctx, e.Text)
 	j.publish(ctx, d)
 	j.startRepair(ctx)
 	return e
@@ -24,28 +24,28 @@ func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
 // publish sets the attributes that say how much WAL only this node holds, and whether it ran without a standby.
 func (j *Judge) publish(ctx context.Context, found pg.Divergence) {
 	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
-	j.journal.NoteDivergence(d)
-	ctx, cancel := j.req.FinalContext(ctx)
+	j.Journal.NoteDivergence(d)
+	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
-	self, err := j.req.NodeName(ctx)
-	if err == nil && j.records.KeepsList() { // first, or the divergence would look harmless
-		err = j.crm.SetPrivate(ctx, self, crm.AloneAttribute(j.req.Instance), d.AloneText())
+	self, err := j.Req.NodeName(ctx)
+	if err == nil && j.Records.KeepsList() { // first, or the divergence would look harmless
+		err = j.CRM.SetPrivate(ctx, self, crm.AloneAttribute(j.Req.Instance), d.AloneText())
 	}
 	if err == nil {
-		err = j.crm.SetPrivate(ctx, self, crm.DivergedAttribute(j.req.Instance), d.String())
+		err = j.CRM.SetPrivate(ctx, self, crm.DivergedAttribute(j.Req.Instance), d.String())
 	}
 	if err != nil {
-		j.log.Debugf("the other nodes are not told what was lost: %v", err)
+		j.Log.Debugf("the other nodes are not told what was lost: %v", err)
 	}
 }
 
 // ranAlone returns whether this node acknowledged commits without a standby. It reads the files, because the instance may be down.
 func (j *Judge) ranAlone(ctx context.Context) past.Alone {
-	if !j.records.KeepsList() {
+	if !j.Records.KeepsList() {
 		return past.NotAlone
 	}
-	ctx, cancel := j.req.FinalContext(ctx)
+	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
-	settings, err := j.db.Settings(ctx, syncrep.ListSetting)
+	settings, err := j.DB.Settings(ctx, syncrep.ListSetting)
 	return past.AloneBy(settings[syncrep.ListSetting], err)
 }

@@ -18,19 +18,19 @@ import (
 // Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that restore_command
 // has delivered to the failed start, PostgreSQL keeps only that of its target.
 func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
-	if !errors.As(failure, new(*pg.StartupError)) || !j.conf.SyncGuard || !j.req.Notify.Present() || len(j.peers.CurrentPrimaries(ctx)) > 0 {
+	if !errors.As(failure, new(*pg.StartupError)) || !j.Conf.SyncGuard || !j.Req.Notify.Present() || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
 		return 0, false
 	}
 	local := j.readFiles(ctx)
 	if !local.Known || !local.Held.Read || !local.Record.Synchronous() {
 		return 0, false
 	}
-	newest, err := j.db.NewestTimeline()
+	newest, err := j.DB.NewestTimeline()
 	if err != nil {
 		return 0, false
 	}
-	target, err := j.server.History(newest)
-	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.server.MayBeBackup() && !j.primaryAnswers(ctx)
+	target, err := j.Server.History(newest)
+	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
 }
 
 // primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of none while one runs, and a diverged

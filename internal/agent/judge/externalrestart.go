@@ -17,15 +17,15 @@ const restartTimeout = 3 * time.Second
 // restart_after_crash=off, removes that file too, but then pg_control does not show a shutdown.
 func (j *Judge) IsBeingRestarted(o Observation) bool {
 	if o.processes.Postmaster != 0 {
-		status := j.db.PostmasterStatus()
+		status := j.DB.PostmasterStatus()
 		return !o.processes.Stopped && !o.probesRejoin() && !pg.IsStartingUp(o.queryErr) && !pg.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
-	if hasPidFile, err := j.db.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
+	if hasPidFile, err := j.DB.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
 		return false
 	}
 	return o.controlErr == nil && (o.control.State == pg.StateShutDown || o.control.State == pg.StateShutDownRecovery) ||
-		j.db.PostmasterStatus() != pg.StatusNone // it is back already
+		j.DB.PostmasterStatus() != pg.StatusNone // it is back already
 }
 
 // AwaitReturn waits until PostgreSQL accepts connections again, for restartTimeout at most.
@@ -33,7 +33,7 @@ func (j *Judge) AwaitReturn(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, restartTimeout)
 	defer cancel()
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		status := j.db.PostmasterStatus()
+		status := j.DB.PostmasterStatus()
 		return status == pg.StatusReady || status == pg.StatusStandby, nil
 	})
 }

@@ -23,33 +23,33 @@ const missAttributeTimeout = 500 * time.Millisecond
 // If that fails too, every miss counts as the first. So a primary that may be healthy is not restarted because the agent cannot
 // count, and one that hangs causes a warning at every monitor.
 func (j *Judge) countMiss() int {
-	j.state.Update(func(m *State) { m.Misses++ })
-	writeErr := j.state.Flush()
+	j.State.Update(func(m *State) { m.Misses++ })
+	writeErr := j.State.Flush()
 	if writeErr == nil {
-		return j.state.Get().Misses
+		return j.State.Get().Misses
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), missAttributeTimeout)
 	defer cancel()
 	misses, err := j.countMissInAttribute(ctx)
 	if err != nil {
-		j.log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", writeErr, err)
+		j.Log.Warnf("monitors without an answer cannot be counted, so this one counts as the first: %v; %v", writeErr, err)
 		return 1
 	}
 	return misses
 }
 
 func (j *Judge) countMissInAttribute(ctx context.Context) (int, error) {
-	self, err := j.req.NodeName(ctx)
+	self, err := j.Req.NodeName(ctx)
 	if err != nil {
 		return 0, err
 	}
-	text, _, err := j.crm.Private(ctx, self, j.req.Attribute(AttrMisses))
+	text, _, err := j.CRM.Private(ctx, self, j.Req.Attribute(AttrMisses))
 	if err != nil {
 		return 0, err
 	}
 	misses := j.previousMisses(text) + 1
 	text = fmt.Sprintf("%d@%d", misses, time.Now().UnixMilli())
-	return misses, j.crm.SetPrivate(ctx, self, j.req.Attribute(AttrMisses), text)
+	return misses, j.CRM.SetPrivate(ctx, self, j.Req.Attribute(AttrMisses), text)
 }
 
 // previousMisses returns the count in a value of AttrMisses, or 0 if it has expired. The value is written at the end of a
@@ -62,11 +62,11 @@ func (j *Judge) previousMisses(text string) int {
 	if _, err := fmt.Sscanf(text, "%d@%d", &misses, &at); err != nil {
 		return 0
 	}
-	limit := j.req.Interval * 3 / 2
+	limit := j.Req.Interval * 3 / 2
 	if limit <= 0 {
-		limit = j.req.AnswerTimeout()
+		limit = j.Req.AnswerTimeout()
 	}
-	if age := j.req.Started.Sub(time.UnixMilli(at)); age > limit || age < -j.req.Timeout {
+	if age := j.Req.Started.Sub(time.UnixMilli(at)); age > limit || age < -j.Req.Timeout {
 		return 0
 	}
 	return misses

@@ -37,18 +37,18 @@ type Observation struct {
 // Examine collects the facts that need no answer from PostgreSQL.
 func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 	o := Observation{
-		queryErr: queryErr, probe: j.req.Probe() && j.req.Node() != "",
-		recurring: j.req.Recurring(), promoted: j.req.RolePromoted(),
-		dataDir: j.conf.DataDir, waited: j.req.Timeout, processes: found,
+		queryErr: queryErr, probe: j.Req.Probe() && j.Req.Node() != "",
+		recurring: j.Req.Recurring(), promoted: j.Req.RolePromoted(),
+		dataDir: j.Conf.DataDir, waited: j.Req.Timeout, processes: found,
 	}
-	o.installErr = j.validator.CheckInstallation()
+	o.installErr = j.Validator.CheckInstallation()
 	if !validate.IsNotInstalled(o.installErr) {
 		o.control, o.controlErr = j.readControl(o.processes.Postmaster != 0)
 	}
-	o.standby, o.standbyErr = j.validator.StandbySignal()
-	o.backupLabel, _ = j.db.BackupLabel() // if it cannot be read, pg_control decides
+	o.standby, o.standbyErr = j.Validator.StandbySignal()
+	o.backupLabel, _ = j.DB.BackupLabel() // if it cannot be read, pg_control decides
 	if found.SingleUser {
-		work, err := j.db.UnfinishedRejoin()
+		work, err := j.DB.UnfinishedRejoin()
 		o.rejoining = err == nil && work != ""
 	}
 	return o
@@ -59,11 +59,11 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 func (j *Judge) readControl(up bool) (pg.ControlData, error) {
 	wait := controlTimeout
 	if !up {
-		wait = max(wait, time.Until(j.req.Deadline))
+		wait = max(wait, time.Until(j.Req.Deadline))
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), wait)
 	defer cancel()
-	return j.db.Control(ctx)
+	return j.DB.Control(ctx)
 }
 
 // missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before. Such a

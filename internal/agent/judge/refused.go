@@ -14,12 +14,12 @@ import (
 func (j *Judge) AddressAdvice(d pg.ActualAddress) string {
 	set := func(name string, value any) string {
 		return fmt.Sprintf("crm_resource -r %s -p %s -v %v",
-			shell.Word(j.req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
+			shell.Word(j.Req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
 	}
 	switch {
-	case d.Port == j.conf.Port:
+	case d.Port == j.Conf.Port:
 		return set("pghost", d.Host)
-	case d.Host == j.conf.Host:
+	case d.Host == j.Conf.Host:
 		return set("pgport", d.Port)
 	}
 	return set("pghost", d.Host) + "; " + set("pgport", d.Port)
@@ -38,25 +38,25 @@ func (j *Judge) refusalPersists(queryErr error) bool {
 	case pg.IsRefused(queryErr), !pg.IsTransient(queryErr):
 		return true
 	}
-	j.state.Update(func(m *State) { m.Refused++ })
-	return j.state.Get().Refused >= j.req.MonitorsFor(timing.Settled)
+	j.State.Update(func(m *State) { m.Refused++ })
+	return j.State.Get().Refused >= j.Req.MonitorsFor(timing.Settled)
 }
 
 // RefusalReason returns why PostgreSQL refuses the agent, and how to fix that.
 func (j *Judge) RefusalReason(o Observation) *ocf.Error {
 	if pg.IsRefused(o.queryErr) || pg.IsOtherInstance(o.queryErr) {
-		return reason.Unreachable.With(o.processes.Postmaster, j.conf.Address())
+		return reason.Unreachable.With(o.processes.Postmaster, j.Conf.Address())
 	}
 	why := reason.LoginRefused.Because(pg.ServerError(o.queryErr))
 	switch {
 	case pg.IsTooManyConnections(o.queryErr):
 		why.Help = fmt.Sprintf(
 			"end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1",
-			j.conf.User.Name)
+			j.Conf.User.Name)
 	case pg.IsAuth(o.queryErr):
 		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
-			j.conf.User.Name, shell.Word(j.conf.User.Name),
-			shell.Word(shell.Line(j.conf.BinDir+"/pg_ctl", "-D", j.conf.PGData, "reload")))
+			j.Conf.User.Name, shell.Word(j.Conf.User.Name),
+			shell.Word(shell.Line(j.Conf.BinDir+"/pg_ctl", "-D", j.Conf.PGData, "reload")))
 	}
 	return why
 }

@@ -7,28 +7,14 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/unlogged"
 )
 
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	KeptUnlogged(ctx context.Context) (unlogged.Kept, error)
-	DiscardUnlogged(ctx context.Context) error
-}
-
 // Discarder deletes the kept files of this node's unlogged tables.
 type Discarder struct {
-	req     *action.Request
-	log     *ocf.Logger
-	db      Postgres
-	records *record.Keeper
-}
-
-// New returns the Discarder of one action.
-func New(req *action.Request, log *ocf.Logger, db Postgres, records *record.Keeper) *Discarder {
-	return &Discarder{req: req, log: log, db: db, records: records}
+	action.Env
+	Records *record.Keeper
 }
 
 // unloggedWait limits a look at the kept files of unlogged tables, and their deletion. The next monitor deletes what is left.
@@ -41,7 +27,7 @@ func (d *Discarder) DiscardOutdated(ctx context.Context, status pg.Status) {
 		return
 	}
 	if kept.Usable() {
-		d.log.Infof("the kept rows of unlogged tables are deleted: the WAL has gone on without them")
+		d.Log.Infof("the kept rows of unlogged tables are deleted: the WAL has gone on without them")
 	}
 	d.discard(ctx)
 }
@@ -49,14 +35,14 @@ func (d *Discarder) DiscardOutdated(ctx context.Context, status pg.Status) {
 // DiscardSuperseded keeps a promotion from bringing back the rows of unlogged tables if another node was promoted since.
 // The WAL does not show that if the other node was lost before this one received any of it.
 func (d *Discarder) DiscardSuperseded(ctx context.Context) {
-	if !d.kept(ctx).Usable() || d.req.Node() == "" {
+	if !d.kept(ctx).Usable() || d.Req.Node() == "" {
 		return
 	}
-	record, err := d.records.ReadBriefly(ctx)
-	if err != nil || record == nil || strings.EqualFold(record.LastToldToPromote(), d.req.Node()) {
+	record, err := d.Records.ReadBriefly(ctx)
+	if err != nil || record == nil || strings.EqualFold(record.LastToldToPromote(), d.Req.Node()) {
 		return
 	}
-	d.log.Infof("the kept rows of unlogged tables are deleted: %s was promoted since", record.LastToldToPromote())
+	d.Log.Infof("the kept rows of unlogged tables are deleted: %s was promoted since", record.LastToldToPromote())
 	d.discard(ctx)
 }
 
@@ -64,9 +50,9 @@ func (d *Discarder) DiscardSuperseded(ctx context.Context) {
 func (d *Discarder) kept(ctx context.Context) unlogged.Kept {
 	ctx, cancel := context.WithTimeout(ctx, unloggedWait)
 	defer cancel()
-	kept, err := d.db.KeptUnlogged(ctx)
+	kept, err := d.DB.KeptUnlogged(ctx)
 	if err != nil {
-		d.log.Debugf("it is not known whether files of unlogged tables are kept: %v", err)
+		d.Log.Debugf("it is not known whether files of unlogged tables are kept: %v", err)
 		return unlogged.Kept{}
 	}
 	return kept
@@ -75,7 +61,7 @@ func (d *Discarder) kept(ctx context.Context) unlogged.Kept {
 func (d *Discarder) discard(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, unloggedWait)
 	defer cancel()
-	if err := d.db.DiscardUnlogged(ctx); err != nil {
-		d.log.Infof("the next monitor goes on deleting the kept files of unlogged tables: %v", err)
+	if err := d.DB.DiscardUnlogged(ctx); err != nil {
+		d.Log.Infof("the next monitor goes on deleting the kept files of unlogged tables: %v", err)
 	}
 }

@@ -35,26 +35,26 @@ type Probes struct {
 // retryBanned has Pacemaker probe each banned node that shows no sign of a repair process. That clears its failures, so a start follows,
 // and it resumes an interrupted repair.
 func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (failed error) {
-	before, now := f.state.Get().Banned, map[string]Banned{}
-	defer f.state.Update(func(st *State) { st.Banned = now })
+	before, now := f.State.Get().Banned, map[string]Banned{}
+	defer f.State.Update(func(st *State) { st.Banned = now })
 	nodes := f.bannedNodes(cib, s)
 	if len(nodes) == 0 {
 		return nil
 	}
-	values, err := f.crm.PrivateOfAll(ctx, crm.RepairingAttribute(f.req.Instance))
+	values, err := f.CRM.PrivateOfAll(ctx, crm.RepairingAttribute(f.Req.Instance))
 	if err != nil {
 		return err
 	}
-	record, _ := election.ParseRecord(cib.Record(f.req.Instance))
-	hasPrimary := len(s.Promoted(f.req.Instance)) > 0 // otherwise the election may need any node's vote
+	record, _ := election.ParseRecord(cib.Record(f.Req.Instance))
+	hasPrimary := len(s.Promoted(f.Req.Instance)) > 0 // otherwise the election may need any node's vote
 	for _, node := range nodes {
 		seen, known := before[node]
 		if !known || seen.Repairing != values[node] {
-			seen = Banned{Repairing: values[node], Since: f.host.Now()}
+			seen = Banned{Repairing: values[node], Since: f.Host.Now()}
 		}
-		if !system.Within(f.host, seen.Since, bannedInterval) && (!hasPrimary || !f.isLeftAlone(node, seen, record)) {
+		if !system.Within(f.Host, seen.Since, bannedInterval) && (!hasPrimary || !f.isLeftAlone(node, seen, record)) {
 			failed = errors.Join(failed, f.probe(ctx, cib, node, seen))
-			seen = Banned{Since: f.host.Now()}
+			seen = Banned{Since: f.Host.Now()}
 		}
 		now[node] = seen
 	}
@@ -63,49 +63,49 @@ func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (fai
 
 // isLeftAlone reports whether a node is not to be started now beside a primary.
 func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) bool {
-	probes := f.state.Get().Probes[node]
+	probes := f.State.Get().Probes[node]
 	return seen.Repairing == crm.RepairEnded(uint32(record.History.Timeline)) || record.KeepsFailingBack(node) ||
-		system.Within(f.host, probes.Last, probes.Pause)
+		system.Within(f.Host, probes.Last, probes.Pause)
 }
 
 // probe has a node probed, unless it may run an older agent. That one's repair process shows no sign of life, and a probe would disturb it.
 func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banned) error {
 	if seen.Repairing == "" {
-		versions, err := f.crm.PrivateOfAll(ctx, crm.VersionAttribute(f.req.Instance))
-		if err != nil || versions[node] != f.version && !f.hasLostAttributes(cib, node, versions[node]) {
+		versions, err := f.CRM.PrivateOfAll(ctx, crm.VersionAttribute(f.Req.Instance))
+		if err != nil || versions[node] != f.Version && !f.hasLostAttributes(cib, node, versions[node]) {
 			return err
 		}
 	}
-	f.log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it", node)
-	f.state.Update(func(st *State) {
-		next := Probes{Last: f.host.Now(), Pause: firstProbePause}
-		if last := st.Probes[node]; system.Within(f.host, last.Last, probesRemembered) {
+	f.Log.Warnf("PostgreSQL on %s is kept stopped, and no repair process runs there: Pacemaker is told to probe it", node)
+	f.State.Update(func(st *State) {
+		next := Probes{Last: f.Host.Now(), Pause: firstProbePause}
+		if last := st.Probes[node]; system.Within(f.Host, last.Last, probesRemembered) {
 			next.Pause = min(2*last.Pause, longestProbePause)
 		}
 		all := map[string]Probes{}
 		maps.Copy(all, st.Probes)
 		all[node], st.Probes = next, all
 	})
-	return errors.Join(f.crm.DeletePrivate(ctx, node, crm.RepairingAttribute(f.req.Instance)), f.crm.Probe(ctx, f.req.Instance, node))
+	return errors.Join(f.CRM.DeletePrivate(ctx, node, crm.RepairingAttribute(f.Req.Instance)), f.CRM.Probe(ctx, f.Req.Instance, node))
 }
 
 // hasLostAttributes reports whether attrd was restarted on a node with a rejoin's constraint. No action follows there that would publish
 // the version again. An older agent may not have published one either, but its repair shows a status.
 func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
-	r, _ := cib.Resource(f.req.Instance)
-	return version == "" && cib.HasRejoin(r.Clone, node) && cib.Status(node, f.req.Instance) == ""
+	r, _ := cib.Resource(f.Req.Instance)
+	return version == "" && cib.HasRejoin(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
 }
 
 // bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin.
 // It leaves out one on which a person's rejoin runs.
 func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
-	r, _ := cib.Resource(f.req.Instance)
+	r, _ := cib.Resource(f.Req.Instance)
 	if s.Maintenance || !s.Settled() {
 		return nil
 	}
 	for _, n := range s.Nodes {
 		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool { return note.Constraint == crm.RejoinID(r.Clone, n.Name) })
-		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.req.Node()
+		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.Req.Node()
 		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.IsBannedByFailures(r.Name, n.Name) || cib.HasRejoin(r.Clone, n.Name)) {
 			nodes = append(nodes, n.Name)
 		}

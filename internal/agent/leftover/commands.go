@@ -24,9 +24,9 @@ const (
 // endCommands removes the constraints and notes of commands that have ended. An expired constraint does nothing, and is watched only
 // while the attribute is missing: a killed command leaves that behind.
 func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, notes []crm.CommandNote) (failed error) {
-	before, watched := f.state.Get().Commands, map[string]Command{}
+	before, watched := f.State.Get().Commands, map[string]Command{}
 	for _, note := range notes {
-		values, err := f.crm.PrivateOfAll(ctx, note.Name())
+		values, err := f.CRM.PrivateOfAll(ctx, note.Name())
 		present := slices.ContainsFunc(cib.Locations, note.Describes)
 		c := before[note.Constraint]
 		c = Command{timing.CountIf(err == nil && values[note.Node] == "", c.NoAttribute), timing.CountIf(!present, c.NoConstraint)}
@@ -35,27 +35,27 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 		if ended {
 			err = f.end(ctx, note, present)
 		}
-		expired := present && !note.Until.IsZero() && f.host.Now().After(note.Until)
+		expired := present && !note.Until.IsZero() && f.Host.Now().After(note.Until)
 		if failed = errors.Join(failed, err); err != nil || !ended && (!expired || c.NoAttribute > 0) {
 			watched[note.Constraint] = c
 		}
 	}
-	f.state.Update(func(st *State) { st.Commands = watched })
+	f.State.Update(func(st *State) { st.Commands = watched })
 	return failed
 }
 
 // end removes a command's constraint, the attribute of a switchover's target, and then the note.
 func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) error {
 	if hasConstraint {
-		if err := f.crm.DeleteLocation(ctx, note.Constraint); err != nil {
+		if err := f.CRM.DeleteLocation(ctx, note.Constraint); err != nil {
 			return err
 		}
-		f.log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
+		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
 	}
 	if crm.IsMove(note.Constraint) {
-		if err := f.crm.UnmarkTarget(ctx, note.On, f.req.Instance); err != nil {
+		if err := f.CRM.UnmarkTarget(ctx, note.On, f.Req.Instance); err != nil {
 			return err
 		}
 	}
-	return f.crm.DeleteCommandNote(ctx, note)
+	return f.CRM.DeleteCommandNote(ctx, note)
 }

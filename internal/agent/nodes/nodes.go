@@ -16,18 +16,6 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	CIB(ctx context.Context) (crm.CIB, error)
-	State(ctx context.Context) (crm.State, error)
-}
-
-// Host is what this package needs of the machine, out of system.Host.
-type Host interface {
-	system.Clock
-	CIBSaved() (time.Time, error)
-}
-
 // State is this package's part of the state file.
 type State struct {
 	Topology         topology.Topology `json:"topology,omitempty"`
@@ -39,19 +27,12 @@ type State struct {
 
 // Reader reads the topology.
 type Reader struct {
-	req   *action.Request
-	crm   Cluster
-	host  Host
-	state state.Section[State]
-}
-
-// New returns the Reader of one action.
-func New(req *action.Request, crm Cluster, host Host, state state.Section[State]) *Reader {
-	return &Reader{req: req, crm: crm, host: host, state: state}
+	action.Env
+	State state.Section[State]
 }
 
 // Last returns the topology that was read last, which is empty if there is none.
-func (r *Reader) Last() topology.Topology { return r.state.Get().Topology }
+func (r *Reader) Last() topology.Topology { return r.State.Get().Topology }
 
 // retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a ping resource,
 // ends without a change of the configuration.
@@ -76,12 +57,12 @@ func (st State) validity() time.Duration {
 
 // Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no longer valid.
 func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
-	saved, _ := r.host.CIBSaved() // without that file only the age counts
-	st := r.state.Get()
+	saved, _ := r.Host.CIBSaved() // without that file only the age counts
+	st := r.State.Get()
 	switch {
-	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.host, st.TopologyReadAt, st.validity()):
+	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.Host, st.TopologyReadAt, st.validity()):
 		return st.Topology, nil
-	case system.Within(r.host, st.TopologyFailedAt, retryInterval):
+	case system.Within(r.Host, st.TopologyFailedAt, retryInterval):
 		return st.Topology, errFailedLately
 	}
 	return r.Read(ctx)
@@ -91,20 +72,20 @@ func (r *Reader) Recent(ctx context.Context) (topology.Topology, error) {
 func (r *Reader) Read(ctx context.Context) (topology.Topology, error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	saved, _ := r.host.CIBSaved()
+	saved, _ := r.Host.CIBSaved()
 	var s crm.State
-	cib, err := r.crm.CIB(ctx)
-	byRule := err == nil && topology.NeedsState(cib, r.req.Instance)
+	cib, err := r.CRM.CIB(ctx)
+	byRule := err == nil && topology.NeedsState(cib, r.Req.Instance)
 	if byRule {
-		s, err = r.crm.State(ctx)
+		s, err = r.CRM.State(ctx)
 	}
 	if err != nil {
-		r.state.Update(func(st *State) { st.TopologyFailedAt = r.host.Now() })
+		r.State.Update(func(st *State) { st.TopologyFailedAt = r.Host.Now() })
 		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
 	}
-	t := topology.Read(cib, s, r.req.Instance)
-	r.state.Update(func(st *State) {
-		*st = State{Topology: t, TopologyReadAt: r.host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
+	t := topology.Read(cib, s, r.Req.Instance)
+	r.State.Update(func(st *State) {
+		*st = State{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
 	})
 	return t, nil
 }

@@ -23,8 +23,8 @@ func IsDegraded(code ocf.ExitCode) bool { return code == ocf.Degraded || code ==
 // another node becomes the DC, that would wait in vain for the monitor to be cancelled, and the next promotion would be a minute
 // late.
 func (r *Reporter) Degrade(code ocf.ExitCode, why *ocf.Error) (ocf.ExitCode, error) {
-	if !r.req.Recurring() || !action.VersionAtLeast(r.req.FeatureSet(), degradedFeatureSet) ||
-		r.state.Get().DegradedReason == why.Name {
+	if !r.Req.Recurring() || !action.VersionAtLeast(r.Req.FeatureSet(), degradedFeatureSet) ||
+		r.State.Get().DegradedReason == why.Name {
 		return code, nil
 	}
 	switch code {
@@ -35,11 +35,11 @@ func (r *Reporter) Degrade(code ocf.ExitCode, why *ocf.Error) (ocf.ExitCode, err
 	default:
 		return code, nil
 	}
-	r.state.Update(func(m *State) { m.DegradedReason = why.Name })
+	r.State.Update(func(m *State) { m.DegradedReason = why.Name })
 	return reason.Refuse(why)
 }
 
 // ResetDegraded lets the next reason be reported by Degrade, even if it is the same as the last one.
 func (r *Reporter) ResetDegraded() {
-	r.state.Update(func(m *State) { m.DegradedReason = "" })
+	r.State.Update(func(m *State) { m.DegradedReason = "" })
 }

@@ -5,27 +5,16 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/ocf"
 )
 
 // Reporter writes the node's status and version attributes, and gives a monitor its degraded result.
 type Reporter struct {
-	req     *action.Request
-	log     *ocf.Logger
-	crm     Cluster
-	host    Host
-	version string
-	state   state.Section[State]
+	action.Env
+	Version string // of this program
+	State   state.Section[State]
 
 	storageWarning string // see SetStorageWarning
 	warning        string // see SetWarning
-}
-
-// New returns the Reporter of one action. version is that of this program.
-func New(
-	req *action.Request, log *ocf.Logger, crm Cluster, host Host, version string, state state.Section[State],
-) *Reporter {
-	return &Reporter{req: req, log: log, crm: crm, host: host, version: version, state: state}
 }
 
 // State is the package's part of the state file.

@@ -49,30 +49,30 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 		n = Notice{Text: cmp.Or(r.storageWarning, r.warning)}
 	}
 	n.Subject = cmp.Or(n.Subject, n.Text)
-	text, m := n.Text, r.state.Get()
+	text, m := n.Text, r.State.Get()
 	same := m.StatusText == text
-	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.host, m.StatusWrittenAt, rewriteInterval) {
+	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.Host, m.StatusWrittenAt, rewriteInterval) {
 		return
 	}
-	ctx, cancel := r.req.FinalContext(ctx)
+	ctx, cancel := r.Req.FinalContext(ctx)
 	defer cancel()
-	self, err := r.req.NodeName(ctx)
+	self, err := r.Req.NodeName(ctx)
 	if err == nil {
-		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.crm, self, r.req.Instance)
+		err = nodereport.Status{Text: text, Code: n.Code, Message: n.Message, Nodes: n.Nodes}.Publish(ctx, r.CRM, self, r.Req.Instance)
 	}
 	if err != nil {
-		r.log.Warnf("the node's status cannot be shown (%s): %v", text, err)
+		r.Log.Warnf("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
 	if text != "" && !same {
-		r.log.Warnf("%s", text)
+		r.Log.Warnf("%s", text)
 	}
-	r.state.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.host.Now() })
+	r.State.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.Host.Now() })
 }
 
 // ShowWarning shows the warning, unless the status has more to say than that PostgreSQL replays its WAL.
 func (r *Reporter) ShowWarning(ctx context.Context) {
-	if m := r.state.Get(); m.StatusText == "" || m.StatusSubject == SubjectReplay || election.StatusCodeOf(m.StatusText).IsClosed() {
+	if m := r.State.Get(); m.StatusText == "" || m.StatusSubject == SubjectReplay || election.StatusCodeOf(m.StatusText).IsClosed() {
 		r.ShowText(ctx, "")
 	}
 }
@@ -90,11 +90,11 @@ func (r *Reporter) ShowAtOnce(ctx context.Context, text string) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	if err := (nodereport.Status{Text: text}).Publish(ctx, r.crm, r.req.Node(), r.req.Instance); err != nil {
-		r.log.Infof("the node's status cannot be shown (%s): %v", text, err)
+	if err := (nodereport.Status{Text: text}).Publish(ctx, r.CRM, r.Req.Node(), r.Req.Instance); err != nil {
+		r.Log.Infof("the node's status cannot be shown (%s): %v", text, err)
 		return
 	}
-	r.state.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, r.host.Now() })
+	r.State.Save(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, text, r.Host.Now() })
 }
 
 // SetWarning sets what is shown when nothing worse is: what is wrong with the agent's connection, or with its disk.
@@ -104,4 +104,4 @@ func (r *Reporter) SetWarning(text string) { r.warning = text }
 func (r *Reporter) SetStorageWarning(text string) { r.storageWarning = text }
 
 // ShowsMoreThanWarning reports whether the node's status differs from what SetWarning has set.
-func (r *Reporter) ShowsMoreThanWarning() bool { return r.state.Get().StatusText != r.warning }
+func (r *Reporter) ShowsMoreThanWarning() bool { return r.State.Get().StatusText != r.warning }

@@ -4,58 +4,31 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
 )
 
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	OpenRestorer(ctx context.Context) (system.Restorer, error)
-	SkipTimeline(ctx context.Context, t wal.Timeline) error
-}
-
-// Host is what this package needs of the host, out of system.Host.
-type Host interface {
-	Now() time.Time
-	TryLock(path string) (system.Lock, error)
-}
-
 // Fetcher reaches the outsiders' WAL for this node.
 type Fetcher struct {
-	conf     *config.Config
-	log      *ocf.Logger
-	db       Postgres
-	host     Host
-	state    state.Section[State]
-	launcher *background.Launcher
-	dir      *state.Dir
-	nodes    *nodes.Reader
-}
-
-// New returns the Fetcher of one action.
-func New(
-	conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State], launcher *background.Launcher,
-	dir *state.Dir, nodes *nodes.Reader,
-) *Fetcher {
-	return &Fetcher{conf: conf, log: log, db: db, host: host, state: state, launcher: launcher, dir: dir, nodes: nodes}
+	action.Env
+	State    state.Section[State]
+	Launcher *background.Launcher
+	Dir      *state.Dir
+	Nodes    *nodes.Reader
 }
 
 // Declared returns the parameter sync_outsiders without the names of nodes, whose votes nothing stands in for.
 func (f *Fetcher) Declared(ctx context.Context) ([]string, error) {
-	if len(f.conf.SyncOutsiders) == 0 || !f.conf.SyncGuard {
+	if len(f.Conf.SyncOutsiders) == 0 || !f.Conf.SyncGuard {
 		return nil, nil
 	}
-	t, err := f.nodes.Recent(ctx)
+	t, err := f.Nodes.Recent(ctx)
 	if len(t) == 0 {
 		return nil, err
 	}
@@ -63,7 +36,7 @@ func (f *Fetcher) Declared(ctx context.Context) ([]string, error) {
 	for _, n := range t {
 		names = append(names, n.Name)
 	}
-	return election.OutsidersOf(f.conf.SyncOutsiders, names), nil
+	return election.OutsidersOf(f.Conf.SyncOutsiders, names), nil
 }
 
 // fetchShare is the share of a promotion's remaining time in which the outsiders' WAL is fetched.
@@ -78,7 +51,7 @@ func (f *Fetcher) Fetch(ctx context.Context, job election.Fetch, before election
 		if job.Lineage.IsAncestor(t) {
 			continue
 		}
-		if err := f.db.SkipTimeline(ctx, t); err != nil {
+		if err := f.DB.SkipTimeline(ctx, t); err != nil {
 			return before, err
 		}
 	}
@@ -95,12 +68,12 @@ func (f *Fetcher) Fetch(ctx context.Context, job election.Fetch, before election
 	case after.Position.LSN < end:
 		return before, fmt.Errorf("found the end of this node's WAL at %s, expected %s", after.Position.LSN, end)
 	}
-	f.log.Infof("this node holds all of %s: up to %s", job.Subject(), action.FormatPosition(after.Position))
+	f.Log.Infof("this node holds all of %s: up to %s", job.Subject(), action.FormatPosition(after.Position))
 	return after, nil
 }
 
 func (f *Fetcher) scan(ctx context.Context, s *scan) (end wal.LSN, err error) {
-	if s.archive, err = f.db.OpenRestorer(ctx); err == nil {
+	if s.archive, err = f.DB.OpenRestorer(ctx); err == nil {
 		err = s.run(ctx)
 	}
 	return s.end, err

@@ -50,13 +50,13 @@ type TrialResult struct {
 
 // Fetchable reports whether a recent trial has succeeded.
 func (f *Fetcher) Fetchable() bool {
-	last := f.state.Get().TrialResult
-	return last.Failure == "" && system.Within(f.host, last.At, trialValidity)
+	last := f.State.Get().TrialResult
+	return last.Failure == "" && system.Within(f.Host, last.At, trialValidity)
 }
 
 // ForgetTrial is called after a nomination that has relied on a trial. If that promotion is refused, the next one needs a new trial.
 // Otherwise the refusals could add up to migration-threshold.
-func (f *Fetcher) ForgetTrial() { f.state.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
+func (f *Fetcher) ForgetTrial() { f.State.Update(func(s *State) { s.TrialResult.At = time.Time{} }) }
 
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
 // else the usual one.
@@ -64,10 +64,10 @@ func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome,
 	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
 		return usual, nil
 	}
-	last := f.state.Get().TrialResult
-	if !system.Within(f.host, last.At, trialPause) {
-		f.state.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, o.PositionAfterCatchUp()} })
-		err = f.launcher.Start(ctx, background.TryOutsiders)
+	last := f.State.Get().TrialResult
+	if !system.Within(f.Host, last.At, trialPause) {
+		f.State.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, o.PositionAfterCatchUp()} })
+		err = f.Launcher.Start(ctx, background.TryOutsiders)
 	}
 	if last.Failure == "" {
 		return usual, err
@@ -78,12 +78,12 @@ func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome,
 // RunTrial is the body of the background process. A long backlog is left to PostgreSQL's own restore_command as long as that makes
 // progress, because a promotion has little time. After that, the trial leaves out what another node will send: the outsiders may lack it.
 func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
-	lock, err := f.host.TryLock(f.dir.Path(LockSuffix))
+	lock, err := f.Host.TryLock(f.Dir.Path(LockSuffix))
 	if err != nil {
 		return ocf.Success, nil //nolint:nilerr // another trial is running
 	}
 	defer lock.Close()
-	before := f.state.Get()
+	before := f.State.Get()
 	if !before.Trial.Job.Needed() { // the state was reset meanwhile
 		return ocf.Success, nil
 	}
@@ -95,7 +95,7 @@ func (f *Fetcher) RunTrial(ctx context.Context) (ocf.ExitCode, error) {
 	if _, err = f.scan(ctx, &scan{job: before.Trial.Job, own: from}); err != nil && (!stalled || !errors.Is(err, errFarAhead)) {
 		result.Failure = err.Error()
 	}
-	result.At = f.host.Now()
-	f.state.Save(func(s *State) { s.TrialResult = result })
+	result.At = f.Host.Now()
+	f.State.Save(func(s *State) { s.TrialResult = result })
 	return ocf.Success, nil
 }

@@ -9,28 +9,20 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 )
 
 // View asks Pacemaker about the resource's instances.
 type View struct {
-	req *action.Request
-	log *ocf.Logger
-	crm Cluster
-}
-
-// New returns the View of one action.
-func New(req *action.Request, log *ocf.Logger, crm Cluster) *View {
-	return &View{req: req, log: log, crm: crm}
+	action.Env
 }
 
 // Promoted returns the nodes that Pacemaker has promoted. answered is false if it did not answer within wait.
 func (v *View) Promoted(ctx context.Context, wait time.Duration) (nodes []string, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	nodes, err := v.crm.Promoted(ctx, v.req.Instance)
+	nodes, err := v.CRM.Promoted(ctx, v.Req.Instance)
 	if err != nil {
-		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+		v.Log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
 	return nodes, err == nil
 }
@@ -43,30 +35,30 @@ type Vacancy struct {
 
 // Vacancy reports whether Pacemaker answers, and has promoted no node.
 func (v *View) Vacancy(ctx context.Context) (found Vacancy, vacant bool) {
-	s, err := v.crm.State(ctx)
+	s, err := v.CRM.State(ctx)
 	if err != nil {
-		v.log.Infof("Pacemaker does not say which node it has promoted: %v", err)
+		v.Log.Infof("Pacemaker does not say which node it has promoted: %v", err)
 	}
 	for _, n := range s.Nodes {
-		if n.IsKnown() && s.IsStopped(v.req.Instance, n.Name) {
+		if n.IsKnown() && s.IsStopped(v.Req.Instance, n.Name) {
 			found.Stopped = append(found.Stopped, n.Name)
 		}
 	}
 	found.Busy = len(s.UnderWay("")) > 0
-	return found, err == nil && len(s.Promoted(v.req.Instance)) == 0
+	return found, err == nil && len(s.Promoted(v.Req.Instance)) == 0
 }
 
 // CurrentPrimaries returns the promoted nodes if this transition keeps them promoted or is a switchover, which hands over all
 // their WAL. Any other promotion has a vote. A manual start has no notify lists, so Pacemaker is asked.
 func (v *View) CurrentPrimaries(ctx context.Context) []string {
-	if v.req.Notify.Present() {
-		if staying := v.req.StayingPrimaries(); len(staying) > 0 || v.req.Transition().Kind != election.Switchover {
+	if v.Req.Notify.Present() {
+		if staying := v.Req.StayingPrimaries(); len(staying) > 0 || v.Req.Transition().Kind != election.Switchover {
 			return staying
 		}
-		return v.req.Notify.Promoted
+		return v.Req.Notify.Promoted
 	}
 	promoted, _ := v.Promoted(ctx, timing.StandbyQueryTimeout)
-	return action.Without(promoted, v.req.Node())
+	return action.Without(promoted, v.Req.Node())
 }
 
 // IsOtherNodePromoted reports whether Pacemaker considers another node promoted. That node's score may be missing for a while,
@@ -83,7 +75,7 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
-		value, ok, err := v.crm.Private(ctx, node, name)
+		value, ok, err := v.CRM.Private(ctx, node, name)
 		return ok && value == want, err
 	})
 }
@@ -92,21 +84,21 @@ func (v *View) AwaitAttribute(ctx context.Context, node, name, want string) erro
 // count: probing it would make Pacemaker forget the failure. Nor does a node that has only Corosync, which Pacemaker shows in standby
 // mode, too.
 func (v *View) IsStoppedOnPurpose(s crm.State, n crm.Node) bool {
-	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.req.Instance, n.Name) && !v.HasFailed(s, n.Name) &&
+	return n.Online && !n.Pending && !n.Maintenance && s.IsStopped(v.Req.Instance, n.Name) && !v.HasFailed(s, n.Name) &&
 		(n.Standby || v.IsBanned(s, n.Name))
 }
 
 // HasFailed reports whether Pacemaker remembers a failed action of a node's instance.
 func (v *View) HasFailed(s crm.State, node string) bool {
-	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == node && f.Resource() == v.req.Instance })
+	return slices.ContainsFunc(s.Failures, func(f crm.Failure) bool { return f.Node == node && f.Resource() == v.Req.Instance })
 }
 
 // IsBanned reports whether a constraint keeps the instance off a node. The ban of a crashed primary does not count, as that is
 // started again shortly, and then votes.
 func (v *View) IsBanned(s crm.State, node string) bool {
 	return slices.ContainsFunc(s.Bans, func(b crm.Ban) bool {
-		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == v.req.Instance && i.Clone == b.Resource })
+		clone := slices.ContainsFunc(s.Instances, func(i crm.Instance) bool { return i.Resource == v.Req.Instance && i.Clone == b.Resource })
 		return b.Node == node && !b.Promoted && !crm.IsCrashed(b.ID) && b.Score <= -crm.Infinity &&
-			(clone || b.Resource == v.req.Instance)
+			(clone || b.Resource == v.Req.Instance)
 	})
 }

@@ -11,17 +11,17 @@ import (
 // monitor runs beside the start of the virtual IP, which each of its programs would delay. It does not wait if it has nothing to
 // write, or if commits need it to shorten the list.
 func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
-	left := timing.NewPrimaryWarmup - pm.host.Now().Sub(pm.server.PromotedAt())
+	left := timing.NewPrimaryWarmup - pm.Host.Now().Sub(pm.Server.PromotedAt())
 	if left <= 0 {
 		return
 	}
-	writes := !pm.DefersWork() || pm.records.HasUnwrittenPromotion()
-	if !writes || !pm.records.Stored().Record.CanCommitWith(pm.server.PromotedBy()) {
+	writes := !pm.DefersWork() || pm.Records.HasUnwrittenPromotion()
+	if !writes || !pm.Records.Stored().Record.CanCommitWith(pm.Server.PromotedBy()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(left, timing.NewPrimaryWarmup))
 	defer cancel()
-	conn, err := pm.server.ConnectToPrimary(ctx)
+	conn, err := pm.Server.ConnectToPrimary(ctx)
 	if err != nil {
 		return
 	}
@@ -36,21 +36,21 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 // monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the old primary's score if the constraint
 // of a move is cleared early. The new scores abort that transition.
 func (pm *Monitor) AnnouncePromotion(ctx context.Context) {
-	promoted := !pm.server.PromotedAt().IsZero()
+	promoted := !pm.Server.PromotedAt().IsZero()
 	// Another action may have read the record, and so written it without the scores.
-	unscored := promoted && pm.req.Action == metadata.Notify && pm.scores.Last().Verified.IsZero()
-	if !unscored && !pm.records.HasUnwrittenPromotion() {
+	unscored := promoted && pm.Req.Action == metadata.Notify && pm.Scores.Last().Verified.IsZero()
+	if !unscored && !pm.Records.HasUnwrittenPromotion() {
 		return
 	}
-	if _, err := pm.records.ReadBriefly(ctx); err != nil { // which writes it, or stores a later one
-		pm.log.Infof("the promotion record cannot be read: %v", err)
+	if _, err := pm.Records.ReadBriefly(ctx); err != nil { // which writes it, or stores a later one
+		pm.Log.Infof("the promotion record cannot be read: %v", err)
 	}
-	self, record := pm.req.Node(), pm.records.Stored().Record
+	self, record := pm.Req.Node(), pm.Records.Stored().Record
 	switch {
 	case record == nil || record.LastToldToPromote() != self:
 	case promoted:
-		pm.scores.PreferSelf(ctx, self, record.Node, pm.server.PromotedBy())
+		pm.Scores.PreferSelf(ctx, self, record.Node, pm.Server.PromotedBy())
 	default: // the promotion has failed, and the score of a stopped old primary would hold up the next one
-		pm.scores.LowerOldPrimary(ctx, self, record.Node, pm.req.Transition().Voters)
+		pm.Scores.LowerOldPrimary(ctx, self, record.Node, pm.Req.Transition().Voters)
 	}
 }

@@ -24,8 +24,8 @@ const deferInterval = 2 * time.Second
 // ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
 // score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
 func (pm *Monitor) DefersWork() bool {
-	return pm.req.RolePromoted() && pm.req.Interval <= deferInterval && !pm.records.KeepsList() &&
-		system.Within(pm.host, pm.server.PromotedAt(), timing.NewPrimaryWarmup)
+	return pm.Req.RolePromoted() && pm.Req.Interval <= deferInterval && !pm.Records.KeepsList() &&
+		system.Within(pm.Host, pm.Server.PromotedAt(), timing.NewPrimaryWarmup)
 }
 
 // UpdateScoresRecordAndList updates the promotion scores of all nodes, the record and, with the parameter sync,
@@ -34,37 +34,37 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Stat
 	wait, cancel := pm.upkeepContext(ctx)
 	defer cancel()
 	err := pm.update(wait, status)
-	pm.scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded))
+	pm.Scores.NoteUpkeep(errors.Is(err, context.DeadlineExceeded))
 	if err != nil {
-		pm.log.Warnf("the promotion scores could not be brought up to date: %v", err)
+		pm.Log.Warnf("the promotion scores could not be brought up to date: %v", err)
 	}
 }
 
 // upkeepContext gives two cases more than the usual time. A change of the list runs seven programs in sequence, and commits wait for
 // it. After a probe, no monitor follows as long as maintenance mode lasts.
 func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	if pm.records.KeepsList() || pm.req.Probe() {
+	if pm.Records.KeepsList() || pm.Req.Probe() {
 		return timing.Patiently(ctx, timing.AnswerShare)
 	}
-	return timing.ForUpkeep(ctx, pm.scores.Last().UpkeepLate)
+	return timing.ForUpkeep(ctx, pm.Scores.Last().UpkeepLate)
 }
 
 // update writes the scores and the record concurrently, if this is the cluster's primary.
 func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
-	self, err := pm.req.NodeName(ctx)
+	self, err := pm.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	history, err := pm.server.History(status.Current.Timeline)
+	history, err := pm.Server.History(status.Current.Timeline)
 	if err != nil {
 		return fmt.Errorf("the history of timeline %d: %w", status.Current.Timeline, err)
 	}
 	if !pm.isRecordedPrimary(ctx, self, history) {
 		return nil
 	}
-	before := pm.scores.Last()
+	before := pm.Scores.Last()
 	var recordErr error
-	keepRecord := func() { recordErr = pm.list.KeepRecord(ctx, self, status, history) }
+	keepRecord := func() { recordErr = pm.List.KeepRecord(ctx, self, status, history) }
 	err = parallel.Beside(
 		func() {
 			if len(before.Nodes) > 0 {
@@ -72,9 +72,9 @@ func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
 			}
 		},
 		func() error {
-			leftovers, err := pm.scores.Update(ctx, self, status, history)
+			leftovers, err := pm.Scores.Update(ctx, self, status, history)
 			if leftovers {
-				pm.ballots.ScheduleCleanup()
+				pm.Ballots.ScheduleCleanup()
 			}
 			return err
 		})
@@ -83,7 +83,7 @@ func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
 	}
 	// Not in the first monitor after a promotion, which runs while the dependent resources start.
 	if err == nil && recordErr == nil && !before.Verified.IsZero() {
-		pm.ballots.CleanUp(ctx)
+		pm.Ballots.CleanUp(ctx)
 	}
 	return errors.Join(err, recordErr)
 }
@@ -93,31 +93,31 @@ func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
 // by hand. Then the record must name it, or no other node may have a claim: neither a score, nor its name in the record, for that
 // node may still be the primary and be probed next. In doubt the answer is no, because its scores would demote the real primary.
 func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.History) bool {
-	if pm.req.RolePromoted() {
+	if pm.Req.RolePromoted() {
 		return true
 	}
-	record, readErr := pm.records.Read(ctx)
+	record, readErr := pm.Records.Read(ctx)
 	if readErr == nil && (record == nil || record.IsPrimary(self, h)) {
 		return true
 	}
-	members, err := pm.crm.Members(ctx)
+	members, err := pm.CRM.Members(ctx)
 	others := action.Without(members, self)
 	var scores map[string]int
 	if err == nil {
-		scores, err = pm.scores.Read(ctx, others)
+		scores, err = pm.Scores.Read(ctx, others)
 	}
 	if err == nil && !score.AnyPromotable(scores) &&
 		(record == nil || len(record.Next) == 0 && !record.Replaces(self, h) && !slices.Contains(others, record.Node)) {
 		return true
 	}
 	if err := cmp.Or(readErr, err); err != nil {
-		pm.log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it is not known: "+
+		pm.Log.Warnf("the instance in %s is a primary on timeline %d, and whether the cluster has promoted it is not known: "+
 			"it gets no promotion score from this monitor: %v",
-			pm.conf.DataDir, h.Timeline, err)
+			pm.Conf.DataDir, h.Timeline, err)
 		return false
 	}
-	pm.log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it "+
+	pm.Log.Warnf("the instance in %s is a primary on timeline %d, but the cluster did not promote it "+
 		"(its last promotion was of %s, to timeline %d): it gets no promotion score",
-		pm.conf.DataDir, h.Timeline, record.Node, record.History.Timeline)
+		pm.Conf.DataDir, h.Timeline, record.Node, record.History.Timeline)
 	return false
 }

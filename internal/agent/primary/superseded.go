@@ -18,24 +18,24 @@ const recordTimeout = 500 * time.Millisecond
 // RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait for Pacemaker,
 // which may have demoted the successor, and would let clients keep writing here during a round of notifications.
 func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error {
-	self := pm.req.Node()
-	if !pm.req.IsPromoted() {
+	self := pm.Req.Node()
+	if !pm.Req.IsPromoted() {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
-	record, err := pm.records.ReadIfChanged(wait)
+	record, err := pm.Records.ReadIfChanged(wait)
 	if err != nil {
 		return nil //nolint:nilerr // a record that cannot be read is not overwritten either
 	}
-	h, err := pm.db.History(status.Current.Timeline)
+	h, err := pm.DB.History(status.Current.Timeline)
 	if err != nil {
 		h = wal.History{Timeline: status.Current.Timeline}
 	}
-	if !record.Replaces(self, h) && !record.Overtakes(self, pm.records.LastSeen().BegunSerial, h) {
+	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.LastSeen().BegunSerial, h) {
 		return nil
 	}
-	err = parallel.Beside(func() { pm.scores.WithdrawOwn(ctx) }, func() error { return pm.db.Shutdown(ctx, pg.Immediate) })
+	err = parallel.Beside(func() { pm.Scores.WithdrawOwn(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 
@@ -45,16 +45,16 @@ const statusTimeout = 3 * time.Second
 // SettleTwoPrimaries handles the notification before one of two primaries is demoted. The successor restores its record if the CIB
 // has the old primary's, and the old primary shuts down.
 func (pm *Monitor) SettleTwoPrimaries(ctx context.Context) error {
-	if n := pm.req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.req.Node()) {
+	if n := pm.Req.Notify; len(n.Promoted) < 2 || !slices.Contains(n.Promoted, pm.Req.Node()) {
 		return nil
 	}
-	defer pm.records.Expire() // the next monitor reads it again
-	if err := pm.records.Refresh(ctx); err != nil {
+	defer pm.Records.Expire() // the next monitor reads it again
+	if err := pm.Records.Refresh(ctx); err != nil {
 		return err
 	}
 	wait, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	status, err := pm.server.Status(wait)
+	status, err := pm.Server.Status(wait)
 	if err != nil || status.InRecovery {
 		return nil //nolint:nilerr // the next monitor reports it
 	}

@@ -31,7 +31,7 @@ func (a *Attempt) Close() {
 
 // Order tells PostgreSQL to promote.
 func (p *Promoter) Order(ctx context.Context, a *Attempt) error {
-	err := p.db.Promote(ctx)
+	err := p.DB.Promote(ctx)
 	a.ordered = err == nil
 	return err
 }
@@ -56,7 +56,7 @@ func (p *Promoter) AwaitWrites(ctx context.Context, a *Attempt) error {
 // not close, or else the files.
 func (p *Promoter) acceptsWrites(ctx context.Context, a *Attempt) (bool, error) {
 	if a.Conn == nil {
-		return p.db.PromotedByFiles(ctx, a.Before)
+		return p.DB.PromotedByFiles(ctx, a.Before)
 	}
 	inRecovery, err := a.Conn.InRecovery(ctx)
 	return err == nil && !inRecovery, err

@@ -19,10 +19,10 @@ const answerShare = 0.4
 func (p *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Status, err error) {
 	ctx, cancel := timing.Part(ctx, answerShare)
 	defer cancel()
-	err = p.server.RetryWhileFull(ctx, func() error {
-		if conn, err = p.db.Connect(ctx); err != nil {
+	err = p.Server.RetryWhileFull(ctx, func() error {
+		if conn, err = p.DB.Connect(ctx); err != nil {
 			if conn = nil; pg.IsStartingUp(err) {
-				status, err = p.server.Status(ctx)
+				status, err = p.Server.Status(ctx)
 			}
 			return err
 		}
@@ -39,25 +39,25 @@ func (p *Promoter) Connect(ctx context.Context) (conn system.Conn, status pg.Sta
 // socket, a pg_hba.conf that rejects the agent or a missing role keep no client from writing after the promotion. A server that
 // hangs or is still starting is refused.
 func (p *Promoter) StatusFromFiles(ctx context.Context, queryErr error) (s pg.Status, err error) {
-	processes, err := p.db.Processes()
+	processes, err := p.DB.Processes()
 	switch {
 	case err == nil && processes.Postmaster == 0:
-		return s, reason.NotRunning.With(p.conf.DataDir, "promote")
-	case err != nil, processes.Stopped, pg.IsTimeout(queryErr), pg.IsStartingUp(queryErr), p.db.PostmasterStatus() != pg.StatusReady,
-		p.req.Node() == "": // a manual promotion must know that it receives no WAL
-		return s, reason.StateUnknown.Because(queryErr, p.conf.DataDir)
+		return s, reason.NotRunning.With(p.Conf.DataDir, "promote")
+	case err != nil, processes.Stopped, pg.IsTimeout(queryErr), pg.IsStartingUp(queryErr), p.DB.PostmasterStatus() != pg.StatusReady,
+		p.Req.Node() == "": // a manual promotion must know that it receives no WAL
+		return s, reason.StateUnknown.Because(queryErr, p.Conf.DataDir)
 	}
-	control, err := p.db.Control(ctx)
+	control, err := p.DB.Control(ctx)
 	if err != nil {
-		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
+		return s, reason.StateUnknown.Because(err, p.Conf.DataDir)
 	}
-	if s, err = p.db.ConfiguredStatus(ctx); err != nil {
-		return s, reason.StateUnknown.Because(err, p.conf.DataDir)
+	if s, err = p.DB.ConfiguredStatus(ctx); err != nil {
+		return s, reason.StateUnknown.Because(err, p.Conf.DataDir)
 	}
-	p.log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", p.conf.DataDir, queryErr)
+	p.Log.Warnf("the candidate in %s cannot be asked, and is promoted by what its files tell: %v", p.Conf.DataDir, queryErr)
 	s.InRecovery = control.State != pg.StateInProduction
 	if !s.InRecovery {
-		s.Current.Timeline, err = p.db.NewestTimeline()
+		s.Current.Timeline, err = p.DB.NewestTimeline()
 		s.Current.Timeline = max(s.Current.Timeline, control.Timeline)
 	}
 	return s, err

@@ -37,14 +37,14 @@ type activity struct {
 // endObstacles finds out what the startup process waits for, and ends that wait when it has lasted too long.
 func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	p.endSlotSync(ctx, a)
-	w, found := p.server.StartupProcess()
+	w, found := p.Server.StartupProcess()
 	if !found {
 		return nil
 	}
 	if a.startupActivity.title == "" {
 		a.startupActivity.title = w.Doing
 	}
-	if a.startupActivity.title != w.Doing || p.db.Restoring(server.RestoreCommandTimeout) {
+	if a.startupActivity.title != w.Doing || p.DB.Restoring(server.RestoreCommandTimeout) {
 		a.startupActivity = activity{title: w.Doing, since: time.Now()}
 	}
 	idle := time.Since(a.startupActivity.since)
@@ -66,7 +66,7 @@ func (p *Promoter) waitsAtBarrier(ctx context.Context, a *Attempt) bool {
 	}
 	waits, err := a.Conn.WaitsAtBarrier(ctx)
 	if err != nil {
-		p.log.Infof("it is not known whether the promotion waits for another process: %v", err)
+		p.Log.Infof("it is not known whether the promotion waits for another process: %v", err)
 	}
 	return waits
 }
@@ -74,17 +74,17 @@ func (p *Promoter) waitsAtBarrier(ctx context.Context, a *Attempt) bool {
 // endArchiveCommand ends the archive_command of a standby with archive_mode=always, and kills it the second time. The next
 // archiver tries the file again.
 func (p *Promoter) endArchiveCommand(a *Attempt) {
-	workers, _ := p.db.Workers()
+	workers, _ := p.DB.Workers()
 	for _, w := range workers {
 		if w.Kind != pg.Archiver || len(w.Programs) == 0 {
 			continue
 		}
 		again := slices.Contains(a.endedPIDs, w.PID)
 		if !again {
-			p.log.Warnf("the promotion of %s is held up by archive_command (%s): it is ended", p.conf.DataDir, w.Names())
+			p.Log.Warnf("the promotion of %s is held up by archive_command (%s): it is ended", p.Conf.DataDir, w.Names())
 		}
-		if err := p.db.EndPrograms(w, again); err != nil {
-			p.log.Warnf("%v", err)
+		if err := p.DB.EndPrograms(w, again); err != nil {
+			p.Log.Warnf("%v", err)
 		}
 		a.endedPIDs = append(a.endedPIDs, w.PID)
 	}
@@ -93,23 +93,23 @@ func (p *Promoter) endArchiveCommand(a *Attempt) {
 // endSlotSync ends the processes that synchronize logical slots from the old primary. The promotion would end them, too, but
 // might first wait for that primary's answer.
 func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
-	workers, _ := p.db.Workers()
+	workers, _ := p.DB.Workers()
 	for _, w := range workers {
 		if w.Kind != pg.SlotSync {
 			continue
 		}
-		p.log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID, p.conf.DataDir)
-		if err := p.db.EndSlotSync(w); err != nil {
-			p.log.Warnf("%v", err)
+		p.Log.Infof("the slot sync worker (process %d) is ended: the promotion of %s would wait for it", w.PID, p.Conf.DataDir)
+		if err := p.DB.EndSlotSync(w); err != nil {
+			p.Log.Warnf("%v", err)
 		}
 	}
 	if a.Conn == nil {
 		return
 	}
 	if ended, err := a.Conn.EndSlotSyncSessions(ctx); err != nil {
-		p.log.Infof("it is not known whether the promotion waits for pg_sync_replication_slots(): %v", err)
+		p.Log.Infof("it is not known whether the promotion waits for pg_sync_replication_slots(): %v", err)
 	} else if ended {
-		p.log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it", p.conf.DataDir)
+		p.Log.Infof("a session that runs pg_sync_replication_slots() is ended: the promotion of %s waits for it", p.Conf.DataDir)
 	}
 }
 
@@ -119,7 +119,7 @@ func waitsForQueries(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " wai
 
 // restoreTimeout returns how long restore_command may hold up the promotion: as long as a restart without it would take.
 func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration {
-	control, err := p.db.Control(ctx)
+	control, err := p.DB.Control(ctx)
 	if err != nil || a.Conn == nil {
 		return server.RestoreCommandTimeout
 	}
@@ -134,23 +134,23 @@ func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration
 // end the standby as well (see pg.Instance.EndPrograms), and it would be called again. Once standby.signal is gone the new
 // timeline has begun, and it is too late for a restart.
 func (p *Promoter) restartWithoutArchive(ctx context.Context, a *Attempt, w pg.Worker) error {
-	if standby, err := p.db.StandbySignal(); err != nil || !standby {
+	if standby, err := p.DB.StandbySignal(); err != nil || !standby {
 		return nil //nolint:nilerr // the promotion continues undisturbed
 	}
-	p.log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
-		"the standby is started again without it, and promoted with the WAL that it has", p.conf.DataDir, w.Names(),
+	p.Log.Warnf("the promotion of %s is held up by restore_command (%s), which has brought nothing for %s: "+
+		"the standby is started again without it, and promoted with the WAL that it has", p.Conf.DataDir, w.Names(),
 		server.RestoreCommandTimeout)
 	hadConn := a.Conn != nil
 	a.Close()
 	a.ordered = false
-	if err := p.server.RestartStandbyWithoutArchive(ctx); err != nil {
+	if err := p.Server.RestartStandbyWithoutArchive(ctx); err != nil {
 		return err
 	}
 	if err := p.Order(ctx, a); err != nil {
 		return err
 	}
 	if hadConn {
-		a.Conn, _ = p.db.Connect(ctx) // without a connection its files are read
+		a.Conn, _ = p.DB.Connect(ctx) // without a connection its files are read
 	}
 	a.startupActivity = activity{since: time.Now()}
 	return nil
@@ -164,17 +164,17 @@ func (p *Promoter) endConflicts(ctx context.Context, a *Attempt, waited time.Dur
 	}
 	sessions, err := a.Conn.Conflicts(ctx, waited)
 	if err != nil {
-		p.log.Infof("it is not known which queries hold up replay: %v", err)
+		p.Log.Infof("it is not known which queries hold up replay: %v", err)
 		return
 	}
 	for _, s := range sessions {
 		again := slices.Contains(a.endedPIDs, s.PID)
 		if !again {
-			p.log.Warnf("the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
-				p.conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
+			p.Log.Warnf("the promotion of %s is held up by a query of %q (user %s, from %s, process %d), %s old: it is ended",
+				p.Conf.DataDir, s.Name, s.User, cmp.Or(s.Address, "this node"), s.PID, s.Since.Round(time.Second))
 		}
 		if err := a.Conn.EndConflict(ctx, s, again); err != nil {
-			p.log.Warnf("%v", err)
+			p.Log.Warnf("%v", err)
 		}
 		a.endedPIDs = append(a.endedPIDs, s.PID)
 	}

@@ -21,23 +21,23 @@ const stallTimeout = 2 * time.Minute
 
 // GoesOn reports whether a promotion that has timed out continues by itself, and returns the startup process.
 func (p *Promoter) GoesOn(a *Attempt, err error) (pg.Worker, bool) {
-	if !a.ordered || !errors.Is(err, context.DeadlineExceeded) || !p.req.Notify.Present() {
+	if !a.ordered || !errors.Is(err, context.DeadlineExceeded) || !p.Req.Notify.Present() {
 		return pg.Worker{}, false
 	}
-	return p.server.StartupProcess()
+	return p.Server.StartupProcess()
 }
 
 // LeaveToMonitors records such a promotion for StillPromoting.
 func (p *Promoter) LeaveToMonitors(a *Attempt, startup pg.Worker) {
-	p.state.Update(func(m *State) {
-		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, p.host.Now(), a.Before
+	p.State.Update(func(m *State) {
+		m.Promoting, m.PromotingSince, m.PromotingFrom = startup.Doing, p.Host.Now(), a.Before
 	})
-	p.log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", p.conf.DataDir, startup.Doing)
+	p.Log.Warnf("the promotion of %s goes on: PostgreSQL (startup %s) does not accept writes yet", p.Conf.DataDir, startup.Doing)
 }
 
 // IsLeftToMonitors reports whether this is the monitor of an instance whose promotion has outlasted its action.
 func (p *Promoter) IsLeftToMonitors() bool {
-	return p.req.RolePromoted() && !p.state.Get().PromotingSince.IsZero()
+	return p.Req.RolePromoted() && !p.State.Get().PromotingSince.IsZero()
 }
 
 // StillPromoting is called by the monitor of a standby that Pacemaker has promoted. It reports whether the promotion makes
@@ -46,21 +46,21 @@ func (p *Promoter) StillPromoting(ctx context.Context) (bool, error) {
 	if !p.IsLeftToMonitors() {
 		return false, nil
 	}
-	m := p.state.Get()
+	m := p.State.Get()
 	wait, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	a := &Attempt{Before: m.PromotingFrom}
-	a.Conn, _ = p.db.Connect(wait) // without a connection its files are read
+	a.Conn, _ = p.DB.Connect(wait) // without a connection its files are read
 	defer a.Close()
 	if err := p.AwaitWrites(wait, a); err == nil || !pg.IsTimeout(err) {
 		return err == nil, nil
 	}
 	if a.startupActivity.title != m.Promoting {
-		p.state.Update(func(m *State) { m.Promoting, m.PromotingSince = a.startupActivity.title, p.host.Now() })
+		p.State.Update(func(m *State) { m.Promoting, m.PromotingSince = a.startupActivity.title, p.Host.Now() })
 		return true, nil
 	}
-	if !system.Within(p.host, m.PromotingSince, stallTimeout) {
-		return false, reason.Promote.Because(errors.New("startup "+a.startupActivity.title), p.conf.DataDir)
+	if !system.Within(p.Host, m.PromotingSince, stallTimeout) {
+		return false, reason.Promote.Because(errors.New("startup "+a.startupActivity.title), p.Conf.DataDir)
 	}
 	return true, nil
 }

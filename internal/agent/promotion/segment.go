@@ -20,13 +20,13 @@ const switchTimeout = time.Second
 
 // NoteHalfSegment records, before a promotion, whether the standby's WAL may end in the middle of a record.
 func (p *Promoter) NoteHalfSegment(status pg.Status) {
-	p.state.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
+	p.State.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
 }
 
 // NoteFork records, after a promotion, whether the new primary has to begin the next segment.
 func (p *Promoter) NoteFork() {
-	p.state.Update(func(m *State) {
-		m.AtFork = m.AtHalf || p.req.Notify.Present() && p.req.Transition().Kind.MayFork()
+	p.State.Update(func(m *State) {
+		m.AtFork = m.AtHalf || p.Req.Notify.Present() && p.Req.Transition().Kind.MayFork()
 	})
 }
 
@@ -34,35 +34,35 @@ func (p *Promoter) NoteFork() {
 // ask for that segment before they stream at all; see pg.Status.MayHavePartialRecord. Without a connection, or after a failure,
 // it is left to a monitor.
 func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
-	if conn == nil || !p.state.Get().AtFork {
+	if conn == nil || !p.State.Get().AtFork {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, switchTimeout)
 	defer cancel()
 	switchSegment := conn.SwitchSegmentIfSynchronous
-	if p.state.Get().AtHalf {
+	if p.State.Get().AtHalf {
 		switchSegment = conn.SwitchSegment
 	}
 	if err := switchSegment(ctx); err != nil {
-		p.log.Infof("the next WAL segment may not have begun: %v", err)
+		p.Log.Infof("the next WAL segment may not have begun: %v", err)
 		return
 	}
-	p.state.Update(func(m *State) { m.AtFork = false })
+	p.State.Update(func(m *State) { m.AtFork = false })
 }
 
 // SwitchSegmentLate is SwitchSegment for a primary's monitor, and for a standby that was closed until its promotion. It tries only once: on a slow disk each attempt would cost another
 // segment.
 func (p *Promoter) SwitchSegmentLate(ctx context.Context) {
-	if !p.state.Get().AtFork {
+	if !p.State.Get().AtFork {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	conn, err := p.db.Connect(ctx)
+	conn, err := p.DB.Connect(ctx)
 	if err != nil {
 		return
 	}
 	defer conn.Close()
 	p.SwitchSegment(ctx, conn)
-	p.state.Update(func(m *State) { m.AtFork = false })
+	p.State.Update(func(m *State) { m.AtFork = false })
 }

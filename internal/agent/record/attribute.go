@@ -31,8 +31,8 @@ func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]ele
 	var texts, versions map[string]string
 	var versionsErr error
 	err = parallel.Beside(
-		func() { versions, versionsErr = rk.crm.PrivateOfAll(ctx, crm.VersionAttribute(rk.req.Instance)) },
-		func() (err error) { texts, err = rk.crm.PrivateOfAll(ctx, rk.req.Attribute(attrStored)); return err })
+		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
+		func() (err error) { texts, err = rk.CRM.PrivateOfAll(ctx, rk.Req.Attribute(attrStored)); return err })
 	known = map[string]election.Knowledge{}
 	for node, text := range texts {
 		if k, valid := parseAttribute(text, versions[node]); valid {
@@ -46,8 +46,8 @@ func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]ele
 
 // ownKnowledge returns this node's attribute, or the zero value if it has no valid one.
 func (rk *Keeper) ownKnowledge(ctx context.Context) (election.Knowledge, error) {
-	text, _, err := rk.crm.Private(ctx, rk.req.Node(), rk.req.Attribute(attrStored))
-	k, _ := parseAttribute(text, rk.program)
+	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored))
+	k, _ := parseAttribute(text, rk.Program)
 	return k, err
 }
 
@@ -63,13 +63,13 @@ func parseAttribute(text, version string) (k election.Knowledge, valid bool) {
 
 // formatAttribute returns the value of this node's attribute for k.
 func (rk *Keeper) formatAttribute(k election.Knowledge) string {
-	return k.String() + writtenBy + rk.program
+	return k.String() + writtenBy + rk.Program
 }
 
 // publish sets this node's attribute.
 func (rk *Keeper) publish(ctx context.Context, k election.Knowledge) error {
-	rk.state.Update(func(st *State) { st.StoredPublished = "" })
-	return rk.crm.SetPrivate(ctx, rk.req.Node(), rk.req.Attribute(attrStored), rk.formatAttribute(k))
+	rk.State.Update(func(st *State) { st.StoredPublished = "" })
+	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(k))
 }
 
 // publishAndWait sets this node's attribute and waits until attrd has it, so that later answers of other nodes come after it.
@@ -77,13 +77,13 @@ func (rk *Keeper) publishAndWait(ctx context.Context, k election.Knowledge) erro
 	if err := rk.publish(ctx, k); err != nil {
 		return err
 	}
-	return rk.peers.AwaitAttribute(ctx, rk.req.Node(), rk.req.Attribute(attrStored), rk.formatAttribute(k))
+	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(k))
 }
 
 // PublishStored updates the attribute from the record file, and returns its new value. It never makes the node unbroken.
 func (rk *Keeper) PublishStored(ctx context.Context) (election.Knowledge, error) {
 	published, err := rk.ownKnowledge(ctx)
-	if before, _ := parseAttribute(rk.state.Get().StoredPublished, ""); err == nil && published.Version.Serial == 0 && before.Version.Serial != 0 {
+	if before, _ := parseAttribute(rk.State.Get().StoredPublished, ""); err == nil && published.Version.Serial == 0 && before.Version.Serial != 0 {
 		rk.attributesLost = true
 	}
 	k := rk.Stored().Knowledge(published.Unbroken)
@@ -103,14 +103,14 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 		return nil
 	}
 	s, err := rk.storeOrWarn(ctx, election.Stored.Confirmed)
-	k, st := s.Knowledge(true), rk.state.Get()
+	k, st := s.Knowledge(true), rk.State.Get()
 	k.Version = record.Version()
-	if err != nil || st.StoredPublished == rk.formatAttribute(k) && system.Within(rk.host, st.StoredPublishedAt, timing.VerifyInterval) {
+	if err != nil || st.StoredPublished == rk.formatAttribute(k) && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
 		return err
 	}
 	if err := rk.publishAndWait(ctx, k); err != nil {
 		return err
 	}
-	rk.state.Update(func(st *State) { st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(k), rk.host.Now() })
+	rk.State.Update(func(st *State) { st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(k), rk.Host.Now() })
 	return nil
 }

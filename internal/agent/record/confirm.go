@@ -12,9 +12,9 @@ import (
 
 // IsConfirmed reports whether ConfirmWithPrimary has nothing to do for a standby that receives timeline t.
 func (rk *Keeper) IsConfirmed(t wal.Timeline) bool {
-	st, s := rk.state.Get(), rk.Stored()
+	st, s := rk.State.Get(), rk.Stored()
 	return st.StoredPublished == rk.formatAttribute(s.Knowledge(true)) && st.ConfirmedTimeline == t &&
-		(system.Within(rk.host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
+		(system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
 }
 
 // ConfirmWithPrimary makes a standby unbroken if it receives timeline t from the record's primary, and that has no later record.
@@ -24,9 +24,9 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 		done, err = rk.compareWithPrimary(ctx, record, t)
 	}
 	if done {
-		rk.state.Update(func(st *State) {
+		rk.State.Update(func(st *State) {
 			st.StoredPublished = rk.formatAttribute(rk.Stored().Knowledge(true))
-			st.StoredPublishedAt, st.ConfirmedTimeline = rk.host.Now(), t
+			st.StoredPublishedAt, st.ConfirmedTimeline = rk.Host.Now(), t
 		})
 	}
 	return err
@@ -70,6 +70,6 @@ func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t
 	if k, found := known[record.Node]; err != nil || found || !older {
 		return k, err == nil && k.VouchesFor(record.Version()), err
 	}
-	promoted, err := rk.crm.Promoted(ctx, rk.req.Instance)
+	promoted, err := rk.CRM.Promoted(ctx, rk.Req.Instance)
 	return k, slices.Contains(promoted, record.Node), err
 }

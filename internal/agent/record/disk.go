@@ -20,16 +20,16 @@ const storeTimeout = 2 * time.Second
 
 // Stored returns the contents of the record file. A file that cannot be read counts as empty.
 func (rk *Keeper) Stored() election.Stored {
-	s, err := rk.disk.Read()
+	s, err := rk.Disk.Read()
 	if err != nil {
-		rk.log.Debugf("this node's own copy of the promotion record cannot be read: %v", err)
+		rk.Log.Debugf("this node's own copy of the promotion record cannot be read: %v", err)
 	}
 	return s
 }
 
 // StoredIfComplete is Stored, but empty if the last write has failed: the file may then lack a vote or a record.
 func (rk *Keeper) StoredIfComplete() election.Stored {
-	if rk.state.Get().Unstored != "" {
+	if rk.State.Get().Unstored != "" {
 		return election.Stored{}
 	}
 	return rk.Stored()
@@ -50,17 +50,17 @@ func (rk *Keeper) store(ctx context.Context, change func(election.Stored) electi
 		before := rk.Stored()
 		after, last = change(before), nil
 		from, to := recordfile.Encode(before), recordfile.Encode(after)
-		needed := from != to || !rk.disk.IsCopied() && rk.req.Action == metadata.Start
-		if needed && rk.req.Node() != "" { // an action that is run by hand changes nothing
-			if last = rk.disk.Replace(ctx, from, to); last == nil {
-				rk.state.Update(func(st *State) { st.Unstored = "" })
+		needed := from != to || !rk.Disk.IsCopied() && rk.Req.Action == metadata.Start
+		if needed && rk.Req.Node() != "" { // an action that is run by hand changes nothing
+			if last = rk.Disk.Replace(ctx, from, to); last == nil {
+				rk.State.Update(func(st *State) { st.Unstored = "" })
 			}
 		}
 		return !errors.Is(last, recordfile.ErrChanged), nil
 	})
 	if err = cmp.Or(last, err); err != nil {
 		err = fmt.Errorf("this node cannot store the record on its disk: %w", err)
-		rk.state.Update(func(st *State) { st.Unstored = err.Error() })
+		rk.State.Update(func(st *State) { st.Unstored = err.Error() })
 		return after, err
 	}
 	return after, nil
@@ -69,19 +69,19 @@ func (rk *Keeper) store(ctx context.Context, change func(election.Stored) electi
 // StoreOrLog is Store for callers that continue after a failure. Whatever relies on the file stores it again.
 func (rk *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) election.Stored) {
 	if _, err := rk.Store(ctx, change); err != nil {
-		rk.log.Infof("%v", err)
+		rk.Log.Infof("%v", err)
 	}
 }
 
 // storeOrWarn is Store, but fails only with a managed list and sync_guard, which rely on the file. With the administrator's own
 // list an election is safe without it, as long as the CIB keeps the record.
 func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	if rk.KeepsList() && rk.conf.SyncGuard {
+	if rk.KeepsList() && rk.Conf.SyncGuard {
 		return rk.store(ctx, change)
 	}
 	s, err := rk.Store(ctx, change)
 	if err != nil {
-		rk.log.Warnf("only the CIB keeps the promotion record here: %v", err)
+		rk.Log.Warnf("only the CIB keeps the promotion record here: %v", err)
 	}
 	return s, nil
 }
@@ -89,10 +89,10 @@ func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) 
 // VoteWarning returns the node's status while it gives no vote that counts: it cannot store the record, or its data was replaced.
 // Otherwise it is empty.
 func (rk *Keeper) VoteWarning() string {
-	switch st := rk.state.Get(); {
+	switch st := rk.State.Get(); {
 	case st.Unstored != "" && rk.KeepsList():
 		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
-	case st.Held == election.HeldUnknown && rk.conf.SyncGuard && rk.Stored().Record.Synchronous():
+	case st.Held == election.HeldUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
 		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"
 	}
 	return ""

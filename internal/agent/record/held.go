@@ -27,23 +27,23 @@ const (
 )
 
 // Held returns the LSN that this node's WAL must reach for its vote to count.
-func (rk *Keeper) Held() wal.LSN { return max(rk.state.Get().Held, rk.Stored().Held) }
+func (rk *Keeper) Held() wal.LSN { return max(rk.State.Get().Held, rk.Stored().Held) }
 
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 	if rk.Stored().IsEmpty() { // only the record can tell whether this node should have stored something
-		if _, err := rk.ReadBriefly(ctx); err != nil && !rk.server.MayBeBackup() {
+		if _, err := rk.ReadBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
 			return // the file stays empty, so that the next read of the record decides
 		}
 	}
 	// A rejoin removes only WAL after the fork, and the noted LSN may lie there.
-	rejoined := rk.db.IsRejoined()
+	rejoined := rk.DB.IsRejoined()
 	if rejoined && rk.Held() != election.HeldUnknown {
 		rk.lowerHeld(ctx, min(rk.Held(), control.Checkpoint))
 	}
-	replaced := !rejoined && rk.server.MayBeBackup() || rk.isReplaced(ctx, control)
+	replaced := !rejoined && rk.Server.MayBeBackup() || rk.isReplaced(ctx, control)
 	if replaced {
-		rk.state.Save(func(st *State) { st.Held = election.HeldUnknown })
+		rk.State.Save(func(st *State) { st.Held = election.HeldUnknown })
 	}
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
 		if s = s.ForSystem(control.SystemIdentifier); replaced {
@@ -62,12 +62,12 @@ func (rk *Keeper) isReplaced(ctx context.Context, control pg.ControlData) bool {
 	case control.Replayed().LSN >= held:
 		return false
 	}
-	found, err := rk.db.WALPositionOnDisk(ctx)
+	found, err := rk.DB.WALPositionOnDisk(ctx)
 	if err != nil || !found.Read || found.End.LSN >= held { // the vote compares the position again
 		return false
 	}
-	rk.log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
-		"its vote does not count until it has caught up with a primary", rk.conf.DataDir, found.End.LSN, held)
+	rk.Log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
+		"its vote does not count until it has caught up with a primary", rk.Conf.DataDir, found.End.LSN, held)
 	return true
 }
 
@@ -76,7 +76,7 @@ func (rk *Keeper) BoundHeld(ctx context.Context) {
 	if rk.Held() != election.HeldUnknown {
 		return
 	}
-	if record, err := rk.ReadBriefly(ctx); err == nil && record != nil && !rk.req.NoOtherPrimary() {
+	if record, err := rk.ReadBriefly(ctx); err == nil && record != nil && !rk.Req.NoOtherPrimary() {
 		rk.boundByPrimary(ctx, record)
 	}
 }
@@ -85,7 +85,7 @@ func (rk *Keeper) BoundHeld(ctx context.Context) {
 func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 	wait, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	s, err := rk.db.FirstServer(wait)
+	s, err := rk.DB.FirstServer(wait)
 	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
 	if err != nil || !s.Primary || !ownSystem || s.End >= rk.Held() {
 		return
@@ -99,7 +99,7 @@ func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 }
 
 func (rk *Keeper) lowerHeld(ctx context.Context, to wal.LSN) {
-	rk.state.Update(func(st *State) { st.Held = to })
+	rk.State.Update(func(st *State) { st.Held = to })
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.Held = to; return s })
 }
 
@@ -107,7 +107,7 @@ func (rk *Keeper) lowerHeld(ctx context.Context, to wal.LSN) {
 func (rk *Keeper) NoteHeld(ctx context.Context, status pg.Status) {
 	switch {
 	case status.Flushed() >= rk.Held():
-	case !status.InRecovery && rk.req.RolePromoted():
+	case !status.InRecovery && rk.Req.RolePromoted():
 		rk.lowerHeld(ctx, 0)
 	case status.Streams():
 		asking, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -115,34 +115,34 @@ func (rk *Keeper) NoteHeld(ctx context.Context, status pg.Status) {
 		rk.boundByPrimary(asking, rk.Stored().Record)
 	}
 	held := election.HeldAfterFlushing(rk.Held(), status.Flushed())
-	rk.state.Update(func(st *State) { st.Held = held })
+	rk.State.Update(func(st *State) { st.Held = held })
 	rk.storeHeld(ctx, held)
 }
 
 // storeHeld writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
 func (rk *Keeper) storeHeld(ctx context.Context, held wal.LSN) {
 	before := rk.Stored()
-	if before.Held >= held || !before.Record.Synchronous() || system.Within(rk.host, rk.state.Get().HeldStoredAt, heldInterval) {
+	if before.Held >= held || !before.Record.Synchronous() || system.Within(rk.Host, rk.State.Get().HeldStoredAt, heldInterval) {
 		return
 	}
-	rk.state.Update(func(st *State) { st.HeldStoredAt = rk.host.Now() })
+	rk.State.Update(func(st *State) { st.HeldStoredAt = rk.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
 	defer cancel()
 	after := before
 	after.Held = held
-	if err := rk.disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
-		rk.log.Debugf("the end of this node's WAL is not stored yet: %v", err)
+	if err := rk.Disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
+		rk.Log.Debugf("the end of this node's WAL is not stored yet: %v", err)
 	}
 }
 
 // Identify gives a primary's record the system identifier if it lacks one, and reports whether it has.
 func (rk *Keeper) Identify(ctx context.Context, r *election.Record) bool {
-	if r.System != "" || system.Within(rk.host, rk.state.Get().SystemUnreadAt, timing.VerifyInterval) {
+	if r.System != "" || system.Within(rk.Host, rk.State.Get().SystemUnreadAt, timing.VerifyInterval) {
 		return false
 	}
-	control, err := rk.db.Control(ctx)
+	control, err := rk.DB.Control(ctx)
 	if err != nil {
-		rk.state.Update(func(st *State) { st.SystemUnreadAt = rk.host.Now() })
+		rk.State.Update(func(st *State) { st.SystemUnreadAt = rk.Host.Now() })
 	}
 	r.System = control.SystemIdentifier
 	return r.System != ""

@@ -32,46 +32,46 @@ func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 // so any primary is outside. If this node is on an unrecorded timeline, so is any server that answers and is not on a member,
 // such as a standby at another site.
 func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
-	s, _ = rk.db.FirstServer(ctx)
+	s, _ = rk.DB.FirstServer(ctx)
 	if s.Primary || !unrecorded || s.Address == "" {
 		return s, s.Primary
 	}
-	members, err := rk.crm.Members(ctx)
-	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rk.host.IsOn(ctx, s, node) })
+	members, err := rk.CRM.Members(ctx)
+	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rk.Host.IsOn(ctx, s, node) })
 }
 
 // detectOutsidePrimary notes whether a standby follows a primary outside the cluster. It receives timeline t, for which no primary
 // of the cluster vouches. If done is false, the next monitor has to check again.
 func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s, err := rk.crm.State(ctx)
+	s, err := rk.CRM.State(ctx)
 	if err != nil {
 		return false, err
 	}
-	if len(s.Promoted(rk.req.Instance)) > 0 {
-		rk.state.Update(func(st *State) { st.OutsideSeen = 0 })
+	if len(s.Promoted(rk.Req.Instance)) > 0 {
+		rk.State.Update(func(st *State) { st.OutsideSeen = 0 })
 		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
 		return true, err
 	}
 	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
-		i, _ := s.On(rk.req.Instance, node)
+		i, _ := s.On(rk.Req.Instance, node)
 		return i.Role != crm.RoleUnpromoted
 	})
-	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.req.Instance)) > 0 || rk.Stored().FollowsOutside {
+	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.Req.Instance)) > 0 || rk.Stored().FollowsOutside {
 		return rk.Stored().FollowsOutside, nil
 	}
 	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
 		return false, err
 	}
 	server, outside := rk.OutsideServer(ctx, IsUnrecorded(record, t))
-	rk.state.Update(func(st *State) {
+	rk.State.Update(func(st *State) {
 		if st.OutsideSeen++; !outside {
 			st.OutsideSeen = 0
 		}
 	})
-	if rk.state.Get().OutsideSeen < outsideMonitors {
+	if rk.State.Get().OutsideSeen < outsideMonitors {
 		return false, nil
 	}
-	rk.log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
+	rk.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
 		"no node is promoted without an administrator", server.Address)
 	_, err = rk.Store(ctx, FollowingOutside)
 	return err == nil, err
@@ -86,9 +86,9 @@ func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Rec
 		return false, nil
 	}
 	node := record.LastToldToPromote()
-	scores, err := rk.crm.Scores(ctx, rk.req.Instance, []string{node})
-	if err != nil || node == rk.req.Node() {
+	scores, err := rk.CRM.Scores(ctx, rk.Req.Instance, []string{node})
+	if err != nil || node == rk.Req.Node() {
 		return false, err
 	}
-	return scores[node] > 0 || rk.server.IsPrimaryOn(ctx, node), nil
+	return scores[node] > 0 || rk.Server.IsPrimaryOn(ctx, node), nil
 }

@@ -17,15 +17,15 @@ import (
 // Read returns the record, or nil if there is none. With sync_guard, a record that cannot be parsed is an error, because it may
 // be the only evidence against a promotion.
 func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
-	text, _, err := rk.crm.Property(ctx, rk.req.Instance)
+	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
 	if err != nil {
 		return nil, err
 	}
 	r, err := rk.inForce(ctx, text)
-	if err != nil && rk.conf.SyncGuard {
+	if err != nil && rk.Conf.SyncGuard {
 		return nil, fmt.Errorf("the promotion record cannot be read "+
 			"(correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
-			shell.Word(crm.PropertyName(rk.req.Instance)), err)
+			shell.Word(crm.PropertyName(rk.Req.Instance)), err)
 	}
 	return r, nil // without sync_guard, a record that cannot be parsed is ignored
 }
@@ -48,8 +48,8 @@ func (rk *Keeper) Refresh(ctx context.Context) error {
 // BeforeStart handles the pre-start notification: the node that is about to start an instance may have brought an older record
 // when it joined. The primary checks that; if there is none, every node does.
 func (rk *Keeper) BeforeStart(ctx context.Context) error {
-	n := rk.req.Notify
-	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, rk.req.Node()) {
+	n := rk.Req.Notify
+	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, rk.Req.Node()) {
 		return nil
 	}
 	return rk.Refresh(ctx)
@@ -59,21 +59,21 @@ func (rk *Keeper) BeforeStart(ctx context.Context) error {
 // A record that cannot be parsed gives nil, so that the primary replaces it.
 func (rk *Keeper) ReadIfChanged(ctx context.Context) (*election.Record, error) {
 	if rk.CIBChanged() {
-		rk.state.Update(func(st *State) { st.Recorded = time.Time{} })
+		rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
 	}
-	if system.Within(rk.host, rk.state.Get().Recorded, timing.VerifyInterval) {
-		if r, err := election.ParseRecord(rk.state.Get().Record); err == nil {
+	if system.Within(rk.Host, rk.State.Get().Recorded, timing.VerifyInterval) {
+		if r, err := election.ParseRecord(rk.State.Get().Record); err == nil {
 			return &r, nil
 		}
 		return nil, nil
 	}
-	text, _, err := rk.crm.Property(ctx, rk.req.Instance)
+	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
 	if err != nil {
 		return nil, err
 	}
 	r, err := rk.inForce(ctx, text)
-	rk.state.Update(func(st *State) {
-		if st.Recorded = rk.host.Now(); err != nil {
+	rk.State.Update(func(st *State) {
+		if st.Recorded = rk.Host.Now(); err != nil {
 			st.Record = text
 		}
 	})
@@ -82,22 +82,22 @@ func (rk *Keeper) ReadIfChanged(ctx context.Context) (*election.Record, error) {
 
 // CIBChanged reports whether Pacemaker has saved the CIB since the last call. It is only a hint, but starts no process.
 func (rk *Keeper) CIBChanged() (changed bool) {
-	if saved, err := rk.host.CIBSaved(); err == nil {
-		rk.state.Update(func(st *State) { changed, st.CIBWritten = !st.CIBWritten.Equal(saved), saved })
+	if saved, err := rk.Host.CIBSaved(); err == nil {
+		rk.State.Update(func(st *State) { changed, st.CIBWritten = !st.CIBWritten.Equal(saved), saved })
 	}
 	return changed
 }
 
 // OncePerCIB runs check when the saved CIB has stayed the same for quiet, unless check has already succeeded for that CIB.
 func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
-	saved, err := rk.host.CIBSaved()
-	if err != nil || saved.Equal(rk.state.Get().CIBChecked) || system.Within(rk.host, saved, quiet) {
+	saved, err := rk.Host.CIBSaved()
+	if err != nil || saved.Equal(rk.State.Get().CIBChecked) || system.Within(rk.Host, saved, quiet) {
 		return nil //nolint:nilerr // without that file no change can be seen
 	}
 	if err := check(); err != nil {
 		return err
 	}
-	rk.state.Update(func(st *State) { st.CIBChecked = saved })
+	rk.State.Update(func(st *State) { st.CIBChecked = saved })
 	return nil
 }
 
@@ -105,7 +105,7 @@ func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
 // seen, and replaces an older one. A deleted record stays deleted.
 func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
-		rk.state.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.host.Now(), 0 })
+		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.Host.Now(), 0 })
 		rk.StoreOrLog(ctx, election.Stored.Deleted)
 		return nil, nil
 	}
@@ -114,7 +114,7 @@ func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, e
 		return nil, err
 	}
 	seen := rk.Stored()
-	if last, err := election.ParseRecord(rk.state.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
+	if last, err := election.ParseRecord(rk.State.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
 		seen.Record = &last // an older agent has read it, or the disk has failed
 	}
 	r, outdated := seen.InForce(present)
@@ -123,12 +123,12 @@ func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, e
 	}
 	if outdated {
 		rk.restore(ctx, present, r)
-	} else if before := rk.state.Get().Record; before != text {
-		rk.journal.NoteRecord(before, text)
-		rk.state.Update(func(st *State) { st.Record, st.Recorded = text, rk.host.Now() })
+	} else if before := rk.State.Get().Record; before != text {
+		rk.Journal.NoteRecord(before, text)
+		rk.State.Update(func(st *State) { st.Record, st.Recorded = text, rk.Host.Now() })
 	}
 	// A primary stores its own revisions only when it acts on them.
-	if r.Node != rk.req.Node() || !rk.Stored().Record.SamePromotion(&r) || r.Revision == 0 {
+	if r.Node != rk.Req.Node() || !rk.Stored().Record.SamePromotion(&r) || r.Revision == 0 {
 		rk.StoreOrLog(ctx, seeing(r))
 	}
 	return &r, nil
@@ -140,27 +140,27 @@ func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, e
 //
 // A streaming standby leaves rules without a revision alone: they may be the latest ones of a primary with an older agent.
 func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
-	if present.Serial == r.Serial && present.Revision == 0 && rk.req.Recurring() && !rk.req.RolePromoted() && !rk.notStreaming() {
+	if present.Serial == r.Serial && present.Revision == 0 && rk.Req.Recurring() && !rk.Req.RolePromoted() && !rk.NotStreaming() {
 		return
 	}
 	if rk.HasUnwrittenPromotion() {
 		if err := rk.writeStoredPromotion(ctx, r); err != nil {
-			rk.log.Warnf("the CIB does not show this node's promotion yet: %v", err)
+			rk.Log.Warnf("the CIB does not show this node's promotion yet: %v", err)
 		}
 		return
 	}
-	rk.log.Warnf("the CIB has an older promotion record (%s) than this node has seen, "+
+	rk.Log.Warnf("the CIB has an older promotion record (%s) than this node has seen, "+
 		"as after the return of a node that was cut off: it is restored to %s; check whether other settings were put back, too",
 		present, r)
-	rk.state.Update(func(st *State) { st.Record = r.String() })
-	if err := rk.crm.SetProperty(ctx, rk.req.Instance, r.String()); err != nil {
-		rk.log.Warnf("the promotion record cannot be restored: %v", err)
+	rk.State.Update(func(st *State) { st.Record = r.String() })
+	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, r.String()); err != nil {
+		rk.Log.Warnf("the promotion record cannot be restored: %v", err)
 	}
 }
 
 // hasOutdatedRules reports whether the rules in the CIB differ from those that this primary has written since the same promotion.
 // No other node writes them, so they come from an older CIB.
 func (rk *Keeper) hasOutdatedRules(known, present *election.Record) bool {
-	return known.SamePromotion(present) && rk.req.IsPromoted() && known.Node == rk.req.Node() && present.Revision <= known.Revision &&
+	return known.SamePromotion(present) && rk.Req.IsPromoted() && known.Node == rk.Req.Node() && present.Revision <= known.Revision &&
 		known.WithoutPast().String() != present.WithoutPast().String()
 }

@@ -68,22 +68,22 @@ func supersedes(one, other string) bool {
 }
 
 // LastSeen returns what this node last knew of the record, without asking the cluster.
-func (rk *Keeper) LastSeen() State { return rk.state.Get() }
+func (rk *Keeper) LastSeen() State { return rk.State.Get() }
 
 // SetRuleHeldAt notes an LSN that was reached while the record's rule was in force. Zero means that none is known.
 func (rk *Keeper) SetRuleHeldAt(at wal.LSN) {
-	rk.state.Update(func(st *State) { st.RuleHeldAt = at })
+	rk.State.Update(func(st *State) { st.RuleHeldAt = at })
 }
 
 // Expire makes the primary's next monitor read the record from the CIB.
 func (rk *Keeper) Expire() {
-	rk.state.Update(func(st *State) { st.Recorded = time.Time{} })
+	rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
 }
 
 // ExpireCIB makes the next call of CIBChanged report a change.
 func (rk *Keeper) ExpireCIB() {
-	rk.state.Update(func(st *State) { st.CIBWritten = time.Time{} })
+	rk.State.Update(func(st *State) { st.CIBWritten = time.Time{} })
 }
 
 // RepublishStored makes the next monitor publish again what this node has stored.
-func (rk *Keeper) RepublishStored() { rk.state.Update(func(st *State) { st.StoredPublished = "" }) }
+func (rk *Keeper) RepublishStored() { rk.State.Update(func(st *State) { st.StoredPublished = "" }) }

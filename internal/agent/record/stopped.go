@@ -18,7 +18,7 @@ const releaseShare = 0.2
 // MarkBroken withdraws the unbroken status of a node whose instance is down. The primary no longer needs its confirmation, but for the
 // majority. For that the node publishes what it has stored.
 func (rk *Keeper) MarkBroken(ctx context.Context) {
-	if rk.req.Node() == "" {
+	if rk.Req.Node() == "" {
 		return
 	}
 	stored := rk.Stored()
@@ -35,25 +35,25 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 	if k.Unbroken = false; forMajority || published.InMajority {
 		k = stored.Knowledge(false)
 	}
-	if err == nil && forMajority && rk.req.Probe() { // the attribute is valid only beside its writer's version, and no monitor follows
-		err = rk.crm.SetPrivate(ctx, rk.req.Node(), crm.VersionAttribute(rk.req.Instance), rk.program)
+	if err == nil && forMajority && rk.Req.Probe() { // the attribute is valid only beside its writer's version, and no monitor follows
+		err = rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.VersionAttribute(rk.Req.Instance), rk.Program)
 	}
 	if err == nil && k.String() != published.String() {
 		err = rk.publish(ctx, k)
 	}
 	if err != nil {
-		rk.log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
+		rk.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
 // FollowWhileStopped is for a probe that finds the instance stopped. It stores the record, which a primary may need before it goes on
 // alone, and says so.
 func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
-	if rk.conf.MayPrefer() && rk.req.Node() != "" {
+	if rk.Conf.MayPrefer() && rk.Req.Node() != "" {
 		wait, cancel := timing.Patiently(ctx, timing.MonitorShare)
 		defer cancel()
 		if _, err := rk.Read(wait); err != nil {
-			rk.log.Infof("the promotion record cannot be read: %v", err)
+			rk.Log.Infof("the promotion record cannot be read: %v", err)
 		}
 	}
 	if rk.Stored().Record.Synchronous() {
@@ -63,32 +63,32 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 
 // ReleaseIfNeeded takes a node out of the majority at its stop, if the primary could not have it probed later, or would have to at once.
 func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
-	if !rk.Stored().InMajority || rk.req.RestartsWithoutPrimary() {
+	if !rk.Stored().InMajority || rk.Req.RestartsWithoutPrimary() {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, releaseShare)
 	defer cancel()
 	query, cancelQuery := timing.ForQuery(ctx)
 	defer cancelQuery()
-	if s, err := rk.crm.State(query); err == nil && !rk.holdsUpPrimary(s) {
+	if s, err := rk.CRM.State(query); err == nil && !rk.holdsUpPrimary(s) {
 		return
 	}
 	if _, err := rk.store(ctx, election.Stored.Released); err != nil {
-		rk.log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
+		rk.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
 // holdsUpPrimary reports whether a primary may have to wait for this node after its stop. A node that has lost the quorum is started
 // when that returns, and one that shuts down is probed when it joins. One in standby mode can be probed, which takes seconds.
 func (rk *Keeper) holdsUpPrimary(s crm.State) bool {
-	self, n := rk.req.Node(), rk.req.Notify
+	self, n := rk.Req.Node(), rk.Req.Notify
 	node, _ := s.Node(self)
 	switch {
 	case !s.Quorum || node.Shutdown:
 		return false
-	case rk.peers.HasFailed(s, self):
+	case rk.Peers.HasFailed(s, self):
 		return true
 	}
 	lastStandby := len(action.Without(n.Unpromoted, n.Stop...)) == 0
-	return len(rk.req.StayingPrimaries()) > 0 && (lastStandby || !node.Standby)
+	return len(rk.Req.StayingPrimaries()) > 0 && (lastStandby || !node.Standby)
 }

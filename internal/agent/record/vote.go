@@ -14,7 +14,7 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	if record == nil && len(candidates) > 0 {
 		rk.beginUnbroken(ctx)
 	}
-	if !record.Synchronous() || rk.req.Node() == "" {
+	if !record.Synchronous() || rk.Req.Node() == "" {
 		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
 			return &k, nil
 		}
@@ -25,16 +25,16 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		rk.knownAtVote = nil
 	}
 	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
-		return s.AfterSeeingAs(rk.req.Node(), *record).Voting(known, candidates...)
+		return s.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
 	})
 	if storeErr != nil {
 		return nil, storeErr
 	}
-	published := known[rk.req.Node()]
+	published := known[rk.Req.Node()]
 	k := s.Knowledge(published.Unbroken)
 	switch {
 	case err != nil: // the vote then does not claim to be unbroken
-		rk.log.Infof("what the nodes have stored is not known: %v", err)
+		rk.Log.Infof("what the nodes have stored is not known: %v", err)
 	case k.String() != published.String():
 		rk.publishWithVote(ctx, k)
 	}
@@ -46,14 +46,14 @@ func (rk *Keeper) publishWithVote(ctx context.Context, k election.Knowledge) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := rk.publish(ctx, k); err != nil {
-		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+		rk.Log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 }
 
 // beginUnbroken makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
 // the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
 func (rk *Keeper) beginUnbroken(ctx context.Context) {
-	if s := rk.Stored(); rk.conf.MayPrefer() && s.LastSerial == 0 && rk.req.Node() != "" {
+	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
 		rk.publishWithVote(ctx, s.Knowledge(true))
 	}
 }
@@ -67,13 +67,13 @@ func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownA
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
 	defer cancel()
-	t, self := rk.req.Transition(), rk.req.Node()
+	t, self := rk.Req.Transition(), rk.Req.Node()
 	var candidates []string
 	switch {
 	case t.Kind == election.Switchover && t.Candidate != "":
 		candidates = []string{t.Candidate}
 	case t.Kind == election.Handover && t.OldPrimary == self:
-		candidates = action.Lists(rk.req.Notify).Candidates()
+		candidates = action.Lists(rk.Req.Notify).Candidates()
 	}
 	return rk.ConsentTo(ctx, candidates)
 }

@@ -15,7 +15,7 @@ import (
 // proposes a looser rule: a rule that never comes into force must not survive a restart of the node.
 func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
-	st := rk.state.Get()
+	st := rk.State.Get()
 	if present == nil {
 		if last := rk.lastSerial(ctx); last > 0 { // an absent node may have seen a higher serial
 			wanted.Serial = max(last+1, wanted.InTerm(rk.TermByClock()).Serial)
@@ -24,20 +24,20 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 	if present.Version().Serial == wanted.Serial || rk.KeepsList() {
 		wanted.Revision++
 	}
-	rk.cause.AddTo(wanted, rk.server.PromotedAt())
+	rk.Cause.AddTo(wanted, rk.Server.PromotedAt())
 	if !proposes || !rk.Stored().Record.SamePromotion(wanted) {
 		if _, err := rk.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
 		}
 	}
-	rk.journal.NoteRecord(st.Record, wanted.String())
-	rk.log.Infof("the promotion record is now: %s", wanted)
+	rk.Journal.NoteRecord(st.Record, wanted.String())
+	rk.Log.Infof("the promotion record is now: %s", wanted)
 	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the later one.
-	rk.state.Save(func(st *State) { st.Record, st.Recorded, st.RuleHeldAt = wanted.String(), time.Time{}, 0 })
-	if err := rk.crm.SetProperty(ctx, rk.req.Instance, wanted.String()); err != nil {
+	rk.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleHeldAt = wanted.String(), time.Time{}, 0 })
+	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, wanted.String()); err != nil {
 		return err
 	}
-	rk.state.Update(func(st *State) { st.Recorded, st.BegunSerial = rk.host.Now(), 0 })
+	rk.State.Update(func(st *State) { st.Recorded, st.BegunSerial = rk.Host.Now(), 0 })
 	return nil
 }
 
@@ -52,11 +52,11 @@ func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 }
 
 // RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
-func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.crm.RaiseAdminEpoch(ctx) }
+func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.CRM.RaiseAdminEpoch(ctx) }
 
 // NoteBegun remembers the record with which this node's promotion begins; see election.Record.Overtakes.
 func (rk *Keeper) NoteBegun(next election.Record) {
-	rk.state.Update(func(st *State) { st.BegunSerial = next.Serial })
+	rk.State.Update(func(st *State) { st.BegunSerial = next.Serial })
 }
 
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
@@ -79,8 +79,8 @@ func (rk *Keeper) StoreBegun(ctx context.Context, next election.Record) bool {
 // HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an earlier record
 // in the CIB.
 func (rk *Keeper) HasUnwrittenPromotion() bool {
-	seen, err := election.ParseRecord(rk.state.Get().Record)
-	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.req.Node())
+	seen, err := election.ParseRecord(rk.State.Get().Record)
+	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.Req.Node())
 }
 
 // writeStoredPromotion writes what StoreBegun has left out. This node may have been cut off since, and the CIB of a minority must not
@@ -88,7 +88,7 @@ func (rk *Keeper) HasUnwrittenPromotion() bool {
 func (rk *Keeper) writeStoredPromotion(ctx context.Context, next election.Record) error {
 	raise := rk.KeepsList()
 	if raise {
-		s, err := rk.crm.State(ctx)
+		s, err := rk.CRM.State(ctx)
 		raise = err == nil && s.Quorum
 	}
 	return rk.writePromotion(ctx, next, raise)
@@ -102,17 +102,17 @@ func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, rais
 			return err
 		}
 	}
-	if err := rk.crm.SetProperty(ctx, rk.req.Instance, next.String()); err != nil {
+	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, next.String()); err != nil {
 		return err
 	}
 	// Saved at once, or the first monitor could continue from the previous record.
-	rk.state.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.host.Now() })
+	rk.State.Save(func(st *State) { st.Record, st.Recorded = next.String(), rk.Host.Now() })
 	return nil
 }
 
 // CheckCopy returns an error unless a node's own copy of the CIB has the record.
 func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
-	there, err := rk.crm.PropertyAt(ctx, node, rk.req.Instance)
+	there, err := rk.CRM.PropertyAt(ctx, node, rk.Req.Instance)
 	if err == nil && there != record {
 		err = errors.New("it has another one")
 	}
@@ -125,7 +125,7 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 // CheckAllCopies returns an error unless every node of the partition has the record in its own copy of the CIB. An older agent
 // relies on that copy alone.
 func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
-	members, err := rk.crm.Members(ctx)
+	members, err := rk.CRM.Members(ctx)
 	if err != nil {
 		return err
 	}

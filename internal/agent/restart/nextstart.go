@@ -16,70 +16,70 @@ const checkInterval = 10 * time.Second
 // Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If nothing would
 // change, as after every start, it runs no program.
 func (p *Planner) Monitor(ctx context.Context) {
-	m := p.state.Get()
-	if !p.req.Recurring() || system.Within(p.host, m.NextStartChecked, checkInterval) {
+	m := p.State.Get()
+	if !p.Req.Recurring() || system.Within(p.Host, m.NextStartChecked, checkInterval) {
 		return
 	}
-	p.state.Update(func(m *State) { m.NextStartChecked = p.host.Now() })
+	p.State.Update(func(m *State) { m.NextStartChecked = p.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	next, err := p.nextStart(ctx)
 	if err == nil && next.String() != m.NextStart {
 		err = p.publishNextStart(ctx, next.String())
 	}
-	if err == nil && p.req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {
+	if err == nil && p.Req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {
 		err = p.restartIfRequested(ctx)
 	}
 	if err != nil {
-		p.log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
+		p.Log.Debugf("the other nodes could not be told what a restart of PostgreSQL would change: %v", err)
 	}
 }
 
 // lacksSuccessor reports whether no other node may be the primary, so that no switchover can restart this one.
 func (p *Planner) lacksSuccessor(ctx context.Context) bool {
-	t, err := p.nodes.Recent(ctx)
-	return err == nil && len(t.Successors(p.req.Node())) == 0
+	t, err := p.Nodes.Recent(ctx)
+	return err == nil && len(t.Successors(p.Req.Node())) == 0
 }
 
 // nextStart returns the settings and the version that the next start would change.
 func (p *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) {
-	if next.Sizes, err = p.db.NextSizes(ctx); err != nil {
+	if next.Sizes, err = p.DB.NextSizes(ctx); err != nil {
 		return next, err
 	}
-	file, err := p.db.Replaced()
+	file, err := p.DB.Replaced()
 	if err != nil || file == "" {
 		return next, err
 	}
 	// An upgrade may wait months for its restart, so the new binary is run only once.
-	m := p.state.Get()
+	m := p.State.Get()
 	if next.Version = pg.ParseNextStart(m.NextStart).Version; next.Version != "" && m.NextProgram == file {
 		return next, nil
 	}
-	if next.Version, err = p.db.InstalledVersion(ctx); err == nil {
-		p.state.Update(func(m *State) { m.NextProgram = file })
+	if next.Version, err = p.DB.InstalledVersion(ctx); err == nil {
+		p.State.Update(func(m *State) { m.NextProgram = file })
 	}
 	return next, err
 }
 
 // publishNextStart sets the attribute next-start, or deletes it if text is empty.
 func (p *Planner) publishNextStart(ctx context.Context, text string) error {
-	self, err := p.req.NodeName(ctx)
+	self, err := p.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	name := crm.NextStartAttribute(p.req.Instance)
+	name := crm.NextStartAttribute(p.Req.Instance)
 	if text == "" {
-		err = p.crm.DeletePrivate(ctx, self, name)
+		err = p.CRM.DeletePrivate(ctx, self, name)
 	} else {
-		err = p.crm.SetPrivate(ctx, self, name, text)
+		err = p.CRM.SetPrivate(ctx, self, name, text)
 	}
 	if err == nil {
-		p.state.Update(func(m *State) { m.NextStart = text })
+		p.State.Update(func(m *State) { m.NextStart = text })
 	}
 	return err
 }
 
 // Republish makes the next monitor publish the attribute next-start again.
 func (p *Planner) Republish() {
-	p.state.Update(func(m *State) { m.NextStart = "" })
+	p.State.Update(func(m *State) { m.NextStart = "" })
 }

@@ -21,50 +21,50 @@ var errNotIdlePrimary = errors.New(
 // claim.Claim.TakeOver.
 func (p *Planner) RestartPrimary(ctx context.Context) (ocf.ExitCode, error) {
 	// Earlier claims are removed before Pacemaker is asked: an action that begins later makes its own, which stays.
-	lock, err := p.claim.ReplaceWatcher(ctx)
+	lock, err := p.Claim.ReplaceWatcher(ctx)
 	if err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	defer lock.Close()
-	state, err := p.crm.State(ctx)
-	i, found := state.On(p.req.Instance, p.req.Node())
+	state, err := p.CRM.State(ctx)
+	i, found := state.On(p.Req.Instance, p.Req.Node())
 	if err != nil || !found || !state.Quorum || !i.Managed || i.UnderWay() || i.Role != crm.RolePromoted {
 		return reason.Refuse(errors.Join(errNotIdlePrimary, err))
 	}
-	if err := p.server.CheckpointBeforeRestart(ctx); err != nil {
+	if err := p.Server.CheckpointBeforeRestart(ctx); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	if err := p.server.CheckInPlace(ctx); err != nil {
+	if err := p.Server.CheckInPlace(ctx); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
 	advice := p.fallbackAdvice(ctx)
-	if err := p.claim.ClaimRestart(); err != nil {
+	if err := p.Claim.ClaimRestart(); err != nil {
 		return reason.Refuse(fmt.Errorf("the primary is not restarted: %w", err))
 	}
-	defer func() { _ = p.claim.Release() }()
-	p.status.ShowAtOnce(ctx, advice)
-	if err := p.server.ShutDownForRestart(ctx); err != nil {
+	defer func() { _ = p.Claim.Release() }()
+	p.Status.ShowAtOnce(ctx, advice)
+	if err := p.Server.ShutDownForRestart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	if err := p.server.RestartInPlace(ctx); err != nil {
+	if err := p.Server.RestartInPlace(ctx); err != nil {
 		return reason.Refuse(err)
 	}
-	p.status.ShowText(ctx, "")
-	p.log.Infof("the primary was restarted in place")
+	p.Status.ShowText(ctx, "")
+	p.Log.Infof("the primary was restarted in place")
 	return ocf.Success, nil
 }
 
 // fallbackAdvice returns how to start the instance as a standby if it does not come back as the primary. Pacemaker will try
 // that, and PostgreSQL refuses it with lower settings than the primary had. The result is empty if no setting is lowered.
 func (p *Planner) fallbackAdvice(ctx context.Context) string {
-	next, err := p.db.NextSizes(ctx)
+	next, err := p.DB.NextSizes(ctx)
 	if err != nil {
-		p.log.Infof("it is not known which settings get smaller: %v", err)
+		p.Log.Infof("it is not known which settings get smaller: %v", err)
 		return ""
 	}
-	report, err := p.db.Report(ctx)
+	report, err := p.DB.Report(ctx)
 	if err != nil {
-		p.log.Infof("it is not known which settings get smaller: %v", err)
+		p.Log.Infof("it is not known which settings get smaller: %v", err)
 		return ""
 	}
 	var earlier []string
@@ -76,5 +76,5 @@ func (p *Planner) fallbackAdvice(ctx context.Context) string {
 	}
 	return "is restarted as the primary; as a standby it needs the earlier settings" + ocf.HelpMark +
 		"if it stays down, set " + strings.Join(earlier, ", ") + " there, then crm_resource --cleanup -r " +
-		shell.Word(p.req.Instance)
+		shell.Word(p.Req.Instance)
 }

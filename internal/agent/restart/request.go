@@ -16,24 +16,24 @@ const requestLifetime = 5 * time.Minute
 
 // restartIfRequested consumes the attribute restart, and launches RestartPrimary if the request is valid.
 func (p *Planner) restartIfRequested(ctx context.Context) error {
-	name := crm.RestartAttribute(p.req.Instance)
-	request, found, err := p.crm.Private(ctx, p.req.Node(), name)
+	name := crm.RestartAttribute(p.Req.Instance)
+	request, found, err := p.CRM.Private(ctx, p.Req.Node(), name)
 	if err != nil || !found || request == "" {
 		return err
 	}
-	if err := p.crm.DeletePrivate(ctx, p.req.Node(), name); err != nil {
+	if err := p.CRM.DeletePrivate(ctx, p.Req.Node(), name); err != nil {
 		return err
 	}
-	report, err := p.db.Report(ctx)
+	report, err := p.DB.Report(ctx)
 	if err != nil {
 		return err
 	}
-	if !isValidRequest(request, report.Started, p.host.Now()) {
+	if !isValidRequest(request, report.Started, p.Host.Now()) {
 		return fmt.Errorf("a restart was asked for with %q, and not of this server, which has run since %d",
 			request, report.Started.UnixMicro())
 	}
-	p.log.Infof("pgsqlms restart asks for a restart of the primary in place")
-	return p.launcher.Start(ctx, background.RestartPrimary)
+	p.Log.Infof("pgsqlms restart asks for a restart of the primary in place")
+	return p.Launcher.Start(ctx, background.RestartPrimary)
 }
 
 // isValidRequest reports whether a request is for the server that began at started, and has not expired. A request has the form

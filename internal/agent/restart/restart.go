@@ -10,34 +10,17 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/background"
-	"pgsqlms/internal/ocf"
 )
 
 // Planner publishes what a restart would change, and restarts a primary in place on request.
 type Planner struct {
-	req      *action.Request
-	log      *ocf.Logger
-	crm      Cluster
-	db       Postgres
-	host     Host
-	state    state.Section[State]
-	launcher *background.Launcher
-	status   *nodestatus.Reporter
-	claim    *claim.Claim
-	server   *server.Server
-	nodes    *nodes.Reader
-}
-
-// New returns the Planner of one action.
-func New(
-	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], launcher *background.Launcher, status *nodestatus.Reporter, claim *claim.Claim, server *server.Server,
-	nodes *nodes.Reader,
-) *Planner {
-	return &Planner{
-		req: req, log: log, crm: crm, db: db, host: host, state: state, launcher: launcher, status: status, claim: claim,
-		server: server, nodes: nodes,
-	}
+	action.Env
+	State    state.Section[State]
+	Launcher *background.Launcher
+	Status   *nodestatus.Reporter
+	Claim    *claim.Claim
+	Server   *server.Server
+	Nodes    *nodes.Reader
 }
 
 // State is what the monitors know of the next start.

@@ -35,11 +35,11 @@ func (k *Keeper) Suspend(ctx context.Context, self string) error {
 
 // StepBack is Suspend for this candidate and the stopped instances. Pacemaker chooses among the others, or else the monitors nominate.
 func (k *Keeper) StepBack(ctx context.Context, self string) error {
-	return k.suspendAllBut(ctx, self, k.req.Transition().Voters)
+	return k.suspendAllBut(ctx, self, k.Req.Transition().Voters)
 }
 
 func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string) error {
-	members, err := k.crm.Members(ctx)
+	members, err := k.CRM.Members(ctx)
 	if err != nil {
 		return err
 	}
@@ -69,7 +69,7 @@ func (k *Keeper) AwaitSuspended(ctx context.Context, self string) error {
 // BanSelf bans this node from promotion, so that Pacemaker does not retry at once, and returns the refusal.
 func (k *Keeper) BanSelf(ctx context.Context, self string, refusal *ocf.Error) error {
 	if _, err := k.apply(ctx, self, CandidateRefused, unread); err != nil {
-		k.log.Warnf("Pacemaker may try this switchover again: %v", err)
+		k.Log.Warnf("Pacemaker may try this switchover again: %v", err)
 	}
 	return refusal
 }
@@ -98,9 +98,9 @@ func (k *Keeper) Concede(ctx context.Context, winner, self string) error {
 
 // WithdrawOwn makes this node unpromotable, unless it is so already. It works after the action's context has ended, too.
 func (k *Keeper) WithdrawOwn(ctx context.Context) {
-	ctx, cancel := k.req.FinalContext(ctx)
+	ctx, cancel := k.Req.FinalContext(ctx)
 	defer cancel()
-	self, err := k.req.NodeName(ctx)
+	self, err := k.Req.NodeName(ctx)
 	var scores map[string]int
 	if err == nil {
 		scores, err = k.Read(ctx, []string{self})
@@ -109,6 +109,6 @@ func (k *Keeper) WithdrawOwn(ctx context.Context) {
 		_, err = k.apply(ctx, self, Disqualified, currentOf(scores, self))
 	}
 	if err != nil {
-		k.log.Warnf("this node's promotion score cannot be taken away: %v", err)
+		k.Log.Warnf("this node's promotion score cannot be taken away: %v", err)
 	}
 }

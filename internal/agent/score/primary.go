@@ -24,7 +24,7 @@ const connectGrace = 10 * time.Second
 // may have left attributes to clean up.
 func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
-	newPrimary := m.Verified.IsZero() && !k.server.PromotedAt().IsZero()
+	newPrimary := m.Verified.IsZero() && !k.Server.PromotedAt().IsZero()
 	err = parallel.Beside(
 		func() { k.refreshNodes(ctx) },
 		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })
@@ -39,7 +39,7 @@ func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wa
 	if err != nil {
 		m.Verified = time.Time{}
 	}
-	k.state.Update(func(r *State) { *r = m })
+	k.State.Update(func(r *State) { *r = m })
 	return leftovers, err
 }
 
@@ -47,12 +47,12 @@ func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wa
 // scores stay as they are: whichever is promoted next has to win an election anyway.
 func (k *Keeper) KeepOwn(ctx context.Context) {
 	m := k.Last()
-	if !k.req.RolePromoted() || system.Within(k.host, m.Verified, timing.VerifyInterval) {
+	if !k.Req.RolePromoted() || system.Within(k.Host, m.Verified, timing.VerifyInterval) {
 		return
 	}
-	self, err := k.req.NodeName(ctx)
+	self, err := k.Req.NodeName(ctx)
 	if err == nil {
-		m.Nodes, err = k.crm.Members(ctx)
+		m.Nodes, err = k.CRM.Members(ctx)
 	}
 	if err == nil {
 		m.Scores, err = k.Read(ctx, m.Nodes)
@@ -61,33 +61,33 @@ func (k *Keeper) KeepOwn(ctx context.Context) {
 		err = k.applyAll(ctx, map[string]Event{self: PrimaryUnverified}, m.Scores)
 	}
 	if err != nil {
-		k.log.Warnf("the promotion scores could not be brought up to date: %v", err)
+		k.Log.Warnf("the promotion scores could not be brought up to date: %v", err)
 		return
 	}
-	m.Verified, m.Scores[self] = k.host.Now(), election.ScorePrimary
-	k.state.Update(func(r *State) { *r = m })
+	m.Verified, m.Scores[self] = k.Host.Now(), election.ScorePrimary
+	k.State.Update(func(r *State) { *r = m })
 }
 
 // refreshNodes reads the topology if it may have changed. It leaves time for the scores, which then go by the last one.
 func (k *Keeper) refreshNodes(ctx context.Context) {
 	ctx, cancel := timing.Part(ctx, 0.5)
 	defer cancel()
-	if _, err := k.nodes.Recent(ctx); err != nil {
-		k.log.Debugf("the promotion scores go by what was read last: %v", err)
+	if _, err := k.Nodes.Recent(ctx); err != nil {
+		k.Log.Debugf("the promotion scores go by what was read last: %v", err)
 	}
 }
 
 // refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
 func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
-	same := slices.Equal(ready, m.Ready) || k.server.RestartedWithin(timing.NewPrimaryWarmup) // the standbys are about to reconnect
+	same := slices.Equal(ready, m.Ready) || k.Server.RestartedWithin(timing.NewPrimaryWarmup) // the standbys are about to reconnect
 	m.Ready = ready
 	due := k.verifyDue(m.Verified)
-	if !k.req.Probe() && !due && same {
+	if !k.Req.Probe() && !due && same {
 		return false, nil
 	}
 	known := m.Nodes
-	if m.Nodes, err = k.crm.Members(ctx); err != nil {
+	if m.Nodes, err = k.CRM.Members(ctx); err != nil {
 		return false, err
 	}
 	if m.Scores, err = k.Read(ctx, m.Nodes); err != nil {
@@ -96,16 +96,16 @@ func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (lefto
 	if !m.Verified.IsZero() && due {
 		k.RewriteLost(ctx, m.Scores)
 	}
-	m.Verified = k.host.Now()
+	m.Verified = k.Host.Now()
 	// A probe may come after another agent, and a node that has joined may bring such an agent's attributes.
-	return k.req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
+	return k.Req.Probe() || known != nil && anyJoined(known, m.Nodes), nil
 }
 
 // verifyDue reports whether scores that were read at the given time are to be read again. That happens once early after a
 // promotion, because the CIB may have lost the score of a node that was fenced before it.
 func (k *Keeper) verifyDue(verified time.Time) bool {
-	settled := k.server.PromotedAt().Add(2 * connectGrace)
-	return !system.Within(k.host, verified, timing.VerifyInterval) || verified.Before(settled) && k.host.Now().After(settled)
+	settled := k.Server.PromotedAt().Add(2 * connectGrace)
+	return !system.Within(k.Host, verified, timing.VerifyInterval) || verified.Before(settled) && k.Host.Now().After(settled)
 }
 
 // anyJoined reports whether now has a node that before lacks.
@@ -128,14 +128,14 @@ func readyNames(status pg.Status) []string {
 // reconnect.
 func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
-		Primary: self, Current: status.Current.LSN, MaxLag: k.conf.MaxLag,
-		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.nodes.Last().NeverPrimary(), Priority: k.nodes.Last().Priorities(),
-		Cascading: k.nodes.Last().Cascading(self),
+		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag,
+		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.Nodes.Last().NeverPrimary(), Priority: k.Nodes.Last().Priorities(),
+		Cascading: k.Nodes.Last().Cascading(self),
 	}
-	if system.Within(k.host, k.server.PromotedAt(), connectGrace) {
-		s.Kept = k.server.PromotedBy()
+	if system.Within(k.Host, k.Server.PromotedAt(), connectGrace) {
+		s.Kept = k.Server.PromotedBy()
 	}
-	if k.server.RestartedWithin(connectGrace) {
+	if k.Server.RestartedWithin(connectGrace) {
 		s.Kept = m.Nodes
 	}
 	for _, b := range status.Standbys {
@@ -166,10 +166,10 @@ func (k *Keeper) keepOrder(m *State, wanted map[string]int) map[string]int {
 	if !differInOrderOnly(m.Scores, wanted) {
 		return wanted
 	}
-	if system.Within(k.host, m.ReorderedAt, timing.Settled.Span) {
+	if system.Within(k.Host, m.ReorderedAt, timing.Settled.Span) {
 		return maps.Clone(m.Scores)
 	}
-	m.ReorderedAt = k.host.Now()
+	m.ReorderedAt = k.Host.Now()
 	return wanted
 }
 

@@ -32,7 +32,7 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 		})
 	failpoint.Hit("promote-preferred")
 	if err = errors.Join(err, lowerErr); err != nil {
-		k.log.Warnf("Pacemaker may give the promoted role back until this primary's next monitor: %v", err)
+		k.Log.Warnf("Pacemaker may give the promoted role back until this primary's next monitor: %v", err)
 	}
 }
 
@@ -41,7 +41,7 @@ func (k *Keeper) LowerOldPrimary(ctx context.Context, self, old string, running 
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := k.lowerOldPrimary(ctx, self, old, running); err != nil {
-		k.log.Infof("the old primary may keep its promotion score: %v", err)
+		k.Log.Infof("the old primary may keep its promotion score: %v", err)
 	}
 }
 
@@ -73,12 +73,12 @@ func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
 // after a failure. Pacemaker computes a new transition only when something changes. refused says that promote has refused, for a
 // cause that may last.
 func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
-	n, self := k.req.Notify, k.req.Node()
+	n, self := k.Req.Notify, k.Req.Node()
 	least, wasPromoted := 0, slices.Contains(n.Promoted, self)
 	if wasPromoted && refused { // a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
-	if restarted := wasPromoted || k.req.StoppedNext() && k.req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
+	if restarted := wasPromoted || k.Req.StoppedNext() && k.Req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.NotificationShare)
@@ -88,6 +88,6 @@ func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 		_, err = k.Nominate(ctx, self, self, scores)
 	}
 	if err != nil {
-		k.log.Infof("Pacemaker may not try another promotion until the monitors ask for one: %v", err)
+		k.Log.Infof("Pacemaker may not try another promotion until the monitors ask for one: %v", err)
 	}
 }

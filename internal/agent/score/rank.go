@@ -14,7 +14,7 @@ func (k *Keeper) AnyCandidate(ctx context.Context, scores map[string]int) bool {
 	}
 	ctx, cancel := timing.Part(ctx, 1.0/3)
 	defer cancel()
-	t, _ := k.nodes.Recent(ctx) // after an error, what was read last
+	t, _ := k.Nodes.Recent(ctx) // after an error, what was read last
 	return t.AnyCandidate(scores)
 }
 

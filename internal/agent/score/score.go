@@ -7,33 +7,19 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 )
 
 // Keeper reads and writes the promotion scores of all nodes.
 type Keeper struct {
-	req    *action.Request
-	conf   *config.Config
-	log    *ocf.Logger
-	crm    Cluster
-	host   Host
-	state  state.Section[State]
-	server *server.View
-	nodes  *nodes.Reader
-}
-
-// New returns the Keeper of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, host Host, state state.Section[State],
-	server *server.View, nodes *nodes.Reader,
-) *Keeper {
-	return &Keeper{req: req, conf: conf, log: log, crm: crm, host: host, state: state, server: server, nodes: nodes}
+	action.Env
+	State  state.Section[State]
+	Server *server.View
+	Nodes  *nodes.Reader
 }
 
 // State is what a primary's monitors remember of the promotion scores.
@@ -51,10 +37,10 @@ type State struct {
 }
 
 // NoteUpkeep sets State.UpkeepLate.
-func (k *Keeper) NoteUpkeep(late bool) { k.state.Update(func(s *State) { s.UpkeepLate = late }) }
+func (k *Keeper) NoteUpkeep(late bool) { k.State.Update(func(s *State) { s.UpkeepLate = late }) }
 
 // Last returns the nodes and scores that the primary's last monitor saw.
-func (k *Keeper) Last() State { return k.state.Get() }
+func (k *Keeper) Last() State { return k.State.Get() }
 
 // HadNoCandidate reports whether the primary's last monitor found no promotable standby.
 func (s State) HadNoCandidate(self string) bool {
@@ -63,7 +49,7 @@ func (s State) HadNoCandidate(self string) bool {
 
 // Read returns the scores that attrd has for the given nodes. A node without a score is left out.
 func (k *Keeper) Read(ctx context.Context, nodes []string) (map[string]int, error) {
-	return k.crm.Scores(ctx, k.req.Instance, nodes)
+	return k.CRM.Scores(ctx, k.Req.Instance, nodes)
 }
 
 // AnyPromotable reports whether any of the scores allows a promotion.
@@ -88,10 +74,10 @@ func Ready(score int) bool { return score >= 0 || score == election.ScoreNever }
 
 // DeletePermanent deletes the scores that PAF has left as permanent attributes.
 func (k *Keeper) DeletePermanent(ctx context.Context) error {
-	if !k.crm.MayHavePermanentScores(ctx, k.req.Instance) {
+	if !k.CRM.MayHavePermanentScores(ctx, k.Req.Instance) {
 		return nil
 	}
-	return parallel.Each(k.state.Get().Nodes, func(node string) error {
-		return k.crm.DeletePermanentScore(ctx, node, k.req.Instance)
+	return parallel.Each(k.State.Get().Nodes, func(node string) error {
+		return k.CRM.DeletePermanentScore(ctx, node, k.Req.Instance)
 	})
 }

@@ -15,12 +15,12 @@ import (
 // UnmarkSelf ends a switchover to this node, whose instance was stopped, and may keep its score. The next start would be too late:
 // the primary is demoted before it.
 func (k *Keeper) UnmarkSelf(ctx context.Context) {
-	if k.req.Node() == "" {
+	if k.Req.Node() == "" {
 		return
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	k.unmark(ctx, k.req.Node())
+	k.unmark(ctx, k.Req.Node())
 }
 
 // unmarkStandbys ends a switchover to a standby that is about to become promotable again. attrd keeps the order of the two changes.
@@ -37,7 +37,7 @@ func (k *Keeper) unmarkStandbys(ctx context.Context, self string, newPrimary boo
 }
 
 func (k *Keeper) unmark(ctx context.Context, nodes ...string) {
-	if err := parallel.Each(nodes, func(node string) error { return k.crm.UnmarkTarget(ctx, node, k.req.Instance) }); err != nil {
-		k.log.Infof("the constraint of an earlier switchover may still apply: %v", err)
+	if err := parallel.Each(nodes, func(node string) error { return k.CRM.UnmarkTarget(ctx, node, k.Req.Instance) }); err != nil {
+		k.Log.Infof("the constraint of an earlier switchover may still apply: %v", err)
 	}
 }

@@ -16,7 +16,7 @@ func (k *Keeper) apply(ctx context.Context, node string, e Event, current Curren
 	if !write {
 		return false, nil
 	}
-	return true, k.crm.SetScore(ctx, node, k.req.Instance, score)
+	return true, k.CRM.SetScore(ctx, node, k.Req.Instance, score)
 }
 
 // applyAll writes the scores that events give several nodes. current is nil if the scores have not been read.
@@ -35,12 +35,12 @@ func (k *Keeper) write(ctx context.Context, have, want map[string]int) error {
 	var differ []string
 	for _, node := range slices.Sorted(maps.Keys(want)) {
 		if !currentOf(have, node).is(want[node]) {
-			k.log.Infof("promotion score of %s: %d", node, want[node])
+			k.Log.Infof("promotion score of %s: %d", node, want[node])
 			differ = append(differ, node)
 		}
 	}
 	return parallel.Each(differ, func(node string) error {
-		err := k.crm.SetScore(ctx, node, k.req.Instance, want[node])
+		err := k.CRM.SetScore(ctx, node, k.Req.Instance, want[node])
 		failpoint.Hit("monitor-score")
 		if have == nil {
 			failpoint.Hit("notify-score") // between two scores that are written together
@@ -56,7 +56,7 @@ func (k *Keeper) await(ctx context.Context, node string, e Event) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	return timing.Poll(ctx, timing.AttrdPollInterval, func() (bool, error) {
-		stored, ok, err := k.crm.StoredScore(ctx, node, k.req.Instance)
+		stored, ok, err := k.CRM.StoredScore(ctx, node, k.Req.Instance)
 		return ok && stored == score, err
 	})
 }

@@ -20,16 +20,6 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	SetPrivate(ctx context.Context, node, name, value string) error
-}
-
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
-}
-
 // State is this package's part of the state file. It survives a change of role, which a test would only delay.
 type State struct {
 	SelfTestedAt     time.Time `json:"selfTested,omitzero"`
@@ -38,17 +28,8 @@ type State struct {
 
 // Tester runs the test, and publishes its result.
 type Tester struct {
-	req   *action.Request
-	log   *ocf.Logger
-	crm   Cluster
-	db    Postgres
-	clock system.Clock
-	state state.Section[State]
-}
-
-// New returns the Tester of one action.
-func New(req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, clock system.Clock, state state.Section[State]) *Tester {
-	return &Tester{req: req, log: log, crm: crm, db: db, clock: clock, state: state}
+	action.Env
+	State state.Section[State]
 }
 
 const (
@@ -60,13 +41,13 @@ const (
 
 // Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
 func (t *Tester) Monitor(ctx context.Context, status pg.Status, all topology.Topology) {
-	if !t.req.Recurring() || t.req.Node() == "" || system.Within(t.clock, t.state.Get().SelfTestedAt, interval) {
+	if !t.Req.Recurring() || t.Req.Node() == "" || system.Within(t.Host, t.State.Get().SelfTestedAt, interval) {
 		return
 	}
-	t.state.Update(func(st *State) { st.SelfTestedAt = t.clock.Now() })
+	t.State.Update(func(st *State) { st.SelfTestedAt = t.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	nodes := all.Successors(t.req.Node())
+	nodes := all.Successors(t.Req.Node())
 	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
 		nodes = nil
 	}
@@ -77,10 +58,10 @@ func (t *Tester) Monitor(ctx context.Context, status pg.Status, all topology.Top
 
 // AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor follows.
 func (t *Tester) AfterFailure(ctx context.Context, why error) {
-	if why == nil || t.req.Node() == "" {
+	if why == nil || t.Req.Node() == "" {
 		return
 	}
-	ctx, cancel := t.req.FinalContext(ctx)
+	ctx, cancel := t.Req.FinalContext(ctx)
 	defer cancel()
 	failure := nodereport.Failure{Text: why.Error()}
 	var refusal *ocf.Error
@@ -93,14 +74,14 @@ func (t *Tester) AfterFailure(ctx context.Context, why error) {
 }
 
 // Republish makes the next monitor run the test and publish it.
-func (t *Tester) Republish() { t.state.Update(func(st *State) { *st = State{} }) }
+func (t *Tester) Republish() { t.State.Update(func(st *State) { *st = State{} }) }
 
 func (t *Tester) run(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	found, err := t.db.SelfTest(ctx, nodes)
+	found, err := t.DB.SelfTest(ctx, nodes)
 	if err != nil {
-		t.log.Debugf("the self-test is incomplete: %v", err)
+		t.Log.Debugf("the self-test is incomplete: %v", err)
 	}
 	return found, err
 }
@@ -108,12 +89,12 @@ func (t *Tester) run(ctx context.Context, nodes []string) (readiness.SelfTest, e
 func (t *Tester) publish(ctx context.Context, found nodereport.SelfTest) {
 	value := found.String()
 	checksum := crc32.ChecksumIEEE([]byte(value))
-	if checksum == t.state.Get().SelfTestChecksum {
+	if checksum == t.State.Get().SelfTestChecksum {
 		return
 	}
-	if err := t.crm.SetPrivate(ctx, t.req.Node(), nodereport.SelfTestAttribute(t.req.Instance), value); err != nil {
-		t.log.Debugf("the result of the self-test is not published: %v", err)
+	if err := t.CRM.SetPrivate(ctx, t.Req.Node(), nodereport.SelfTestAttribute(t.Req.Instance), value); err != nil {
+		t.Log.Debugf("the result of the self-test is not published: %v", err)
 		checksum = 0 // it may have been
 	}
-	t.state.Update(func(st *State) { st.SelfTestChecksum = checksum })
+	t.State.Update(func(st *State) { st.SelfTestChecksum = checksum })
 }

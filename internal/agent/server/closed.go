@@ -21,7 +21,7 @@ func (v *View) closedStatus(ctx context.Context) (pg.Status, error) {
 	if err != nil {
 		return pg.Status{}, err
 	}
-	status, err := v.db.ConfiguredStatus(ctx)
+	status, err := v.DB.ConfiguredStatus(ctx)
 	if err != nil {
 		return pg.Status{}, err
 	}
@@ -36,7 +36,7 @@ func (v *View) closedStatus(ctx context.Context) (pg.Status, error) {
 
 // AskPrimary asks the primary what this standby's WAL receiver would ask; see pg.Instance.AskPrimary.
 func (v *View) AskPrimary(ctx context.Context) (pg.Upstream, error) {
-	up, err := v.db.AskPrimary(ctx)
+	up, err := v.DB.AskPrimary(ctx)
 	if !pg.IsStartingUp(err) || !v.isStartingUp(ctx) { // the primary may have said that
 		return up, err
 	}
@@ -47,11 +47,11 @@ func (v *View) AskPrimary(ctx context.Context) (pg.Upstream, error) {
 	if s.Closed == pg.LacksSnapshot {
 		s.End = s.Replayed // the beginning of a record is no divergence
 	}
-	return v.db.AskPrimaryClosed(ctx, s.WALPosition)
+	return v.DB.AskPrimaryClosed(ctx, s.WALPosition)
 }
 
 func (v *View) isStartingUp(ctx context.Context) bool {
-	conn, err := v.db.Connect(ctx)
+	conn, err := v.DB.Connect(ctx)
 	if err == nil {
 		conn.Close()
 	}

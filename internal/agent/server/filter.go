@@ -1,14 +1,17 @@
 package server
 
-import "pgsqlms/internal/pg/restored"
+import (
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg/restored"
+)
 
 // launcher returns the instance that a start launches. With sync_outsiders, restore_command may deliver partial segments, which
 // would replace WAL that this node has confirmed; so the server gets a filter in its place.
-func (s *Server) launcher() (Postgres, error) {
+func (s *Server) launcher() (system.Postgres, error) {
 	withoutArchive := s.override != nil && s.override.name == RestoreCommand
-	if len(s.conf.SyncOutsiders) == 0 || withoutArchive {
-		return s.db, nil
+	if len(s.Conf.SyncOutsiders) == 0 || withoutArchive {
+		return s.DB, nil
 	}
 	filter, err := restored.FilterCommand()
-	return s.db.WithSetting(RestoreCommand, filter), err
+	return s.DB.WithSetting(RestoreCommand, filter), err
 }

@@ -24,10 +24,10 @@ func (s *Server) RestartInPlace(ctx context.Context) error {
 // at once, whatever synchronous_standby_names says (SyncRepRequested in syncrep.h). A restart in place passes neither the checks
 // of a start nor those of a promotion.
 func (s *Server) CheckInPlace(ctx context.Context) error {
-	next, err := s.db.Settings(ctx, "max_wal_senders")
+	next, err := s.DB.Settings(ctx, "max_wal_senders")
 	switch {
 	case err != nil:
-		return reason.Settings.Because(err, s.conf.PGData)
+		return reason.Settings.Because(err, s.Conf.PGData)
 	case next["max_wal_senders"] == "0":
 		return reason.NoWALSenders.With()
 	}
@@ -37,7 +37,7 @@ func (s *Server) CheckInPlace(ctx context.Context) error {
 // LaunchInPlace starts a primary again, and returns as soon as the actions can find it. The caller holds the claim
 // (ClaimRestart).
 func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
-	defer func() { _ = s.claim.EndRestart() }() // by then the actions can find the server, or none will come
+	defer func() { _ = s.Claim.EndRestart() }() // by then the actions can find the server, or none will come
 	if err := s.restarted.set(); err != nil {   // without the mark the server would be restarted after every crash
 		return Launch{}, err
 	}
@@ -55,7 +55,7 @@ func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
 	// A server in its first moments may not be found by its working directory, and a stop would miss it.
 	return launch, timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		ended, _ := launch.postmaster.Exited()
-		return ended || s.db.PostmasterStatus() != pg.StatusNone, nil
+		return ended || s.DB.PostmasterStatus() != pg.StatusNone, nil
 	})
 }
 
@@ -65,7 +65,7 @@ func (s *Server) AwaitInPlace(ctx context.Context, launch Launch) error {
 		if err := launch.exitError(); err != nil {
 			return false, err
 		}
-		return s.db.PostmasterStatus() == pg.StatusReady, nil
+		return s.DB.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
 		_ = s.restarted.set() // the standbys' time to reconnect begins now
@@ -81,7 +81,7 @@ func (v *View) RestartedWithin(d time.Duration) bool { return v.restarted.within
 
 // restartMark is the file that records the time of the last restart in place.
 type restartMark struct {
-	host Host
+	host system.Host
 	dir  *state.Dir
 }
 

@@ -19,34 +19,34 @@ const orphanTimeout = 2 * time.Second
 // FindProcesses returns the server's processes, for a start and for a monitor that got no answer. Once it has found no
 // postmaster, the watcher starts none. restarted reports that the watcher had just started one.
 func (s *Server) FindProcesses(ctx context.Context) (found pg.Processes, restarted bool, err error) {
-	found, err = s.db.Processes()
+	found, err = s.DB.Processes()
 	if err != nil || found.Postmaster != 0 {
 		return found, false, err
 	}
-	s.claim.LetWatcherClaim(ctx)
-	if err := s.claim.ClaimOrAwait(ctx); err != nil {
+	s.Claim.LetWatcherClaim(ctx)
+	if err := s.Claim.ClaimOrAwait(ctx); err != nil {
 		return found, false, err
 	}
-	found, err = s.db.Processes()
+	found, err = s.DB.Processes()
 	return found, found.Postmaster != 0, err
 }
 
 // EndOrphans makes sure that a dead postmaster has left no backend and no shared memory. It signals only processes of this data
 // directory.
 func (s *Server) EndOrphans(ctx context.Context) error {
-	processes, err := s.db.Processes()
+	processes, err := s.DB.Processes()
 	if err != nil {
 		return s.processListError(err)
 	}
 	if !processes.Running() {
 		return nil
 	}
-	s.log.Warnf("the postmaster of %s is gone, waiting for %s", s.conf.DataDir, DescribeProcesses(processes))
+	s.Log.Warnf("the postmaster of %s is gone, waiting for %s", s.Conf.DataDir, DescribeProcesses(processes))
 	if s.awaitNoProcessesFor(ctx, orphanTimeout) {
 		return nil
 	}
-	if err := s.db.KillOrphans(ctx); err != nil {
-		return reason.Stop.Because(err, s.conf.DataDir, DescribeProcesses(processes))
+	if err := s.DB.KillOrphans(ctx); err != nil {
+		return reason.Stop.Because(err, s.Conf.DataDir, DescribeProcesses(processes))
 	}
 	if s.awaitNoProcessesFor(ctx, orphanTimeout) {
 		return nil
@@ -56,32 +56,32 @@ func (s *Server) EndOrphans(ctx context.Context) error {
 
 // CheckDown returns an error unless it is certain that nothing of the instance runs.
 func (s *Server) CheckDown() error {
-	processes, err := s.db.Processes()
+	processes, err := s.DB.Processes()
 	switch {
 	case err != nil:
 		return s.processListError(err)
 	case !processes.Running():
 		return nil
 	}
-	return reason.Stop.With(s.conf.DataDir, DescribeProcesses(processes))
+	return reason.Stop.With(s.Conf.DataDir, DescribeProcesses(processes))
 }
 
 // checkOthersDown fails if processes run in a data directory whose path a third user controls. They belong to the directory's
 // owner, and are not signalled. Nor is the instance reported as down: they may be ours, with a wrong system_user, and whoever can
 // redirect the path can also hide our server elsewhere.
 func (s *Server) checkOthersDown() error {
-	d := s.conf.DataOwner
+	d := s.Conf.DataOwner
 	if d.Untrusted == "" {
 		return nil
 	}
-	pids, err := s.db.RunningAs(d.Owner.UID)
+	pids, err := s.DB.RunningAs(d.Owner.UID)
 	switch {
 	case err != nil:
 		return s.processListError(err)
 	case len(pids) == 0:
 		return nil
 	}
-	return reason.Stop.With(s.conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
+	return reason.Stop.With(s.Conf.DataDir, fmt.Sprintf("processes %s of uid %d, which system_user is not, and on the way there %s",
 		strings.Trim(fmt.Sprint(pids), "[]"), d.Owner.UID, d.Untrusted))
 }
 
@@ -89,7 +89,7 @@ func (s *Server) checkOthersDown() error {
 func (s *Server) awaitNoProcesses(ctx context.Context) bool {
 	down := false
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		processes, err := s.db.Processes()
+		processes, err := s.DB.Processes()
 		down = err == nil && !processes.Running()
 		return down, nil
 	})
@@ -106,9 +106,9 @@ func (s *Server) awaitNoProcessesFor(ctx context.Context, d time.Duration) bool 
 func (s *Server) processListError(err error) error {
 	var moved *pg.MovedAwayError
 	if errors.As(err, &moved) {
-		return reason.Stop.With(s.conf.DataDir, moved)
+		return reason.Stop.With(s.Conf.DataDir, moved)
 	}
-	return reason.Stop.Because(err, s.conf.DataDir, "its processes cannot be listed")
+	return reason.Stop.Because(err, s.Conf.DataDir, "its processes cannot be listed")
 }
 
 // DescribeProcesses lists the processes and the shared memory of an instance, for a message.

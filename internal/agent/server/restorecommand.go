@@ -34,7 +34,7 @@ func (s *Server) archiveHangs() func() bool {
 			return false
 		}
 		checkedAt = checkedAt.Add(restoreCheckInterval)
-		return s.db.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.req.Notify.Promoted) > 0 || !s.MayBeBackup())
+		return s.DB.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.Req.Notify.Promoted) > 0 || !s.MayBeBackup())
 	}
 }
 

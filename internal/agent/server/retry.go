@@ -45,7 +45,7 @@ func (v *View) startupErrors() (isTransient func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
 		return pg.IsStartingUp(err) && !v.Replay.IsRecorded() ||
-			pg.IsRefused(err) && time.Since(began) < listenTimeout && v.db.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
+			pg.IsRefused(err) && time.Since(began) < listenTimeout && v.DB.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
 	}
 }
 

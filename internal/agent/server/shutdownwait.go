@@ -57,9 +57,9 @@ func (v *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
 	defer cancelWait()
-	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return v.db.WALSenders(ctx) })
+	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return v.DB.WALSenders(ctx) })
 	if err != nil {
-		v.log.Debugf("it is not known who receives WAL: %v", err)
+		v.Log.Debugf("it is not known who receives WAL: %v", err)
 	}
 	senders := map[int]pg.WALSender{}
 	for _, sender := range found {
@@ -77,7 +77,7 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []pg.WALSender 
 // newShutdownWait returns the wait of a shutdown that begins now.
 func (s *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	return &shutdownWait{
-		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.req.Notify.Available, leastWait: leastWait,
+		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
 }
@@ -85,7 +85,7 @@ func (s *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool,
 // leastWait returns how long a stop or a demotion waits for all processes alike: half of its time, unless another node waits
 // to be promoted.
 func (s *Server) leastWait(ctx context.Context) time.Duration {
-	if deadline, ok := ctx.Deadline(); ok && !s.req.HasSuccessor() {
+	if deadline, ok := ctx.Deadline(); ok && !s.Req.HasSuccessor() {
 		return time.Until(deadline) / 2
 	}
 	return 0
@@ -93,7 +93,7 @@ func (s *Server) leastWait(ctx context.Context) time.Duration {
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
 func (s *Server) terminateBlockers(w *shutdownWait) {
-	workers, err := s.db.Workers()
+	workers, err := s.DB.Workers()
 	if err != nil {
 		return // the shutdown just keeps waiting
 	}
@@ -103,15 +103,15 @@ func (s *Server) terminateBlockers(w *shutdownWait) {
 		}
 		w.attempts[worker.PID]++
 		if w.attempts[worker.PID] == 1 {
-			s.log.Warnf("the shutdown of %s is held up by %s", s.conf.DataDir, w.describe(worker))
+			s.Log.Warnf("the shutdown of %s is held up by %s", s.Conf.DataDir, w.describe(worker))
 		}
 		if worker.Kind == pg.Archiver {
-			err = s.db.EndPrograms(worker, w.attempts[worker.PID] > 1)
+			err = s.DB.EndPrograms(worker, w.attempts[worker.PID] > 1)
 		} else {
-			err = s.db.EndSender(worker)
+			err = s.DB.EndSender(worker)
 		}
 		if err != nil {
-			s.log.Warnf("%v", err)
+			s.Log.Warnf("%v", err)
 		}
 	}
 }

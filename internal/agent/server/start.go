@@ -46,28 +46,28 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 		return false, err
 	}
 	failpoint.Hit("start-signal")
-	s.settings.BeforeStart(ctx)
+	s.Settings.BeforeStart(ctx)
 	starter := s.withOutput().keepingUnlogged(ctx)
 	replaying, killed, err := starter.launchStandby(ctx, wait)
 	if errors.Is(err, errArchiveHangs) {
-		s.log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
-			s.conf.DataDir, RestoreCommandTimeout)
+		s.Log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
+			s.Conf.DataDir, RestoreCommandTimeout)
 		return starter.restartAs(ctx, starter.withoutArchive(), wait)
 	}
 	if err != nil && killed {
 		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until an
 		// administrator cleans up (start-failure-is-fatal).
-		s.log.Warnf("%v: it is started once more", err)
+		s.Log.Warnf("%v: it is started once more", err)
 		if err := s.EndOrphans(ctx); err != nil {
 			return false, err
 		}
 		replaying, _, err = starter.launchStandby(ctx, wait)
 	}
 	if err != nil {
-		return false, reason.Start.Because(err, s.conf.DataDir)
+		return false, reason.Start.Because(err, s.Conf.DataDir)
 	}
-	s.claim.EnsureWatcher(ctx)
-	s.settings.AfterStart(ctx)
+	s.Claim.EnsureWatcher(ctx)
+	s.Settings.AfterStart(ctx)
 	return replaying, nil
 }
 
@@ -77,10 +77,10 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 // changed its owner since the last start (see config.Config.StartRefusal). A user that could not be looked up in time does not
 // ban the node.
 func (s *Server) PrepareStandby(ctx context.Context) error {
-	if s.conf.StartRefusal != nil {
-		return s.req.SoftenIfLate(s.conf.StartRefusal)
+	if s.Conf.StartRefusal != nil {
+		return s.Req.SoftenIfLate(s.Conf.StartRefusal)
 	}
-	switch err := s.db.SetStandby(ctx); {
+	switch err := s.DB.SetStandby(ctx); {
 	case err == nil:
 		return nil
 	case errors.Is(err, pg.ErrNotRegular):
@@ -88,19 +88,19 @@ func (s *Server) PrepareStandby(ctx context.Context) error {
 	case errors.Is(err, fs.ErrPermission):
 		return reason.StandbySignalDenied.Because(err)
 	default:
-		return reason.Start.Because(err, s.conf.DataDir)
+		return reason.Start.Because(err, s.Conf.DataDir)
 	}
 }
 
 // withOutput creates the file that a new postmaster writes to, owned by its user, and returns the Server that is to launch it.
 // Without the file PostgreSQL's output is lost, which is no reason not to start.
 func (s *Server) withOutput() *Server {
-	err := s.host.PrepareLog(s.conf.LogPath, s.conf.User)
+	err := s.Host.PrepareLog(s.Conf.LogPath, s.Conf.User)
 	if err == nil {
 		return s
 	}
-	s.log.Warnf("PostgreSQL's output goes to /dev/null: %v", err)
-	conf := *s.conf
+	s.Log.Warnf("PostgreSQL's output goes to /dev/null: %v", err)
+	conf := *s.Conf
 	conf.LogPath = ""
 	return s.withConfig(conf)
 }
@@ -108,12 +108,12 @@ func (s *Server) withOutput() *Server {
 // clearStalePidFile removes a postmaster.pid that would keep PostgreSQL from starting: after a reboot its PID may belong to a
 // process of another instance.
 func (s *Server) clearStalePidFile() {
-	cleared, err := s.db.ClearStalePidFile()
+	cleared, err := s.DB.ClearStalePidFile()
 	switch {
 	case err != nil:
-		s.log.Warnf("postmaster.pid is left as it is: %v", err)
+		s.Log.Warnf("postmaster.pid is left as it is: %v", err)
 	case cleared:
-		s.log.Warnf("removed a postmaster.pid in %s whose postmaster is gone", s.conf.DataDir)
+		s.Log.Warnf("removed a postmaster.pid in %s whose postmaster is gone", s.Conf.DataDir)
 	}
 }
 
@@ -140,20 +140,20 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 		if hangs() {
 			return false, errArchiveHangs
 		}
-		ready := s.db.PostmasterStatus() == pg.StatusReady
+		ready := s.DB.PostmasterStatus() == pg.StatusReady
 		closed = !ready && staysClosed()
 		replaying = !ready && !closed && progresses()
 		return ready || closed || replaying, nil
 	})
 	switch {
 	case closed:
-		s.log.Infof("PostgreSQL has replayed its WAL, and accepts no connections until a primary has sent more: it runs as a standby")
+		s.Log.Infof("PostgreSQL has replayed its WAL, and accepts no connections until a primary has sent more: it runs as a standby")
 		return false, nil
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
 	case errors.Is(err, context.DeadlineExceeded):
 		return false, fmt.Errorf("postmaster %d was still not ready after %s, and replays nothing",
-			launch.postmaster.Pid(), s.req.Timeout)
+			launch.postmaster.Pid(), s.Req.Timeout)
 	case err != nil:
 		return false, fmt.Errorf("%w (postmaster %d)", err, launch.postmaster.Pid())
 	}
@@ -183,11 +183,11 @@ func (s *Server) staysClosed(ctx context.Context) func() bool {
 func (s *Server) replayProgress(wait time.Duration) func() bool {
 	began, checkedAt, first := time.Now(), time.Time{}, ""
 	return func() bool {
-		if s.req.Action != metadata.Start || s.req.Node() == "" || time.Since(checkedAt) < replayCheckInterval {
+		if s.Req.Action != metadata.Start || s.Req.Node() == "" || time.Since(checkedAt) < replayCheckInterval {
 			return false
 		}
 		checkedAt = time.Now()
-		file, _ := s.db.Replaying()
+		file, _ := s.DB.Replaying()
 		if first == "" {
 			first = file
 		}
@@ -211,9 +211,9 @@ func (s *Server) launch(ctx context.Context) (Launch, error) {
 		return Launch{}, err
 	}
 	for _, cause := range postmaster.Unapplied() {
-		s.log.Warnf("PostgreSQL runs without a setting of its own service: %v", cause)
+		s.Log.Warnf("PostgreSQL runs without a setting of its own service: %v", cause)
 	}
-	return Launch{postmaster: postmaster, logPath: s.conf.LogPath}, nil
+	return Launch{postmaster: postmaster, logPath: s.Conf.LogPath}, nil
 }
 
 // exitError returns nil while the postmaster runs. After that it says why it has exited, and where to read more.

@@ -1,8 +1,6 @@
 package server
 
-import (
-	"time"
-)
+import "time"
 
 // State is the package's part of the state file.
 type State struct {
@@ -14,7 +12,7 @@ type State struct {
 
 // NotePromotion records that this server has just been promoted, and who has voted.
 func (s *Server) NotePromotion() {
-	s.state.Update(func(m *State) { m.Promoted, m.Voters = s.host.Now(), s.req.Transition().Voters })
+	s.state.Update(func(m *State) { m.Promoted, m.Voters = s.Host.Now(), s.Req.Transition().Voters })
 }
 
 // PromotedAt returns when this server was promoted; zero if that is not known.

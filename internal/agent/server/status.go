@@ -18,7 +18,7 @@ const startupPollInterval = 500 * time.Millisecond
 
 // Status connects once and returns the server's status. That of a closed standby is taken from its files.
 func (v *View) Status(ctx context.Context) (pg.Status, error) {
-	conn, err := v.db.Connect(ctx)
+	conn, err := v.DB.Connect(ctx)
 	if pg.IsStartingUp(err) {
 		if status, closedErr := v.closedStatus(ctx); closedErr == nil {
 			return status, nil
@@ -62,11 +62,11 @@ func (v *View) StatusOrRole(ctx context.Context) (pg.Status, error) {
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return status, err
 	}
-	standby, filesErr := v.db.IsStandbyByFiles(ctx)
+	standby, filesErr := v.DB.IsStandbyByFiles(ctx)
 	if filesErr != nil {
 		return pg.Status{}, errors.Join(err, filesErr)
 	}
-	v.log.Warnf("PostgreSQL runs and refuses the agent's connection, its role is taken from pg_control: %v", err)
+	v.Log.Warnf("PostgreSQL runs and refuses the agent's connection, its role is taken from pg_control: %v", err)
 	return pg.Status{InRecovery: standby}, nil
 }
 
@@ -78,7 +78,7 @@ func (v *View) StatusOrRole(ctx context.Context) (pg.Status, error) {
 func (v *View) IsStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
-	if v.req.StoppedNext() {
+	if v.Req.StoppedNext() {
 		if _, err := v.Status(ctx); pg.IsStartingUp(err) {
 			return false // it is in crash recovery, which it need not finish
 		}
@@ -86,13 +86,13 @@ func (v *View) IsStandby(ctx context.Context) bool {
 	if !v.inRecovery(ctx) {
 		return false
 	}
-	promoting, err := v.db.Promoting(ctx)
+	promoting, err := v.DB.Promoting(ctx)
 	switch {
 	case err != nil:
-		v.log.Warnf("cannot tell whether the standby in %s is being promoted, it is shut down: %v", v.conf.DataDir, err)
+		v.Log.Warnf("cannot tell whether the standby in %s is being promoted, it is shut down: %v", v.Conf.DataDir, err)
 		return false
 	case promoting:
-		v.log.Warnf("the instance in %s is being promoted, it is shut down before it is a primary", v.conf.DataDir)
+		v.Log.Warnf("the instance in %s is being promoted, it is shut down before it is a primary", v.Conf.DataDir)
 		return false
 	}
 	return v.inRecovery(ctx) // a promotion may have completed since the first query
@@ -106,15 +106,15 @@ func (v *View) inRecovery(ctx context.Context) bool {
 // IsPromoting reports whether the standby has been told to promote. If it refuses the agent's connection, its files are read.
 func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	err = v.retryBriefly(ctx, func(ctx context.Context) (err error) {
-		if promoting, err = v.db.Promoting(ctx); pg.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
-			promoting, err = v.db.PromotingByFiles()
+		if promoting, err = v.DB.Promoting(ctx); pg.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
+			promoting, err = v.DB.PromotingByFiles()
 		}
 		return err
 	})
 	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
 		return promoting, err
 	}
-	return v.db.PromotingByFiles()
+	return v.DB.PromotingByFiles()
 }
 
 // ConnectToPrimary connects to the server, and fails if it is a standby. It gives up after roleTimeout, because the transition
@@ -122,7 +122,7 @@ func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 func (v *View) ConnectToPrimary(ctx context.Context) (system.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
-	conn, err := v.db.Connect(ctx)
+	conn, err := v.DB.Connect(ctx)
 	if err != nil {
 		return nil, err
 	}

@@ -36,10 +36,10 @@ func (s *Server) Stop(ctx context.Context) error {
 		return err
 	}
 	owner := s
-	if s.conf.RunsAs != nil {
+	if s.Conf.RunsAs != nil {
 		// The data directory was given to another user while the server ran. The new owner may have started a second
 		// server, as PostgreSQL ignores a postmaster of another user (CreateLockFile in miscinit.c).
-		conf := *s.conf
+		conf := *s.Conf
 		conf.RunsAs = nil
 		owner = s.withConfig(conf)
 		if err := owner.stopInstance(ctx); err != nil {
@@ -56,7 +56,7 @@ func (s *Server) stopInstance(ctx context.Context) error {
 
 // ShutDownForDemotion shuts the primary down cleanly. senders is the result of WALSenders.
 func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]pg.WALSender) error {
-	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(senders, !s.req.StoppedNext(), s.leastWait(ctx)))
+	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(senders, !s.Req.StoppedNext(), s.leastWait(ctx)))
 }
 
 // ShutDownForRestart shuts the primary down cleanly before RestartInPlace. It grants no extra time to a slow archiver or
@@ -72,7 +72,7 @@ func (s *Server) shutDown(ctx context.Context, steps []step, wait *shutdownWait)
 		if err != nil || down {
 			return err
 		}
-		s.log.Warnf("the instance in %s is not down after a shutdown of mode %s", s.conf.DataDir, st.mode)
+		s.Log.Warnf("the instance in %s is not down after a shutdown of mode %s", s.Conf.DataDir, st.mode)
 	}
 	return s.CheckDown()
 }
@@ -81,15 +81,15 @@ func (s *Server) shutDown(ctx context.Context, steps []step, wait *shutdownWait)
 func (s *Server) shutDownOnce(ctx context.Context, st step, wait *shutdownWait) (bool, error) {
 	ctx, cancel := timing.Part(ctx, st.share)
 	defer cancel()
-	processes, err := s.db.Processes()
+	processes, err := s.DB.Processes()
 	if err != nil {
 		return false, s.processListError(err)
 	}
 	if processes.Postmaster == 0 {
 		return true, s.EndOrphans(ctx)
 	}
-	if err := s.db.Shutdown(ctx, st.mode); err != nil {
-		return false, reason.Stop.Because(err, s.conf.DataDir, DescribeProcesses(processes))
+	if err := s.DB.Shutdown(ctx, st.mode); err != nil {
+		return false, reason.Stop.Because(err, s.Conf.DataDir, DescribeProcesses(processes))
 	}
 	return s.awaitDown(ctx, st.mode, wait), nil
 }
@@ -102,12 +102,12 @@ func (s *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, wait *shut
 		if down || ctx.Err() != nil {
 			return down
 		}
-		if processes, err := s.db.Processes(); err == nil && processes.Postmaster == 0 {
+		if processes, err := s.DB.Processes(); err == nil && processes.Postmaster == 0 {
 			// PostgreSQL's logger lives as long as any program that the server has started.
 			return s.EndOrphans(ctx) == nil
 		}
-		if err := s.db.Shutdown(ctx, mode); err != nil {
-			s.log.Debugf("the shutdown could not be asked for again: %v", err)
+		if err := s.DB.Shutdown(ctx, mode); err != nil {
+			s.Log.Debugf("the shutdown could not be asked for again: %v", err)
 		}
 		if mode == pg.Fast {
 			s.terminateBlockers(wait)

@@ -15,17 +15,17 @@ const keepShare = 0.5
 func (s *Server) keepingUnlogged(ctx context.Context) *Server {
 	ctx, cancel := timing.Part(ctx, keepShare)
 	defer cancel()
-	needsHook, err := s.db.KeepUnlogged(ctx)
+	needsHook, err := s.DB.KeepUnlogged(ctx)
 	hook := ""
 	if needsHook {
 		hook, err = unlogged.Hook.Command()
 	}
 	if err != nil {
-		s.log.Warnf("the rows of unlogged tables, if there are any, are not kept: %v", err)
+		s.Log.Warnf("the rows of unlogged tables, if there are any, are not kept: %v", err)
 	}
 	if err != nil || !needsHook {
 		return s
 	}
-	s.log.Infof("the rows of unlogged tables are kept, in case this instance is the next primary")
-	return s.withInstance(s.db.WithSetting(unlogged.Hook.Setting, hook))
+	s.Log.Infof("the rows of unlogged tables are kept, in case this instance is the next primary")
+	return s.withInstance(s.DB.WithSetting(unlogged.Hook.Setting, hook))
 }

@@ -6,31 +6,32 @@ import (
 	"io/fs"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
 
 // View queries this node's PostgreSQL, and knows when it was last promoted or restarted. It cannot start or stop it.
 type View struct {
+	action.Env
 	Replay *replay.Tracker
 
-	req       *action.Request
-	conf      *config.Config
-	log       *ocf.Logger
-	db        Postgres
-	host      Host
 	state     state.Section[State]
 	restarted restartMark
 }
 
+// NewView returns the View of one action.
+func NewView(env action.Env, dir *state.Dir, own state.Section[State], ofReplay state.Section[replay.State]) *View {
+	restarted := restartMark{host: env.Host, dir: dir}
+	tracker := &replay.Tracker{Env: env, State: ofReplay, RestartedWithin: restarted.within}
+	return &View{Env: env, Replay: tracker, state: own, restarted: restarted}
+}
+
 // PostmasterRuns reports whether there is a postmaster that is not stopped by a signal.
 func (v *View) PostmasterRuns() bool {
-	processes, err := v.db.Processes()
+	processes, err := v.DB.Processes()
 	return err == nil && processes.Postmaster != 0 && !processes.Stopped
 }
 
@@ -38,17 +39,17 @@ func (v *View) PostmasterRuns() bool {
 func (v *View) IsPrimaryOn(ctx context.Context, node string) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	control, err := v.db.Control(ctx)
+	control, err := v.DB.Control(ctx)
 	if err != nil {
 		return false
 	}
-	conninfo, err := v.db.ConfiguredConninfo(ctx)
-	return err == nil && v.db.IsPrimaryAt(ctx, conninfo.At(node), control.SystemIdentifier)
+	conninfo, err := v.DB.ConfiguredConninfo(ctx)
+	return err == nil && v.DB.IsPrimaryAt(ctx, conninfo.At(node), control.SystemIdentifier)
 }
 
 // StartupProcess returns the process that replays WAL, if there is one.
 func (v *View) StartupProcess() (pg.Worker, bool) {
-	workers, _ := v.db.Workers()
+	workers, _ := v.DB.Workers()
 	for _, w := range workers {
 		if w.Kind == pg.Startup {
 			return w, true
@@ -66,14 +67,14 @@ func (v *View) WasPrimary(state pg.State) bool {
 // MayBeBackup reports whether pg_control may be that of the server from which the data were copied: there is a backup_label, or
 // that cannot be determined.
 func (v *View) MayBeBackup() bool {
-	backup, err := v.db.BackupLabel()
+	backup, err := v.DB.BackupLabel()
 	return err != nil || backup
 }
 
 // WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: it may be closed, or its
 // socket, the agent's role or its line in pg_hba.conf may be gone. For a vote, the WAL receiver must be halted first.
 func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
-	pos, err := v.db.WALPosition(ctx)
+	pos, err := v.DB.WALPosition(ctx)
 	if err == nil {
 		return pos, nil
 	}
@@ -83,22 +84,22 @@ func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 		}
 		return pos, err
 	}
-	if inRecovery, filesErr := v.db.Recovers(); filesErr != nil || !inRecovery {
+	if inRecovery, filesErr := v.DB.Recovers(); filesErr != nil || !inRecovery {
 		return pos, err
 	}
-	onDisk, diskErr := v.db.WALPositionOnDisk(ctx)
+	onDisk, diskErr := v.DB.WALPositionOnDisk(ctx)
 	if diskErr != nil {
 		return pos, errors.Join(err, diskErr)
 	}
-	v.log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
+	v.Log.Warnf("PostgreSQL does not say how much WAL it holds, so its files are read: %v", err)
 	return onDisk, nil
 }
 
 // WALPositionOnDisk returns how much WAL this node's files hold, and the history of that timeline.
 func (v *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
-	pos, err := v.db.WALPositionOnDisk(ctx)
+	pos, err := v.DB.WALPositionOnDisk(ctx)
 	if err != nil {
-		v.log.Infof("what this node holds cannot be read from its files: %v", err)
+		v.Log.Infof("what this node holds cannot be read from its files: %v", err)
 		return pos, wal.History{}, err
 	}
 	h, err := v.History(pos.End.Timeline)
@@ -107,9 +108,9 @@ func (v *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.Histo
 
 // History returns the history of a timeline. Without a history file, the result has only the timeline's number.
 func (v *View) History(t wal.Timeline) (wal.History, error) {
-	h, err := v.db.History(t)
+	h, err := v.DB.History(t)
 	if errors.Is(err, fs.ErrNotExist) {
-		v.log.Warnf("timeline %d has no history file in pg_wal", t)
+		v.Log.Warnf("timeline %d has no history file in pg_wal", t)
 		return wal.History{Timeline: t}, nil
 	}
 	return h, err

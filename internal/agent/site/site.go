@@ -6,34 +6,21 @@ package site
 import (
 	"context"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	Route(ctx context.Context) (pg.Route, error)
-	SetRoute(ctx context.Context, r pg.Route) error
-}
-
 // Follower keeps the route's primary as the parameter says.
 type Follower struct {
-	wanted string
-	log    *ocf.Logger
-	db     Postgres
-}
-
-// New returns the Follower of one action. wanted is the parameter's value.
-func New(wanted string, log *ocf.Logger, db Postgres) *Follower {
-	return &Follower{wanted: wanted, log: log, db: db}
+	action.Env
 }
 
 // BeforeStart corrects the route of a stopped instance, which may have missed a change of sites.
 func (f *Follower) BeforeStart(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	if found, _ := f.db.Route(ctx); found.Primary != "" || f.wanted != "" { // a file that cannot be read fails the start itself
+	if found, _ := f.DB.Route(ctx); found.Primary != "" || f.Conf.RemotePrimary != "" { // a file that cannot be read fails the start itself
 		f.lead(ctx, found)
 	}
 }
@@ -41,7 +28,7 @@ func (f *Follower) BeforeStart(ctx context.Context) {
 // Monitor corrects the route of a running instance. It also renews that of a standby which does not stream, because the route hides
 // the administrator's corrections of primary_conninfo.
 func (f *Follower) Monitor(ctx context.Context, status pg.Status) {
-	if status.Route.Primary == f.wanted && (f.wanted == "" || status.Streams()) {
+	if status.Route.Primary == f.Conf.RemotePrimary && (f.Conf.RemotePrimary == "" || status.Streams()) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
@@ -51,16 +38,16 @@ func (f *Follower) Monitor(ctx context.Context, status pg.Status) {
 
 func (f *Follower) lead(ctx context.Context, found pg.Route) {
 	route := found
-	if found.Primary != f.wanted {
-		route = pg.Route{Primary: f.wanted}
+	if found.Primary != f.Conf.RemotePrimary {
+		route = pg.Route{Primary: f.Conf.RemotePrimary}
 	}
-	switch err := f.db.SetRoute(ctx, route); {
+	switch err := f.DB.SetRoute(ctx, route); {
 	case err != nil:
-		f.log.Warnf("primary_conninfo cannot be changed for a change of sites: %v", err)
+		f.Log.Warnf("primary_conninfo cannot be changed for a change of sites: %v", err)
 	case route == found:
-	case f.wanted == "":
-		f.log.Infof("primary_conninfo no longer leads to the other site at %s", found.Primary)
+	case f.Conf.RemotePrimary == "":
+		f.Log.Infof("primary_conninfo no longer leads to the other site at %s", found.Primary)
 	default:
-		f.log.Infof("primary_conninfo leads to the other site at %s", f.wanted)
+		f.Log.Infof("primary_conninfo leads to the other site at %s", f.Conf.RemotePrimary)
 	}
 }

@@ -23,7 +23,7 @@ func (sl *Manager) cascadeTask(status pg.Status, then task) task {
 	return func(ctx context.Context, ss *session) error {
 		// A WAL receiver that is led elsewhere asks for the WAL from the replay position on.
 		p := positions{timeline: status.Receiver.Timeline, from: map[string]wal.LSN{pg.MemberSlot(ss.self): *status.Replay}}
-		if err := sl.crm.SetPrivate(ctx, ss.self, sl.req.Attribute(attrCascade), p.String()); err != nil {
+		if err := sl.CRM.SetPrivate(ctx, ss.self, sl.Req.Attribute(attrCascade), p.String()); err != nil {
 			return err
 		}
 		return then(ctx, ss)
@@ -33,10 +33,10 @@ func (sl *Manager) cascadeTask(status pg.Status, then task) task {
 // addCascading adds the published positions on timeline t to those of the standbys that stream from the primary. The value of a
 // standby that is gone stays, so one from before the last checkpoint does not bring a lost slot back.
 func (ss *session) addCascading(ctx context.Context, t wal.Timeline, streaming map[string]wal.LSN) error {
-	if len(streaming) >= len(ss.sl.scores.Last().Nodes)-1 {
+	if len(streaming) >= len(ss.sl.Scores.Last().Nodes)-1 {
 		return nil
 	}
-	values, err := ss.sl.crm.PrivateOfAll(ctx, ss.sl.req.Attribute(attrCascade))
+	values, err := ss.sl.CRM.PrivateOfAll(ctx, ss.sl.Req.Attribute(attrCascade))
 	for _, node := range slices.Sorted(maps.Keys(values)) {
 		name := pg.MemberSlot(node)
 		p, err := parsePositions(values[node], pg.IsMemberSlot)

@@ -18,11 +18,11 @@ func (sl *Manager) CheckNow(ctx context.Context, status pg.Status) error {
 
 // MakeDue has the next monitor check the permanent slots.
 func (sl *Manager) MakeDue() {
-	sl.state.Update(func(st *State) { st.Permanent.CheckedAt = time.Time{} })
+	sl.State.Update(func(st *State) { st.Permanent.CheckedAt = time.Time{} })
 }
 
 // Cascading returns the published positions on timeline 1 that a primary with these slots takes over.
 func (sl *Manager) Cascading(ctx context.Context, slots pg.MemberSlots) (map[string]wal.LSN, error) {
 	found := map[string]wal.LSN{}
-	return found, (&session{sl: sl, self: sl.req.Node(), slots: slots}).addCascading(ctx, 1, found)
+	return found, (&session{sl: sl, self: sl.Req.Node(), slots: slots}).addCascading(ctx, 1, found)
 }

@@ -36,20 +36,20 @@ func (s State) KeptByStart() State { return State{Permanent: PermanentState{Name
 
 // monitorPermanent runs a task on the permanent slots if a check is due. An error is only logged.
 func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
-	last, pause := sl.state.Get().Permanent, checkInterval
-	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(last.Names, sl.conf.PermanentSlots))))
+	last, pause := sl.State.Get().Permanent, checkInterval
+	names := slices.Compact(slices.Sorted(slices.Values(slices.Concat(last.Names, sl.Conf.PermanentSlots))))
 	if last.CheckSoon {
 		pause = retryInterval
 	}
-	if len(names) == 0 || !sl.req.Recurring() || slices.Equal(names, last.Names) && system.Within(sl.host, last.CheckedAt, pause) {
+	if len(names) == 0 || !sl.Req.Recurring() || slices.Equal(names, last.Names) && system.Within(sl.Host, last.CheckedAt, pause) {
 		return
 	}
-	sl.state.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.host.Now(), Names: names} })
+	sl.State.Update(func(st *State) { st.Permanent = PermanentState{CheckedAt: sl.Host.Now(), Names: names} })
 	ctx, cancel := timing.ForUpkeep(ctx, last.CheckSoon)
 	defer cancel()
 	if err := sl.withPermanentSlots(ctx, run); err != nil {
-		sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })
-		sl.log.Warnf("the permanent replication slots could not be brought up to date: %v", err)
+		sl.State.Update(func(st *State) { st.Permanent.CheckSoon = true })
+		sl.Log.Warnf("the permanent replication slots could not be brought up to date: %v", err)
 	}
 }
 
@@ -57,7 +57,7 @@ func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
 func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
 	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
 		ss.slots.ByName = map[string]pg.MemberSlotState{}
-		for _, name := range sl.state.Get().Permanent.Names {
+		for _, name := range sl.State.Get().Permanent.Names {
 			if slot, exists := ss.slots.Others[name]; exists {
 				slot.Lost = slot.Lost || slot.Restart == 0 // it was never used: it keeps nothing, and cannot be advanced
 				ss.slots.ByName[name] = slot
@@ -71,7 +71,7 @@ func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
 func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 	return func(ctx context.Context, ss *session) (err error) {
 		p := positions{timeline: timeline, from: map[string]wal.LSN{}}
-		for _, name := range sl.conf.PermanentSlots {
+		for _, name := range sl.Conf.PermanentSlots {
 			if failed := ss.keepOne(ctx, name, 0); failed != nil {
 				err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
 			}
@@ -80,12 +80,12 @@ func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 		if failed != nil {
 			return errors.Join(err, failed)
 		}
-		for _, name := range sl.conf.PermanentSlots {
+		for _, name := range sl.Conf.PermanentSlots {
 			if slot := now.Others[name]; !slot.Lost && slot.Restart != 0 {
 				p.from[name] = slot.Restart
 			}
 		}
-		return errors.Join(err, sl.crm.SetPrivate(ctx, ss.self, sl.req.Attribute(attrPermanent), p.String()))
+		return errors.Join(err, sl.CRM.SetPrivate(ctx, ss.self, sl.Req.Attribute(attrPermanent), p.String()))
 	}
 }
 
@@ -93,20 +93,20 @@ func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 	latest, err := sl.readLatest(ctx, attrPermanent, pg.IsSlotName)
 	ss.releaseXmin(ctx, func(string) bool { return false }) // left from this node's time as the primary
-	wanted := sl.conf.PermanentSlots
-	if sl.conf.RemotePrimary != "" { // no node of a standby site publishes positions
+	wanted := sl.Conf.PermanentSlots
+	if sl.Conf.RemotePrimary != "" { // no node of a standby site publishes positions
 		wanted = nil
 	}
 	for _, name := range wanted {
 		if latest.from[name] == 0 { // the primary may have an older agent, and then nothing would advance the slot
-			sl.state.Update(func(st *State) { st.Permanent.CheckSoon = true })
+			sl.State.Update(func(st *State) { st.Permanent.CheckSoon = true })
 			continue
 		}
 		if failed := ss.keepOne(ctx, name, latest.from[name]); failed != nil {
 			err = errors.Join(err, fmt.Errorf("%s: %w", name, failed))
 		}
 	}
-	if sl.conf.IsWrong(metadata.PermanentSlots) { // a name may be misspelled
+	if sl.Conf.IsWrong(metadata.PermanentSlots) { // a name may be misspelled
 		return err
 	}
 	return errors.Join(err, ss.dropUnwanted(ctx, wanted))
@@ -115,13 +115,13 @@ func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
 // dropUnwanted drops the copies of other slots than those that are wanted, because nothing would advance them.
 func (ss *session) dropUnwanted(ctx context.Context, wanted []string) error {
 	sl := ss.sl
-	unwanted := action.Without(sl.state.Get().Permanent.Names, wanted...)
+	unwanted := action.Without(sl.State.Get().Permanent.Names, wanted...)
 	if err := ss.dropInactive(ctx, unwanted, "it follows no slot of the primary any more"); err != nil {
 		return err
 	}
 	for _, name := range unwanted {
-		if !ss.slots.ByName[name].Active && !slices.Contains(sl.conf.PermanentSlots, name) {
-			sl.state.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
+		if !ss.slots.ByName[name].Active && !slices.Contains(sl.Conf.PermanentSlots, name) {
+			sl.State.Update(func(st *State) { st.Permanent.Names = action.Without(st.Permanent.Names, name) })
 		}
 	}
 	return nil

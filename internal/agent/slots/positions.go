@@ -52,14 +52,14 @@ func parsePositions(text string, valid func(name string) bool) (p positions, err
 
 // publish sets this node's attribute if it has changed, or has not been set for a while.
 func (sl *Manager) publish(ctx context.Context, self string, p positions) error {
-	text, st := p.String(), sl.state.Get()
-	if st.SlotsPublished == text && system.Within(sl.host, st.SlotsPublishedAt, timing.RepublishInterval) {
+	text, st := p.String(), sl.State.Get()
+	if st.SlotsPublished == text && system.Within(sl.Host, st.SlotsPublishedAt, timing.RepublishInterval) {
 		return nil
 	}
-	if err := sl.crm.SetPrivate(ctx, self, sl.req.Attribute(attrSlots), text); err != nil {
+	if err := sl.CRM.SetPrivate(ctx, self, sl.Req.Attribute(attrSlots), text); err != nil {
 		return err
 	}
-	sl.state.Update(func(st *State) { st.SlotsPublished, st.SlotsPublishedAt = text, sl.host.Now() })
+	sl.State.Update(func(st *State) { st.SlotsPublished, st.SlotsPublishedAt = text, sl.Host.Now() })
 	return nil
 }
 
@@ -70,7 +70,7 @@ func (sl *Manager) readPositions(ctx context.Context) (positions, error) {
 
 // readLatest returns the positions that the primary with the highest timeline has published in an attribute.
 func (sl *Manager) readLatest(ctx context.Context, attribute string, valid func(name string) bool) (last positions, err error) {
-	values, err := sl.crm.PrivateOfAll(ctx, sl.req.Attribute(attribute))
+	values, err := sl.CRM.PrivateOfAll(ctx, sl.Req.Attribute(attribute))
 	for node, text := range values {
 		p, err := parsePositions(text, valid)
 		if err != nil {

@@ -13,11 +13,11 @@ import (
 // primaryTask keeps a slot for each member that streams, and publishes from where each member needs WAL.
 func (sl *Manager) primaryTask(status pg.Status) task {
 	return func(ctx context.Context, ss *session) error {
-		h, err := sl.server.History(status.Current.Timeline)
+		h, err := sl.Server.History(status.Current.Timeline)
 		if err != nil {
 			return err
 		}
-		streaming := neededFrom(status.Standbys, sl.scores.Last().Nodes, h.Parent().End)
+		streaming := neededFrom(status.Standbys, sl.Scores.Last().Nodes, h.Parent().End)
 		if err := ss.addCascading(ctx, status.Current.Timeline, streaming); err != nil {
 			return err
 		}
@@ -49,11 +49,11 @@ func (ss *session) noteInvalidated() {
 		}
 	}
 	slices.Sort(names)
-	if len(names) > 0 && !ss.sl.state.Get().SlotsCheckSoon {
-		ss.sl.log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is re-created",
+	if len(names) > 0 && !ss.sl.State.Get().SlotsCheckSoon {
+		ss.sl.Log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is re-created",
 			strings.Join(names, ", "))
 	}
-	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = len(names) > 0 })
+	ss.sl.State.Update(func(st *State) { st.SlotsCheckSoon = len(names) > 0 })
 }
 
 // neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's timeline began.

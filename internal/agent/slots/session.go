@@ -27,12 +27,12 @@ func (ss *session) noteLimit() {
 	if !ss.slots.Bounded() {
 		refused = cmp.Or(ss.slots.Limit, "none")
 	}
-	if refused == ss.sl.state.Get().SlotsRefusedLimit {
+	if refused == ss.sl.State.Get().SlotsRefusedLimit {
 		return
 	}
-	ss.sl.state.Update(func(st *State) { st.SlotsRefusedLimit = refused })
+	ss.sl.State.Update(func(st *State) { st.SlotsRefusedLimit = refused })
 	if refused != "" {
-		ss.sl.log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
+		ss.sl.Log.Warnf("no replication slot is made: max_slot_wal_keep_size: found %s, expected a limit such as 10GB", refused)
 	}
 }
 
@@ -49,8 +49,8 @@ func (ss *session) releaseXmin(ctx context.Context, away func(slot string) bool)
 		if slot.Active || slot.Lost || !slot.Rows && slot.CatalogXmin == catalogXmin {
 			continue
 		}
-		if err := ss.sl.db.ReleaseXmin(ctx, name, catalogXmin); err != nil {
-			ss.sl.log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
+		if err := ss.sl.DB.ReleaseXmin(ctx, name, catalogXmin); err != nil {
+			ss.sl.Log.Infof("replication slot %s keeps VACUUM from removing rows: %v", name, err)
 		}
 	}
 }
@@ -83,7 +83,7 @@ func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error
 			return err
 		}
 	}
-	ss.sl.log.Infof("replication slot %s is made", name)
+	ss.sl.Log.Infof("replication slot %s is made", name)
 	return ss.conn.MakeSlot(ctx, name)
 }
 
@@ -98,7 +98,7 @@ func (ss *session) dropInactive(ctx context.Context, names []string, why string)
 		if slot, exists := ss.slots.ByName[name]; !exists || slot.Active {
 			continue
 		}
-		ss.sl.log.Infof("replication slot %s is dropped: %s", name, why)
+		ss.sl.Log.Infof("replication slot %s is dropped: %s", name, why)
 		if err := ss.conn.DropSlot(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -118,7 +118,7 @@ func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error
 	if len(unknown) == 0 {
 		return nil
 	}
-	cib, err := ss.sl.crm.CIB(ctx)
+	cib, err := ss.sl.CRM.CIB(ctx)
 	if err != nil || len(cib.NodeNames) == 0 {
 		return err
 	}

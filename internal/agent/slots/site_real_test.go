@@ -27,12 +27,12 @@ func TestRealAStandbySiteDropsTheAgentsSlots(t *testing.T) {
 	}
 	require.Equal(t, "barman by_hand pgsqlms_c", slotsAfterAMonitor())
 
-	right := a.Conf
+	right := *a.Conf
 	a.Conf.PermanentSlots = nil
 	a.Conf.Wrong = []parameters.Wrong{{Name: metadata.PermanentSlots}}
 	require.Equal(t, "barman by_hand pgsqlms_c", slotsAfterAMonitor(), "a misspelled parameter drops nothing")
 
-	a.Conf = right
+	*a.Conf = right
 	a.Conf.RemotePrimary = "far"
 	monitorUntilChecked(t, a, pg.Status{InRecovery: true})
 	require.Equal(t, "by_hand", slotsAfterAMonitor())

@@ -6,14 +6,12 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/managed"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
@@ -25,25 +23,10 @@ const (
 
 // Manager creates, advances and drops the slots.
 type Manager struct {
-	req    *action.Request
-	conf   *config.Config
-	log    *ocf.Logger
-	crm    Cluster
-	db     Postgres
-	host   Host
-	state  state.Section[State]
-	server *server.View
-	scores *score.Keeper
-}
-
-// New returns the Manager of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], server *server.View, scores *score.Keeper,
-) *Manager {
-	return &Manager{
-		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, server: server, scores: scores,
-	}
+	action.Env
+	State  state.Section[State]
+	Server *server.View
+	Scores *score.Keeper
 }
 
 // State is what the last check of the slots found.
@@ -80,27 +63,27 @@ func (sl *Manager) monitor(ctx context.Context, run task) {
 	if !sl.isDue() {
 		return
 	}
-	ready := sl.scores.Last().Ready
-	sl.state.Update(func(st *State) { st.SlotsCheckedAt, st.SlotsStandbys = sl.host.Now(), ready })
-	ctx, cancel := timing.ForUpkeep(ctx, sl.state.Get().SlotsCheckSoon)
+	ready := sl.Scores.Last().Ready
+	sl.State.Update(func(st *State) { st.SlotsCheckedAt, st.SlotsStandbys = sl.Host.Now(), ready })
+	ctx, cancel := timing.ForUpkeep(ctx, sl.State.Get().SlotsCheckSoon)
 	defer cancel()
 	if err := sl.withSlots(ctx, run); err != nil {
-		sl.state.Update(func(st *State) { st.SlotsCheckSoon = true })
-		sl.log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
+		sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
+		sl.Log.Warnf("the replication slots of the cluster's nodes could not be brought up to date: %v", err)
 	}
 }
 
 // isDue reports whether this monitor checks the slots. A new primary does so at once, and whenever its standbys have changed.
 func (sl *Manager) isDue() bool {
-	if !sl.conf.Slots || !sl.req.Recurring() {
+	if !sl.Conf.Slots || !sl.Req.Recurring() {
 		return false
 	}
-	st, pause := sl.state.Get(), checkInterval
+	st, pause := sl.State.Get(), checkInterval
 	if st.SlotsCheckSoon {
 		pause = retryInterval
 	}
-	return !system.Within(sl.host, st.SlotsCheckedAt, pause) || st.SlotsCheckedAt.Before(sl.server.PromotedAt()) ||
-		!slices.Equal(st.SlotsStandbys, sl.scores.Last().Ready)
+	return !system.Within(sl.Host, st.SlotsCheckedAt, pause) || st.SlotsCheckedAt.Before(sl.Server.PromotedAt()) ||
+		!slices.Equal(st.SlotsStandbys, sl.Scores.Last().Ready)
 }
 
 // task is work on the slots of this node's instance.
@@ -116,11 +99,11 @@ func (sl *Manager) withSlots(ctx context.Context, run task) error {
 
 // withSession connects to the instance, reads its slots, and runs a task.
 func (sl *Manager) withSession(ctx context.Context, run task) error {
-	self, err := sl.req.NodeName(ctx)
+	self, err := sl.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	conn, err := sl.db.Connect(ctx)
+	conn, err := sl.DB.Connect(ctx)
 	if err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 
 // standbyTask keeps the same slots as the primary, no further than its positions, and makes this standby stream through its own.
 func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
-	if sl.conf.RemotePrimary != "" {
+	if sl.Conf.RemotePrimary != "" {
 		return ss.leaveMemberSlots(ctx)
 	}
 	latest, err := sl.readPositions(ctx)
@@ -23,7 +23,7 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 	}
 	own := pg.MemberSlot(ss.self)
 	_, exists := latest.from[own]
-	sl.state.Update(func(st *State) { st.SlotsCheckSoon = !exists && ss.slots.Bounded() })
+	sl.State.Update(func(st *State) { st.SlotsCheckSoon = !exists && ss.slots.Bounded() })
 	if latest.timeline == 0 {
 		return nil
 	}
@@ -38,7 +38,7 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 // leaveMemberSlots drops the slots of the cluster's nodes at a standby site. No primary publishes positions there, so they would only
 // keep WAL.
 func (ss *session) leaveMemberSlots(ctx context.Context) error {
-	ss.sl.state.Update(func(st *State) { st.SlotsCheckSoon = false })
+	ss.sl.State.Update(func(st *State) { st.SlotsCheckSoon = false })
 	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool { return !pg.IsMemberSlot(name) })
 	if err := ss.dropInactive(ctx, names, "the cluster follows another site"); err != nil {
 		return err
@@ -55,20 +55,20 @@ func (ss *session) useSlot(ctx context.Context, own string, exists bool) error {
 	if ss.slots.Used == own || ss.slots.Used != "" && !pg.IsMemberSlot(ss.slots.Used) {
 		return nil
 	}
-	ss.sl.log.Infof("primary_slot_name is set to '%s'", own)
+	ss.sl.Log.Infof("primary_slot_name is set to '%s'", own)
 	return ss.sl.managedSlot().Change(ctx, ss.conn, own)
 }
 
 // managedSlot returns the setting primary_slot_name.
 func (sl *Manager) managedSlot() managed.Setting {
-	last := state.Field(sl.state, func(s *State) *managed.Value { return &s.SlotManaged })
-	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.log, Last: last}
+	last := state.Field(sl.State, func(s *State) *managed.Value { return &s.SlotManaged })
+	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.Log, Last: last}
 }
 
 // LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams without a slot
 // until the primary has one. left means that the setting has changed, so the primary's answer is out of date.
 func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
-	if !sl.conf.Slots || !why.OfSlot() {
+	if !sl.Conf.Slots || !why.OfSlot() {
 		return false
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
@@ -81,7 +81,7 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 		left, err = sl.leaveSlotClosed(ctx)
 	}
 	if err != nil {
-		sl.log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)
+		sl.Log.Warnf("the primary refuses the slot of this standby, and primary_slot_name cannot be changed: %v", err)
 	}
 	return left && err == nil
 }
@@ -89,10 +89,10 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 // leaveSlotClosed is LeaveSlot for a standby that accepts no connections, and may not until it streams.
 func (sl *Manager) leaveSlotClosed(ctx context.Context) (left bool, err error) {
 	slot := sl.managedSlot()
-	found, err := sl.db.Settings(ctx, slot.Name)
+	found, err := sl.DB.Settings(ctx, slot.Name)
 	if err != nil || !pg.IsMemberSlot(found[slot.Name]) {
 		return false, err
 	}
-	sl.log.Infof("primary_slot_name is set to ''")
-	return true, slot.Change(ctx, sl.db, "")
+	sl.Log.Infof("primary_slot_name is set to ''")
+	return true, slot.Change(ctx, sl.DB, "")
 }

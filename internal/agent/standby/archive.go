@@ -14,32 +14,32 @@ const archiveRetryInterval = 10 * time.Minute
 
 // bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for this node.
 func (sb *Monitor) bypassArchive(ctx context.Context) error {
-	programs := sb.db.RestoreHangs(server.RestoreCommandTimeout)
+	programs := sb.DB.RestoreHangs(server.RestoreCommandTimeout)
 	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
-	sb.log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
+	sb.Log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
 		"it is started again without it", programs, server.RestoreCommandTimeout)
-	return sb.server.RestartStandbyWithoutArchive(ctx)
+	return sb.Server.RestartStandbyWithoutArchive(ctx)
 }
 
 // useArchive restarts a standby that has run without restore_command for a while. The archive may have WAL that the primary
 // has removed.
 func (sb *Monitor) useArchive(ctx context.Context) error {
-	if sb.db.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
+	if sb.DB.RunsWithout(server.RestoreCommand) < archiveRetryInterval {
 		return nil
 	}
-	sb.log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
-	return sb.server.RestartStandby(ctx)
+	sb.Log.Warnf("the primary has removed WAL that this standby needs, and it runs without restore_command: it is started again with it")
+	return sb.Server.RestartStandby(ctx)
 }
 
 // writesWaitForThisNode reports whether the primary needs more standbys for a commit than it has without this one.
 func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
-	self, err := sb.req.NodeName(ctx)
+	self, err := sb.Req.NodeName(ctx)
 	if err != nil {
 		return false
 	}
-	record, err := sb.records.ReadBriefly(ctx)
+	record, err := sb.Records.ReadBriefly(ctx)
 	if err != nil || record == nil || len(record.Sync) == 0 {
 		return false
 	}
@@ -50,9 +50,9 @@ func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 	if !rule.WaitsFor(self) {
 		return false
 	}
-	scores, err := sb.scores.Read(ctx, action.Without(action.Without(rule.Of, self), rule.Primary))
+	scores, err := sb.Scores.Read(ctx, action.Without(action.Without(rule.Of, self), rule.Primary))
 	if err != nil {
-		sb.log.Infof("it is not known whether writes wait for this standby: %v", err)
+		sb.Log.Infof("it is not known whether writes wait for this standby: %v", err)
 		return false
 	}
 	for _, s := range scores {

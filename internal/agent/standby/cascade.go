@@ -30,14 +30,14 @@ func MayCascade(r ocf.Request) bool {
 // AfterPromote notes a switchover for the next monitors. It does no more, because the start of the virtual IP waits for it.
 // A cascading standby keeps its connection, unless that is to the old primary: it has then come by way of the address, too.
 func (sb *Monitor) AfterPromote(context.Context) error {
-	t := sb.req.Transition()
+	t := sb.Req.Transition()
 	peers := t.Voters
-	if t.OldPrimary != sb.req.Node() {
-		for _, node := range sb.upstream.Downstream() {
+	if t.OldPrimary != sb.Req.Node() {
+		for _, node := range sb.Upstream.Downstream() {
 			peers = action.Without(peers, node)
 		}
 	}
-	sb.state.Update(func(st *State) { st.Switched, st.Peers = sb.host.Now(), peers })
+	sb.State.Update(func(st *State) { st.Switched, st.Peers = sb.Host.Now(), peers })
 	return nil
 }
 
@@ -48,14 +48,14 @@ func (sb *Monitor) AfterPromote(context.Context) error {
 // out, and Pacemaker's transition waits for the monitor. It always gets a short time, because a slow CIB may use up the rest in
 // every monitor.
 func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline time.Time) {
-	st := sb.state.Get()
-	if !sb.req.Recurring() || !system.Within(sb.host, st.Switched, cascadeWindow) {
+	st := sb.State.Get()
+	if !sb.Req.Recurring() || !system.Within(sb.Host, st.Switched, cascadeWindow) {
 		return
 	}
 	if len(status.Standbys) > 0 {
 		sb.endSendersTo(ctx, st.Peers)
 	}
-	if _, halted := sb.receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
+	if _, halted := sb.Receiver.Current(); halted || !status.Streams() { // a WAL receiver that is halted for a vote stays halted
 		return
 	}
 	if status.Route.Upstream != "" { // it does not use the address
@@ -63,21 +63,21 @@ func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline ti
 	}
 	wait, cancel := context.WithTimeout(ctx, max(time.Until(deadline), timing.SilentPrimaryTimeout))
 	defer cancel()
-	up, err := sb.server.AskPrimary(wait)
+	up, err := sb.Server.AskPrimary(wait)
 	if err != nil {
 		return
 	}
 	if up.LetsStream() && up.Timeline > status.Receiver.Timeline {
 		sb.reconnect(ctx, up.Address)
 	}
-	sb.state.Update(func(st *State) { st.Switched, st.Peers = time.Time{}, nil })
+	sb.State.Update(func(st *State) { st.Switched, st.Peers = time.Time{}, nil })
 }
 
 // endSendersTo ends the walsenders that serve these nodes. A backup or a replica outside the cluster may also stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
-	for _, sender := range sb.server.WALSendersTo(ctx, nodes) {
-		if err := sb.db.EndSender(pg.Worker{PID: sender.PID}); err != nil {
-			sb.log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
+	for _, sender := range sb.Server.WALSendersTo(ctx, nodes) {
+		if err := sb.DB.EndSender(pg.Worker{PID: sender.PID}); err != nil {
+			sb.Log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
 		}
 	}
 }
@@ -85,7 +85,7 @@ func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
 // BeforeStart handles the notification before an instance is started. Unless a primary stays, the next monitor checks where this
 // standby streams from; see streamsWithoutPrimary.
 func (sb *Monitor) BeforeStart() {
-	if len(sb.req.StayingPrimaries()) == 0 {
+	if len(sb.Req.StayingPrimaries()) == 0 {
 		sb.NoteNotStreaming()
 	}
 }
@@ -99,7 +99,7 @@ func LeavesNoPrimary(r ocf.Request) bool {
 // AfterStop is BeforeStart for the notification after a stop or a fencing. If no standby has a promotion score, no vote follows
 // the loss of the primary.
 func (sb *Monitor) AfterStop() {
-	if LeavesNoPrimary(sb.req.Request) {
+	if LeavesNoPrimary(sb.Req.Request) {
 		sb.NoteNotStreaming()
 	}
 }
@@ -110,44 +110,44 @@ func (sb *Monitor) AfterStop() {
 // It asks only when the standby has begun to stream again. Until the last primary has voted, the sender may be a standby of another
 // site: then, as without an answer, settled is false, and the next monitor has to ask again.
 func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) (without, settled bool) {
-	if sb.state.Get().Health() == Streaming && !sb.voter.HasCandidacy() {
+	if sb.State.Get().Health() == Streaming && !sb.Voter.HasCandidacy() {
 		return false, true
 	}
-	if _, halted := sb.receiver.Current(); halted {
+	if _, halted := sb.Receiver.Current(); halted {
 		return false, true
 	}
-	stored := sb.records.Stored()
+	stored := sb.Records.Stored()
 	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
 		return false, true
 	}
 	last := stored.Record.LastToldToPromote()
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	server, err := sb.db.FirstServer(wait)
-	if server.Primary || last == sb.req.Node() {
+	server, err := sb.DB.FirstServer(wait)
+	if server.Primary || last == sb.Req.Node() {
 		return false, true
 	}
-	promoted, answered := sb.peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	promoted, answered := sb.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
 	if len(promoted) > 0 {
 		return false, true
 	}
 	if answered && server.Address == "" && pg.IsTransient(err) {
 		sb.endDeadConnection(ctx, err)
 	}
-	without = err == nil && sb.voter.HasVoted(ctx, last)
+	without = err == nil && sb.Voter.HasVoted(ctx, last)
 	return without, without
 }
 
 // endDeadConnection ends a WAL receiver whose sender does not answer. One whose primary has lost power shows "streaming" until
 // wal_receiver_timeout, and the standby would not vote for so long. If the sender is alive after all, the next receiver reaches it.
 func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) {
-	if sb.conf.RemotePrimary != "" { // no election waits
+	if sb.Conf.RemotePrimary != "" { // no election waits
 		return
 	}
-	switch ended, err := sb.db.RestartReceiver(ctx); {
+	switch ended, err := sb.DB.RestartReceiver(ctx); {
 	case err != nil:
-		sb.log.Warnf("the WAL receiver cannot be started again: %v", err)
+		sb.Log.Warnf("the WAL receiver cannot be started again: %v", err)
 	case ended:
-		sb.log.Infof("no node is promoted, and the WAL receiver's sender does not answer, so it was told to start again: %v", silence)
+		sb.Log.Infof("no node is promoted, and the WAL receiver's sender does not answer, so it was told to start again: %v", silence)
 	}
 }

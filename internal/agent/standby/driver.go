@@ -19,10 +19,10 @@ const electionShare = 0.7
 // the cluster's and will not recover by itself, or if it needs a restart.
 func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	sb.followRecord(ctx, status)
-	if err := sb.receiver.RefuseDiverged(ctx); err != nil {
+	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
-	lacksPrimary, settled := !status.Streams() || sb.receiver.StaysHalted(), true
+	lacksPrimary, settled := !status.Streams() || sb.Receiver.StaysHalted(), true
 	if !lacksPrimary {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
 	}
@@ -33,36 +33,36 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	if !settled {
 		sb.NoteNotStreaming()
 	}
-	sb.status.PublishVersion(ctx)
-	sb.list.PrepareStandby(ctx, status)
-	sb.list.NoteContact()
+	sb.Status.PublishVersion(ctx)
+	sb.List.PrepareStandby(ctx, status)
+	sb.List.NoteContact()
 	if status.Closed == pg.NotClosed {
-		sb.restarts.Monitor(ctx)
-		sb.slots.MonitorStandby(ctx, status)
+		sb.Restarts.Monitor(ctx)
+		sb.Slots.MonitorStandby(ctx, status)
 	}
 	return nil
 }
 
 // MonitorRefused monitors a standby that refuses the agent's connection. It votes if no node has a promotion score.
 func (sb *Monitor) MonitorRefused(ctx context.Context) {
-	sb.upstream.Leave(ctx, "PostgreSQL refuses the agent")
+	sb.Upstream.Leave(ctx, "PostgreSQL refuses the agent")
 	_ = sb.run(ctx, Observation{Event: DoesNotStream, AgentRefused: true}) // only remedies fail, and none is tried
 }
 
 // ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote, because from now
 // on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, so that vote stays.
 func (sb *Monitor) ClearTrouble(ctx context.Context) {
-	o := Observation{Event: Streams, Leftovers: sb.voter.HasCandidacy() || sb.status.ShowsMoreThanWarning()}
-	if _, d := Step(sb.state.Get(), o); d.Action != Clear {
+	o := Observation{Event: Streams, Leftovers: sb.Voter.HasCandidacy() || sb.Status.ShowsMoreThanWarning()}
+	if _, d := Step(sb.State.Get(), o); d.Action != Clear {
 		return
 	}
-	if sb.status.ShowsMoreThanWarning() {
-		sb.status.ShowText(ctx, "")
+	if sb.Status.ShowsMoreThanWarning() {
+		sb.Status.ShowText(ctx, "")
 	}
-	if _, halted := sb.receiver.Current(); halted {
+	if _, halted := sb.Receiver.Current(); halted {
 		return
 	}
-	sb.voter.EndCandidacy(ctx)
+	sb.Voter.EndCandidacy(ctx)
 	sb.step(o) // last, so that the next monitor repeats this if the action is killed
 }
 
@@ -71,13 +71,13 @@ func (sb *Monitor) NoteNotStreaming() { sb.step(Observation{Event: Started}) }
 
 // ScoresDue reports whether this monitor checks that the promotion scores are in the CIB.
 func (sb *Monitor) ScoresDue() bool {
-	return sb.req.Recurring() && sb.state.Get().scoresDue(sb.req.Interval)
+	return sb.Req.Recurring() && sb.State.Get().scoresDue(sb.Req.Interval)
 }
 
 // step applies an observation to the state, and returns the decision.
 func (sb *Monitor) step(o Observation) (d Decision) {
-	o.Interval, o.Recurring = sb.req.Interval, sb.req.Recurring()
-	sb.state.Update(func(s *State) { *s, d = Step(*s, o) })
+	o.Interval, o.Recurring = sb.Req.Interval, sb.Req.Recurring()
+	sb.State.Update(func(s *State) { *s, d = Step(*s, o) })
 	return d
 }
 
@@ -88,9 +88,9 @@ func (sb *Monitor) run(ctx context.Context, o Observation) error {
 		case Elect:
 			o = sb.elect(ctx, d, o.AgentRefused, o.Replay)
 		case AskPrimary:
-			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.server.AskPrimary)}
+			o = Observation{Event: PrimaryAsked, Answer: diverge.AskPatiently(ctx, d.Timeout, sb.Server.AskPrimary)}
 		case ShowAwaited:
-			sb.status.Show(ctx, o.Awaited)
+			sb.Status.Show(ctx, o.Awaited)
 			return nil
 		case Remedy:
 			return sb.remedy(ctx, o.Answer, d.Remedies)
@@ -108,16 +108,16 @@ func (sb *Monitor) elect(ctx context.Context, d Decision, agentRefused bool, rep
 	}
 	wait, cancel := electionContext(ctx, d.Timeout)
 	defer cancel()
-	result, err := sb.voter.Nominate(wait, options)
+	result, err := sb.Voter.Nominate(wait, options)
 
 	o := Observation{Event: PrimaryExpected, AgentRefused: agentRefused, ScoreRenewed: result.Renewed, Replay: replay}
 	switch {
 	case err != nil:
-		sb.log.Warnf("it is not known whether a node should be promoted: %v", err)
+		sb.Log.Warnf("it is not known whether a node should be promoted: %v", err)
 		o.Event = ElectionFailed
 	case result.Waiting.Text != "":
 		o.Event, o.Awaited = ElectionWaits, result.Waiting
-	case !agentRefused && sb.receiver.HasJustVoted():
+	case !agentRefused && sb.Receiver.HasJustVoted():
 		o.Event = JustVoted
 	}
 	return o
@@ -137,11 +137,11 @@ func electionContext(ctx context.Context, timeout time.Duration) (context.Contex
 // are doubted, that no action is pending. Without an answer, a primary is assumed: one that only this node cannot reach keeps acknowledging
 // commits, and a vote given meanwhile would say less and less about what this node holds.
 func (sb *Monitor) scoresAreLeftOver(ctx context.Context, scores map[string]int, doubtAll bool) bool {
-	if own, has := scores[sb.req.Node()]; has && own >= 0 && !doubtAll {
+	if own, has := scores[sb.Req.Node()]; has && own >= 0 && !doubtAll {
 		return false
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	v, vacant := sb.peers.Vacancy(ctx)
+	v, vacant := sb.Peers.Vacancy(ctx)
 	return vacant && (doubtAll && !v.Busy || !score.AnyPromotableBut(scores, v.Stopped...))
 }

@@ -9,29 +9,29 @@ import (
 
 // followRecord stores the record if it may have changed, and has the primary confirm that it is current.
 func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
-	if !sb.req.Recurring() {
+	if !sb.Req.Recurring() {
 		return
 	}
-	_, halted := sb.receiver.Current()
+	_, halted := sb.Receiver.Current()
 	streams := status.Streams() && !halted
-	changed := sb.records.CIBChanged() || status.Streams() && sb.records.LastSeen().Recorded.IsZero()
-	if !changed && (!streams || sb.records.IsConfirmed(status.Receiver.Timeline)) {
+	changed := sb.Records.CIBChanged() || status.Streams() && sb.Records.LastSeen().Recorded.IsZero()
+	if !changed && (!streams || sb.Records.IsConfirmed(status.Receiver.Timeline)) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
-	record, err := sb.records.Read(ctx)
+	record, err := sb.Records.Read(ctx)
 	switch {
 	case err != nil:
 	case !streams: // the primary still waits for its confirmation
 		if record.Synchronous() {
-			_, err = sb.records.PublishStored(ctx)
+			_, err = sb.Records.PublishStored(ctx)
 		}
-	case !sb.receiver.HaltOnLeftTimeline(ctx, record, status) && !sb.records.IsConfirmed(status.Receiver.Timeline):
-		err = sb.records.ConfirmWithPrimary(ctx, record, status.Receiver.Timeline)
+	case !sb.Receiver.HaltOnLeftTimeline(ctx, record, status) && !sb.Records.IsConfirmed(status.Receiver.Timeline):
+		err = sb.Records.ConfirmWithPrimary(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
-		sb.records.ExpireCIB()
-		sb.log.Infof("the promotion record cannot be read: %v", err)
+		sb.Records.ExpireCIB()
+		sb.Log.Infof("the promotion record cannot be read: %v", err)
 	}
 }

@@ -10,22 +10,22 @@ import (
 
 // remedy acts on the primary's answer. A divergence, a replaced primary and a refused slot come first, and rule out the remedies.
 func (sb *Monitor) remedy(ctx context.Context, a diverge.Answer, r Remedies) error {
-	if err := sb.divergence.RefuseNotStreaming(ctx, a); err != nil {
+	if err := sb.Divergence.RefuseNotStreaming(ctx, a); err != nil {
 		return err
 	}
-	if sb.showOldPrimary(ctx, a) || sb.slots.LeaveSlot(ctx, a.Upstream.Cause) {
+	if sb.showOldPrimary(ctx, a) || sb.Slots.LeaveSlot(ctx, a.Upstream.Cause) {
 		return nil
 	}
 	if err := sb.tryRemedies(ctx, a, r); err != nil {
 		return err
 	}
 	if r.CheckRecord {
-		if err := sb.divergence.RefuseStillNotStreaming(ctx, a); err != nil {
+		if err := sb.Divergence.RefuseStillNotStreaming(ctx, a); err != nil {
 			return err
 		}
 	}
 	if r.Notice.Text != "" {
-		sb.status.Show(ctx, r.Notice)
+		sb.Status.Show(ctx, r.Notice)
 	}
 	if a.Err == nil && a.Upstream.Delayed && a.Upstream.LetsStream() {
 		sb.awaitDelay(ctx)
@@ -35,20 +35,20 @@ func (sb *Monitor) remedy(ctx context.Context, a diverge.Answer, r Remedies) err
 
 // awaitDelay does the upkeep of a healthy standby for one that streams only after its delay, which may be hours.
 func (sb *Monitor) awaitDelay(ctx context.Context) {
-	sb.status.ShowText(ctx, "")
-	sb.status.PublishVersion(ctx)
-	sb.restarts.Monitor(ctx)
+	sb.Status.ShowText(ctx, "")
+	sb.Status.PublishVersion(ctx)
+	sb.Restarts.Monitor(ctx)
 }
 
 // showOldPrimary reports whether the answer came from a primary that has been replaced, and shows that in the node's status.
 func (sb *Monitor) showOldPrimary(ctx context.Context, a diverge.Answer) bool {
-	record := sb.records.Stored().Record
+	record := sb.Records.Stored().Record
 	if t := a.Upstream.Timeline; t == 0 || !record.HasLeft(t) {
 		return false
 	}
-	refusal := sb.divergence.OldPrimaryAnswers(ctx, record)
+	refusal := sb.Divergence.OldPrimaryAnswers(ctx, record)
 	if refusal != nil {
-		sb.status.ShowText(ctx, ocf.Explain(refusal))
+		sb.Status.ShowText(ctx, ocf.Explain(refusal))
 	}
 	return refusal != nil
 }
@@ -61,8 +61,8 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		}
 	}
 	if r.Repair {
-		sb.list.NoteLostWAL(ctx)
-		sb.divergence.RepairLost(ctx)
+		sb.List.NoteLostWAL(ctx)
+		sb.Divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {
 		if err := sb.bypassArchive(ctx); err != nil {
@@ -74,7 +74,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 			return err
 		}
 	}
-	if r.Reconnect && sb.db.RestoreHangs(0) == "" { // a running restore_command would start over
+	if r.Reconnect && sb.DB.RestoreHangs(0) == "" { // a running restore_command would start over
 		sb.reconnect(ctx, a.Upstream.Address)
 	}
 	return nil
@@ -84,25 +84,25 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 // not have the primary's history: that primary may have been promoted by hand.
 func (sb *Monitor) requestRestart(ctx context.Context, a diverge.Answer) error {
 	up := a.Upstream
-	record, err := sb.records.ReadBriefly(ctx)
+	record, err := sb.Records.ReadBriefly(ctx)
 	if trusted := err == nil && (record == nil || record.HasHistory(up.History)); !trusted {
 		return nil
 	}
 	sb.step(Observation{Event: RestartRequested, Answer: a})
 	if up.AtPartialRecord {
-		return reason.PartialRecord.With(up.Timeline, sb.conf.DataDir)
+		return reason.PartialRecord.With(up.Timeline, sb.Conf.DataDir)
 	}
-	return reason.StaleTargetTimeline.With(up.StaleTargetTimeline, up.Timeline, sb.conf.DataDir)
+	return reason.StaleTargetTimeline.With(up.StaleTargetTimeline, up.Timeline, sb.Conf.DataDir)
 }
 
 // reconnect restarts a WAL receiver that waits for a primary which has gone, or was not there yet.
 func (sb *Monitor) reconnect(ctx context.Context, address string) {
-	restarted, err := sb.db.RestartReceiver(ctx)
+	restarted, err := sb.DB.RestartReceiver(ctx)
 	switch {
 	case err != nil:
-		sb.log.Warnf("the WAL receiver cannot be started again: %v", err)
+		sb.Log.Warnf("the WAL receiver cannot be started again: %v", err)
 	case restarted:
-		sb.log.Infof("the primary at %s would let this standby stream: the WAL receiver, which waits for something else, "+
+		sb.Log.Infof("the primary at %s would let this standby stream: the WAL receiver, which waits for something else, "+
 			"was told to start again", address)
 	}
 }

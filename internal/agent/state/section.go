@@ -1,6 +1,8 @@
 package state
 
 import (
+	"reflect"
+
 	"pgsqlms/internal/ocf"
 )
 
@@ -14,6 +16,19 @@ type Section[T any] struct {
 // Field returns the section for one field of s.
 func Field[T, F any](s Section[T], of func(*T) *F) Section[F] {
 	return Section[F]{Update: func(change func(*F)) { s.Update(func(t *T) { change(of(t)) }) }, Flush: s.Flush, log: s.log}
+}
+
+// FieldOfType returns the section for the field of s that has the type F. It panics if there is none.
+func FieldOfType[F, T any](s Section[T]) Section[F] {
+	for n := range reflect.TypeFor[T]().NumField() {
+		if reflect.TypeFor[T]().Field(n).Type == reflect.TypeFor[F]() {
+			return Field(s, func(t *T) *F {
+				field, _ := reflect.TypeAssert[*F](reflect.ValueOf(t).Elem().Field(n).Addr())
+				return field
+			})
+		}
+	}
+	panic("the state file has no section of type " + reflect.TypeFor[F]().String())
 }
 
 // Get returns what earlier actions have left, with this process's changes.

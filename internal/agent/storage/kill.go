@@ -14,11 +14,11 @@ import (
 // killTimeout is how long killed processes get to exit, or to be found in state D.
 const killTimeout = 10 * time.Second
 
-func (c *Checker) hungFile() state.File { return c.dir.File(".hung") }
+func (c *Checker) hungFile() state.File { return c.Dir.File(".hung") }
 
 // HasHung reports whether a monitor has failed because of the storage, and no server has been healthy here since.
 func (c *Checker) HasHung() bool {
-	_, err := c.host.Stat(c.hungFile().Path)
+	_, err := c.Host.Stat(c.hungFile().Path)
 	return err == nil
 }
 
@@ -27,8 +27,8 @@ func (c *Checker) KilledProcesses() (pg.Processes, bool) {
 	if !c.HasHung() {
 		return pg.Processes{}, false
 	}
-	found, err := c.db.Processes()
-	return found, err == nil && c.db.OnlyKilled(found)
+	found, err := c.DB.Processes()
+	return found, err == nil && c.DB.OnlyKilled(found)
 }
 
 // ForgetHang is called when a server has come up, or has answered. Its stop is an ordinary one.
@@ -48,20 +48,20 @@ func (c *Checker) Kill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()
 	err := timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		found, err := c.db.Processes()
+		found, err := c.DB.Processes()
 		switch {
 		case err != nil:
 			return false, err
 		case !found.Running():
 			return true, nil
-		case c.db.OnlyKilled(found):
-			c.log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", server.DescribeProcesses(found))
+		case c.DB.OnlyKilled(found):
+			c.Log.Warnf("PostgreSQL is killed, and these end only when its storage answers: %s", server.DescribeProcesses(found))
 			return true, nil
 		}
-		return false, c.db.KillAll(found)
+		return false, c.DB.KillAll(found)
 	})
 	if err != nil {
-		return c.server.CheckDown()
+		return c.Server.CheckDown()
 	}
 	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/record"
@@ -23,28 +22,13 @@ import (
 
 // Checker compares the samples that consecutive monitors take of a primary's storage.
 type Checker struct {
-	req     *action.Request
-	conf    *config.Config
-	log     *ocf.Logger
-	db      Postgres
-	host    Host
-	state   state.Section[State]
-	dir     *state.Dir
-	status  *nodestatus.Reporter
-	server  *server.Server
-	scores  *score.Keeper
-	records *record.Keeper
-}
-
-// New returns the Checker of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
-	dir *state.Dir, status *nodestatus.Reporter, server *server.Server, scores *score.Keeper, records *record.Keeper,
-) *Checker {
-	return &Checker{
-		req: req, conf: conf, log: log, db: db, host: host, state: state, dir: dir, status: status, server: server,
-		scores: scores, records: records,
-	}
+	action.Env
+	State   state.Section[State]
+	Dir     *state.Dir
+	Status  *nodestatus.Reporter
+	Server  *server.Server
+	Scores  *score.Keeper
+	Records *record.Keeper
 }
 
 // State is the stall that the last monitors have seen, if any.
@@ -54,17 +38,17 @@ type State struct {
 
 // CheckByStatus returns an error if the storage of an instance that has answered hangs. Only a primary's status has waiters.
 func (c *Checker) CheckByStatus(ctx context.Context, status pg.Status) error {
-	return c.check(ctx, sample{Written: status.Current.LSN, Waiters: c.db.WithSwitches(status.Waiters)})
+	return c.check(ctx, sample{Written: status.Current.LSN, Waiters: c.DB.WithSwitches(status.Waiters)})
 }
 
 // CheckByProcesses is CheckByStatus for an instance whose query has failed with queryErr: hanging clients soon take all connections.
 // A server that only refuses the agent may be healthy apart from one process, so then the WAL writer must stand still, too.
 func (c *Checker) CheckByProcesses(ctx context.Context, queryErr error, found pg.Processes) error {
-	if !c.req.RolePromoted() || found.Postmaster == 0 {
+	if !c.Req.RolePromoted() || found.Postmaster == 0 {
 		return nil
 	}
 	var now sample
-	switch waiters, walWriter := c.db.Blocked(found); {
+	switch waiters, walWriter := c.DB.Blocked(found); {
 	case pg.IsTimeout(queryErr):
 		now.Waiters = waiters
 	case walWriter != 0:
@@ -75,15 +59,15 @@ func (c *Checker) CheckByProcesses(ctx context.Context, queryErr error, found pg
 
 // check adds a sample, shows a stall in the node's status, and returns an error if the monitor has to fail.
 func (c *Checker) check(ctx context.Context, now sample) error {
-	s := c.state.Get().Stall.after(now, c.req.Interval+time.Since(c.req.Started))
-	c.state.Update(func(st *State) { st.Stall = s })
-	v := judgeStall(s, c.req.Recurring() && s.lasts(timing.Hangs) && c.isReplaceable())
+	s := c.State.Get().Stall.after(now, c.Req.Interval+time.Since(c.Req.Started))
+	c.State.Update(func(st *State) { st.Stall = s })
+	v := judgeStall(s, c.Req.Recurring() && s.lasts(timing.Hangs) && c.isReplaceable())
 	if v == stallFail {
 		_ = c.hungFile().Replace(s) // without the file, the shutdown runs into its timeouts and the node is fenced
 		why := reason.StorageHangs.With(timing.Hangs.Span, s.Waiters[0].PID)
 		why.Help = fmt.Sprintf("%s; then crm_resource --cleanup -r %s --node %s",
-			reason.RepairStorageHelp, shell.Word(c.req.Instance), shell.Word(c.req.Node()))
-		c.status.ShowText(ctx, ocf.Explain(why))
+			reason.RepairStorageHelp, shell.Word(c.Req.Instance), shell.Word(c.Req.Node()))
+		c.Status.ShowText(ctx, ocf.Explain(why))
 		return why
 	}
 	c.ForgetHang()
@@ -95,20 +79,20 @@ func (c *Checker) check(ctx context.Context, now sample) error {
 		next = "no standby can take over"
 	}
 	text := election.StatusStorageHangs.Text(": the primary waits for its disk and writes no WAL; " + next)
-	c.status.SetStorageWarning(text + ocf.HelpMark + reason.RepairStorageHelp)
-	c.status.ShowText(ctx, "")
+	c.Status.SetStorageWarning(text + ocf.HelpMark + reason.RepairStorageHelp)
+	c.Status.ShowText(ctx, "")
 	return nil
 }
 
 // isReplaceable reports whether the last monitors found a standby that could be elected without this node's vote.
 func (c *Checker) isReplaceable() bool {
-	scores := c.scores.Last()
-	if scores.HadNoCandidate(c.req.Node()) {
+	scores := c.Scores.Last()
+	if scores.HadNoCandidate(c.Req.Node()) {
 		return false
 	}
-	record, err := election.ParseRecord(c.records.LastSeen().Record)
-	return err != nil || !c.conf.SyncGuard || !record.Synchronous() || record.SettledBy(slices.Concat(scores.Ready, c.conf.SyncOutsiders))
+	record, err := election.ParseRecord(c.Records.LastSeen().Record)
+	return err != nil || !c.Conf.SyncGuard || !record.Synchronous() || record.SettledBy(slices.Concat(scores.Ready, c.Conf.SyncOutsiders))
 }
 
 // IsStalled reports whether at least two consecutive monitors have found no progress.
-func (c *Checker) IsStalled() bool { return c.state.Get().Stall.Samples >= 2 }
+func (c *Checker) IsStalled() bool { return c.State.Get().Stall.Samples >= 2 }

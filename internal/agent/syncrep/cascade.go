@@ -12,9 +12,9 @@ import (
 // primary and confirms commits at once, where a change of the list would take several monitors.
 func (sy *Keeper) cascading(ctx context.Context, have election.Rule, streams []string) []string {
 	silent := slices.DeleteFunc(slices.Clone(have.Listed()), func(node string) bool { return slices.Contains(streams, node) })
-	if len(silent) == 0 || len(have.Listed())-len(silent) <= have.Need || !sy.req.Recurring() {
+	if len(silent) == 0 || len(have.Listed())-len(silent) <= have.Need || !sy.Req.Recurring() {
 		return nil
 	}
-	t, _ := sy.nodes.Recent(ctx) // without an answer the last one holds
+	t, _ := sy.Nodes.Recent(ctx) // without an answer the last one holds
 	return slices.DeleteFunc(t.Cascading(have.Primary), func(node string) bool { return !slices.Contains(silent, node) })
 }

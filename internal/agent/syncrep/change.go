@@ -25,7 +25,7 @@ type plan struct {
 func (sy *Keeper) keepList(
 	ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string,
 ) error {
-	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, status.Synchronous())
+	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
@@ -37,13 +37,13 @@ func (sy *Keeper) keepList(
 		}
 		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
 	}
-	p.Interrupted, p.KnownInForce = sy.state.Get().ListChanging, sy.records.LastSeen().RuleHeldAt != 0
+	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleHeldAt != 0
 
 	record, begins := recordOfTimeline(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
 	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
-	identified := sy.records.Identify(ctx, &record)
+	identified := sy.Records.Identify(ctx, &record)
 	counted := sy.keepMajority(ctx, &record, status)
 	p.record, p.RecordOutdated = record, changed || begins || identified || counted || record.Revision == 0
 
@@ -72,18 +72,18 @@ func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, erro
 func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, err error) {
 	switch step {
 	case WriteRecord:
-		p.record.AloneSince = aloneSince(p.record, sy.host.Now())
-		return true, sy.records.Write(ctx, p.present, &p.record, p.Have.Loosens(p.Want))
+		p.record.AloneSince = aloneSince(p.record, sy.Host.Now())
+		return true, sy.Records.Write(ctx, p.present, &p.record, p.Have.Loosens(p.Want))
 	case Publish:
-		return true, sy.records.PublishAsPrimary(ctx, p.record)
+		return true, sy.Records.PublishAsPrimary(ctx, p.record)
 	case CheckConfirmations:
 		return sy.confirmed(ctx, p.record, p.Have, p.Want)
 	case CheckCopies:
-		return true, sy.records.CheckAllCopies(ctx, p.record.String())
+		return true, sy.Records.CheckAllCopies(ctx, p.record.String())
 	case MakeDurable:
 		return true, sy.makeDurable(ctx, p.record)
 	case Apply:
-		sy.state.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
+		sy.State.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
 		return true, sy.changeList(ctx, p.Want)
 	case Reapply:
 		return true, sy.changeList(ctx, p.Want)
@@ -116,11 +116,11 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 // heldSince returns an LSN from which commits have waited for the current list. Zero keeps the earlier rules in the record. The rule
 // that the primary was alone stays until a standby is unbroken, because before that no election could do without the primary.
 func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	at := sy.records.LastSeen().RuleHeldAt
+	at := sy.Records.LastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
-	known, err := sy.records.Published(ctx)
+	known, err := sy.Records.Published(ctx)
 	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, found := known[node]; return !found || k.Unbroken }) {
 		return 0
 	}
@@ -131,40 +131,40 @@ func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have el
 // nothing. Pacemaker saves the epoch only with the next change, so the record is written once more. This must not happen before the
 // confirmations, or the CIB of a primary that is cut off would replace what the administrator has changed since.
 func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) error {
-	if err := sy.records.RaiseAdminEpoch(ctx); err != nil {
+	if err := sy.Records.RaiseAdminEpoch(ctx); err != nil {
 		return err
 	}
 	again := proposed
-	return sy.records.Write(ctx, &proposed, &again, false)
+	return sy.Records.Write(ctx, &proposed, &again, false)
 }
 
 // changeList changes a primary's setting. It saves the state first: if this action is killed, the next one must not assume that the
 // new rule held at an LSN from before the change.
 func (sy *Keeper) changeList(ctx context.Context, want election.Rule) error {
-	sy.records.SetRuleHeldAt(0)
-	sy.state.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
+	sy.Records.SetRuleHeldAt(0)
+	sy.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
 	if err := sy.setList(ctx, want); err != nil {
 		return err
 	}
-	sy.state.Update(func(st *State) { st.ListChanging = false })
+	sy.State.Update(func(st *State) { st.ListChanging = false })
 	failpoint.Hit("monitor-listed")
 	if want.IsAlone() {
-		sy.log.Warnf("no standby is left to acknowledge commits, and this primary runs without a synchronous standby: " +
+		sy.Log.Warnf("no standby is left to acknowledge commits, and this primary runs without a synchronous standby: " +
 			"no other node can be promoted until one has caught up")
 	} else {
-		sy.log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
+		sy.Log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
 	}
 	return nil
 }
 
 // noteInForce notes an LSN that was reached while commits waited for the current list.
 func (sy *Keeper) noteInForce(ctx context.Context) error {
-	conn, err := sy.db.Connect(ctx)
+	conn, err := sy.DB.Connect(ctx)
 	if err != nil {
 		return err
 	}
 	defer conn.Close()
 	at, err := conn.CommitsWaitFrom(ctx)
-	sy.records.SetRuleHeldAt(at)
+	sy.Records.SetRuleHeldAt(at)
 	return err
 }

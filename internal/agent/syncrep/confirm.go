@@ -16,19 +16,19 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 	if err != nil || len(missing) == 0 {
 		return err == nil, err
 	}
-	st := sy.state.Get()
-	if !system.Within(sy.host, st.ListAwaitedSince, confirmationWait) {
-		sy.state.Update(func(st *State) { st.ListAwaitedSince = sy.host.Now() })
-		if system.Within(sy.host, st.ListAwaitedSince, 2*confirmationWait) {
-			sy.log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
+	st := sy.State.Get()
+	if !system.Within(sy.Host, st.ListAwaitedSince, confirmationWait) {
+		sy.State.Update(func(st *State) { st.ListAwaitedSince = sy.Host.Now() })
+		if system.Within(sy.Host, st.ListAwaitedSince, 2*confirmationWait) {
+			sy.Log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
 				strings.Join(missing, ", "))
 		}
 	}
-	if len(stopped) == 0 || system.Within(sy.host, st.ListProbedAt, probeInterval) {
+	if len(stopped) == 0 || system.Within(sy.Host, st.ListProbedAt, probeInterval) {
 		return false, nil
 	}
-	sy.state.Update(func(st *State) { st.ListProbedAt = sy.host.Now() })
-	return false, parallel.Each(stopped, func(node string) error { return sy.crm.Probe(ctx, sy.req.Instance, node) })
+	sy.State.Update(func(st *State) { st.ListProbedAt = sy.Host.Now() })
+	return false, parallel.Each(stopped, func(node string) error { return sy.CRM.Probe(ctx, sy.Req.Instance, node) })
 }
 
 // unconfirmed returns the nodes whose confirmation is missing before the setting may change from have to want. stopped are those that
@@ -36,11 +36,11 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 func (sy *Keeper) unconfirmed(
 	ctx context.Context, record election.Record, have, want election.Rule,
 ) (missing, stopped []string, err error) {
-	known, err := sy.records.Published(ctx)
+	known, err := sy.Records.Published(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := sy.crm.State(ctx)
+	s, err := sy.CRM.State(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -50,11 +50,11 @@ func (sy *Keeper) unconfirmed(
 		if name == have.Primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.req.Instance, name), Offline: !node.Online}
+		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: !node.Online}
 		if k, found := known[name]; found {
 			p.Knowledge = &k
 		} else {
-			p.HasCopy = p.Away && !node.Online || node.Online && sy.records.CheckCopy(ctx, name, record.String()) == nil
+			p.HasCopy = p.Away && !node.Online || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}
@@ -64,7 +64,7 @@ func (sy *Keeper) unconfirmed(
 		missing = record.Uninformed(peers)
 	}
 	for _, name := range missing {
-		if node, _ := s.Node(name); sy.peers.IsStoppedOnPurpose(s, node) {
+		if node, _ := s.Node(name); sy.Peers.IsStoppedOnPurpose(s, node) {
 			stopped = append(stopped, name)
 		}
 	}

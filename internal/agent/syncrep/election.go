@@ -11,8 +11,8 @@ import (
 
 // NoteContact notes that this node knows the last promotion. Every monitor of a primary or of a streaming standby calls it.
 func (sy *Keeper) NoteContact() {
-	if st := sy.state.Get(); sy.records.KeepsList() && sy.req.Recurring() && (!st.KnowsLastPromotion || st.Outranked) {
-		sy.state.Update(func(st *State) { st.KnowsLastPromotion, st.Outranked = true, false })
+	if st := sy.State.Get(); sy.Records.KeepsList() && sy.Req.Recurring() && (!st.KnowsLastPromotion || st.Outranked) {
+		sy.State.Update(func(st *State) { st.KnowsLastPromotion, st.Outranked = true, false })
 	}
 }
 
@@ -20,18 +20,18 @@ func (sy *Keeper) NoteContact() {
 // stopped may have missed that the other one was promoted or continued alone, and is lost by now. If Corosync kept running, it
 // still has a quorum. In a larger cluster, a majority has the record.
 func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
-	if !sy.conf.MayPrefer() || sy.state.Get().KnowsLastPromotion || !record.Synchronous() {
+	if !sy.Conf.MayPrefer() || sy.State.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	cib, err := sy.crm.CIB(ctx)
+	cib, err := sy.CRM.CIB(ctx)
 	if err == nil && len(cib.NodeNames) > 2 {
 		return record
 	}
 	others := action.Without(cib.NodeNames, self)
 	if err != nil {
-		sy.log.Infof("it is not known how many nodes there are: %v", err)
+		sy.Log.Infof("it is not known how many nodes there are: %v", err)
 		others = []string{record.Node}
 	}
 	doubted := record.AssumingAlone(others)
@@ -42,18 +42,18 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 // off could replace this one, with the administrator's changes. Only a node that has streamed since it joined the cluster knows that
 // its own CIB is not the older one.
 func (sy *Keeper) OutrankLostPrimary(ctx context.Context, v election.Vacancy) error {
-	if !sy.records.KeepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || sy.state.Get().Outranked {
+	if !sy.Records.KeepsList() || v.Record == nil || slices.Contains(v.Members, v.Record.Node) || sy.State.Get().Outranked {
 		return nil
 	}
-	_, streamed, err := sy.crm.Private(ctx, v.Votes[0].Node, sy.req.Attribute(attrKeepsList))
+	_, streamed, err := sy.CRM.Private(ctx, v.Votes[0].Node, sy.Req.Attribute(attrKeepsList))
 	if err != nil || !streamed {
 		return err
 	}
-	s, err := sy.crm.State(ctx)
+	s, err := sy.CRM.State(ctx)
 	if err != nil || !s.Settled() {
 		return err
 	}
-	err = sy.records.RaiseAdminEpoch(ctx)
-	sy.state.Update(func(st *State) { st.Outranked = err == nil })
+	err = sy.Records.RaiseAdminEpoch(ctx)
+	sy.State.Update(func(st *State) { st.Outranked = err == nil })
 	return err
 }

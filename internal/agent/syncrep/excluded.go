@@ -6,16 +6,16 @@ import "context"
 // primary's change of the list, and its monitors read the topology for the scores anyway. An outdated answer costs no commit, because
 // an election allows for any list of the cluster's nodes.
 func (sy *Keeper) excluded(ctx context.Context) []string {
-	t := sy.nodes.Last()
-	if sy.req.Recurring() && !sy.req.RolePromoted() {
+	t := sy.Nodes.Last()
+	if sy.Req.Recurring() && !sy.Req.RolePromoted() {
 		var err error
-		if t, err = sy.nodes.Recent(ctx); err != nil {
-			sy.log.Infof("the list of synchronous standbys goes by what was last known of the nodes: %v", err)
+		if t, err = sy.Nodes.Recent(ctx); err != nil {
+			sy.Log.Infof("the list of synchronous standbys goes by what was last known of the nodes: %v", err)
 		}
 	}
-	return t.Unsynchronized(sy.conf.SyncSpec.HasName)
+	return t.Unsynchronized(sy.Conf.SyncSpec.HasName)
 }
 
 // onlyVotes reports whether a node is known to have no data. It is not listed even if too few others are left: an election would
 // wait for its vote.
-func (sy *Keeper) onlyVotes(node string) bool { return sy.nodes.Last().Node(node).OnlyVotes }
+func (sy *Keeper) onlyVotes(node string) bool { return sy.Nodes.Last().Node(node).OnlyVotes }

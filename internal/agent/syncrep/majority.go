@@ -16,10 +16,10 @@ import (
 // the nodes that can store a record, and where each of them keeps to the rule when it is the primary. So there must be three or more
 // nodes, all with data and with this version of the agent. With wait_for_all a primary may go on alone beside a qdevice.
 func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status pg.Status) bool {
-	nodes, before := sy.nodes.Last(), record.Majority
+	nodes, before := sy.Nodes.Last(), record.Majority
 	switch {
 	case len(nodes) == 0: // not read yet
-	case !sy.conf.MayPrefer() || len(nodes) < 3 || slices.ContainsFunc(nodes, func(n topology.Node) bool { return n.OnlyVotes }):
+	case !sy.Conf.MayPrefer() || len(nodes) < 3 || slices.ContainsFunc(nodes, func(n topology.Node) bool { return n.OnlyVotes }):
 		record.Majority = 0
 	case sy.isMajorityCheckDue(before == uint64(len(nodes)), status):
 		switch all, none := sy.allKeepMajority(ctx, nodes); {
@@ -35,13 +35,13 @@ func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, sta
 // isMajorityCheckDue spaces the checks, each of which starts two programs. They come sooner while the majority is about to be set.
 func (sy *Keeper) isMajorityCheckDue(isSet bool, status pg.Status) bool {
 	pause := timing.VerifyInterval
-	if !isSet && len(caughtUp(status)) >= len(sy.nodes.Last())-1 && !sy.state.Get().MajorityRuledOut {
+	if !isSet && len(caughtUp(status)) >= len(sy.Nodes.Last())-1 && !sy.State.Get().MajorityRuledOut {
 		pause = 0
 	}
-	if system.Within(sy.host, sy.state.Get().MajorityCheckedAt, pause) || system.Within(sy.host, sy.server.PromotedAt(), timing.Settled.Span) && isSet {
+	if system.Within(sy.Host, sy.State.Get().MajorityCheckedAt, pause) || system.Within(sy.Host, sy.Server.PromotedAt(), timing.Settled.Span) && isSet {
 		return false
 	}
-	sy.state.Update(func(st *State) { st.MajorityCheckedAt = sy.host.Now() })
+	sy.State.Update(func(st *State) { st.MajorityCheckedAt = sy.Host.Now() })
 	return true
 }
 
@@ -50,16 +50,16 @@ func (sy *Keeper) isMajorityCheckDue(isSet bool, status pg.Status) bool {
 func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) (all, ruledOut bool) {
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	versions, err := sy.crm.PrivateOfAll(ctx, crm.VersionAttribute(sy.req.Instance))
+	versions, err := sy.CRM.PrivateOfAll(ctx, crm.VersionAttribute(sy.Req.Instance))
 	if err != nil {
 		return false, false
 	}
-	q, err := sy.crm.Quorum(ctx)
+	q, err := sy.CRM.Quorum(ctx)
 	all, ruledOut = err == nil, q.Has(crm.FlagWaitForAll)
 	for _, n := range nodes {
 		version := versions[n.Name]
-		all, ruledOut = all && version != "", ruledOut || version != "" && version != sy.records.Program()
+		all, ruledOut = all && version != "", ruledOut || version != "" && version != sy.Records.Program
 	}
-	sy.state.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
+	sy.State.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
 	return all, ruledOut
 }

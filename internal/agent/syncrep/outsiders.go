@@ -35,14 +35,14 @@ type Outsider struct {
 
 // withOutsiders returns the other nodes, and the outsiders that sync_standbys names.
 func (sy *Keeper) withOutsiders(self string, nodes []string) []string {
-	return sy.conf.SyncSpec.WithOutsiders(nodes, election.OutsidersOf(sy.conf.SyncOutsiders, []string{self}))
+	return sy.Conf.SyncSpec.WithOutsiders(nodes, election.OutsidersOf(sy.Conf.SyncOutsiders, []string{self}))
 }
 
 // confirming returns the standbys that are ready to confirm commits.
 func (sy *Keeper) confirming(status pg.Status) []string {
 	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
 		row, _ := rowOf(status, name)
-		return row.LeavesUnflushed() && slices.ContainsFunc(sy.conf.SyncOutsiders, isName(name))
+		return row.LeavesUnflushed() && slices.ContainsFunc(sy.Conf.SyncOutsiders, isName(name))
 	})
 }
 
@@ -64,16 +64,16 @@ func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, stat
 	var seen map[string]Outsider
 	for _, name := range sy.withOutsiders(c.Primary, c.Others)[len(c.Others):] {
 		row, connected := rowOf(status, name)
-		confirms, o := slices.ContainsFunc(ready, isName(name)), sy.state.Get().ListOutsiders[name]
+		confirms, o := slices.ContainsFunc(ready, isName(name)), sy.State.Get().ListOutsiders[name]
 		o.UnreadySince, o.AbsentSince = sy.since(o.UnreadySince, !confirms), sy.since(o.AbsentSince, !connected)
 		o.UnflushedSince = sy.since(o.UnflushedSince, row.LeavesUnflushed() && slices.ContainsFunc(c.Listed, isName(name)))
 		c.Others = append(c.Others, name)
 		if confirms {
 			c.Streams = append(c.Streams, name)
-		} else if !system.Within(sy.host, o.UnreadySince, stoppedWait) {
+		} else if !system.Within(sy.Host, o.UnreadySince, stoppedWait) {
 			c.Away = append(c.Away, name)
 		}
-		if connected || system.Within(sy.host, o.AbsentSince, outsiderWait) {
+		if connected || system.Within(sy.Host, o.AbsentSince, outsiderWait) {
 			c.Beside = append(c.Beside, name)
 		}
 		if seen == nil {
@@ -81,7 +81,7 @@ func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, stat
 		}
 		seen[name] = sy.reconnectIfUnflushed(ctx, name, o)
 	}
-	sy.state.Update(func(st *State) { st.ListOutsiders = seen })
+	sy.State.Update(func(st *State) { st.ListOutsiders = seen })
 }
 
 // since returns when a condition began, or zero if it does not hold. before is the last result.
@@ -90,22 +90,22 @@ func (sy *Keeper) since(before time.Time, holds bool) time.Time {
 	case !holds:
 		return time.Time{}
 	case before.IsZero():
-		return sy.host.Now()
+		return sy.Host.Now()
 	}
 	return before
 }
 
 // reconnectIfUnflushed ends the connection of an outsider that was started while the list lacked it, so that it is started anew.
 func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, o Outsider) Outsider {
-	if o.UnflushedSince.IsZero() || system.Within(sy.host, o.UnflushedSince, unflushedWait) || system.Within(sy.host, o.DisconnectedAt, reconnectPause) {
+	if o.UnflushedSince.IsZero() || system.Within(sy.Host, o.UnflushedSince, unflushedWait) || system.Within(sy.Host, o.DisconnectedAt, reconnectPause) {
 		return o
 	}
-	sy.log.Warnf("a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it restarts: %s", name)
-	for _, sender := range sy.server.WALSendersTo(ctx, []string{name}) {
-		if err := sy.db.EndSender(pg.Worker{PID: sender.PID}); err != nil {
-			sy.log.Infof("the walsender of %s is left: %v", name, err)
+	sy.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it restarts: %s", name)
+	for _, sender := range sy.Server.WALSendersTo(ctx, []string{name}) {
+		if err := sy.DB.EndSender(pg.Worker{PID: sender.PID}); err != nil {
+			sy.Log.Infof("the walsender of %s is left: %v", name, err)
 		}
 	}
-	o.DisconnectedAt = sy.host.Now()
+	o.DisconnectedAt = sy.Host.Now()
 	return o
 }

@@ -21,17 +21,17 @@ const lostWAL = "lost-wal"
 // NoteLostWAL tells the primary that it has removed WAL which this standby needs, so that commits need not wait for its re-clone.
 // PrepareStandby takes that back.
 func (sy *Keeper) NoteLostWAL(ctx context.Context) {
-	if !sy.records.KeepsList() || sy.state.Get().ListReadyFor == lostWAL {
+	if !sy.Records.KeepsList() || sy.State.Get().ListReadyFor == lostWAL {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
-	sy.state.Save(func(st *State) { st.ListReady = false }) // first: the attribute may be set even after an error
-	if err := sy.crm.SetPrivate(ctx, sy.req.Node(), sy.req.Attribute(attrKeepsList), lostWAL); err != nil {
-		sy.log.Infof("commits may wait for this standby: %v", err)
+	sy.State.Save(func(st *State) { st.ListReady = false }) // first: the attribute may be set even after an error
+	if err := sy.CRM.SetPrivate(ctx, sy.Req.Node(), sy.Req.Attribute(attrKeepsList), lostWAL); err != nil {
+		sy.Log.Infof("commits may wait for this standby: %v", err)
 		return
 	}
-	sy.state.Update(func(st *State) { st.ListReadyFor = lostWAL })
+	sy.State.Update(func(st *State) { st.ListReadyFor = lostWAL })
 }
 
 // withLostWAL returns the standbys that do not stream and have said so. They count as away.
@@ -40,37 +40,37 @@ func (sy *Keeper) withLostWAL(ctx context.Context, c election.StandbySet) []stri
 	if len(silent) == 0 {
 		return nil
 	}
-	published, _ := sy.crm.PrivateOfAll(ctx, sy.req.Attribute(attrKeepsList)) // without an answer commits go on waiting
+	published, _ := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList)) // without an answer commits go on waiting
 	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != lostWAL })
 }
 
 // PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
 // The new primary may shorten it then. Only the first monitor has work to do, and one after a change of the nodes.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
-	if !sy.records.KeepsList() || !sy.req.Recurring() {
+	if !sy.Records.KeepsList() || !sy.Req.Recurring() {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
 	excluded := sy.excluded(ctx)
-	inputs := sy.conf.WantedList() + strings.Join(excluded, " ")
-	if st := sy.state.Get(); st.ListReady && st.ListReadyFor == inputs {
+	inputs := sy.Conf.WantedList() + strings.Join(excluded, " ")
+	if st := sy.State.Get(); st.ListReady && st.ListReadyFor == inputs {
 		return
 	}
 	if err := sy.prepareList(ctx, status, excluded); err != nil {
-		sy.log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
+		sy.Log.Infof("this standby's synchronous_standby_names is not ready for a promotion yet: %v", err)
 		return
 	}
-	sy.state.Update(func(st *State) { st.ListReady, st.ListReadyFor = true, inputs })
+	sy.State.Update(func(st *State) { st.ListReady, st.ListReadyFor = true, inputs })
 }
 
 // prepareList sets a standby's list and publishes keeps-list.
 func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []string) error {
-	self, err := sy.req.NodeName(ctx)
+	self, err := sy.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	s, err := sy.crm.State(ctx)
+	s, err := sy.CRM.State(ctx)
 	if err != nil {
 		return err
 	}
@@ -79,30 +79,30 @@ func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []
 		others = append(others, node.Name)
 	}
 	others = sy.withOutsiders(self, others)
-	want := sy.conf.SyncSpec.Rule(self, sy.conf.SyncSpec.Eligible(others, excluded))
+	want := sy.Conf.SyncSpec.Rule(self, sy.Conf.SyncSpec.Eligible(others, excluded))
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
-	if !sy.conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
+	if !sy.Conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
 		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
 			return err
 		}
 	}
-	return sy.crm.SetPrivate(ctx, self, sy.req.Attribute(attrKeepsList), "yes")
+	return sy.CRM.SetPrivate(ctx, self, sy.Req.Attribute(attrKeepsList), "yes")
 }
 
 // PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be is decided afterwards. If the setting
 // cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	others := sy.withOutsiders(rule.Primary, slices.DeleteFunc(action.Without(sy.req.Notify.Available, rule.Primary), sy.onlyVotes))
-	if !sy.records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
+	others := sy.withOutsiders(rule.Primary, slices.DeleteFunc(action.Without(sy.Req.Notify.Available, rule.Primary), sy.onlyVotes))
+	if !sy.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
-	err := sy.setList(ctx, sy.conf.SyncSpec.Rule(rule.Primary, sy.conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
+	err := sy.setList(ctx, sy.Conf.SyncSpec.Rule(rule.Primary, sy.Conf.SyncSpec.Eligible(others, sy.excluded(ctx))))
 	if err == nil {
 		return nil
 	}
-	if sy.conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
+	if sy.Conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
 		return fmt.Errorf("its synchronous_standby_names is empty, expected the other nodes: %w", err)
 	}
-	sy.log.Warnf("this primary starts without a synchronous standby: %v", err)
+	sy.Log.Warnf("this primary starts without a synchronous standby: %v", err)
 	return nil
 }

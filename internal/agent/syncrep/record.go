@@ -17,38 +17,38 @@ import (
 
 // KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes the setting.
 func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
-	if !sy.req.RolePromoted() {
+	if !sy.Req.RolePromoted() {
 		return nil
 	}
 	present, err := sy.ownRecord(ctx, self, h)
 	if err != nil {
 		return err
 	}
-	if sy.records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
+	if sy.Records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
 		return sy.keepList(ctx, self, status, h, present, nil)
 	}
-	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.scores.Last().Nodes, status.Synchronous())
+	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	st := sy.records.LastSeen()
+	st := sy.Records.LastSeen()
 	wanted, changed := present.Promoted(self, h, rule), true
 	if present.Describes(self, h) && len(present.Next) == 0 {
 		wanted, changed = present.Update(rule, st.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
 	}
-	if identified := sy.records.Identify(ctx, &wanted); !changed && !identified {
+	if identified := sy.Records.Identify(ctx, &wanted); !changed && !identified {
 		if st.RuleHeldAt == 0 {
-			sy.records.SetRuleHeldAt(status.Current.LSN)
+			sy.Records.SetRuleHeldAt(status.Current.LSN)
 		}
-	} else if err := sy.records.Write(ctx, present, &wanted, false); err != nil {
+	} else if err := sy.Records.Write(ctx, present, &wanted, false); err != nil {
 		return err
 	}
-	return sy.records.PublishAsPrimary(ctx, wanted)
+	return sy.Records.PublishAsPrimary(ctx, wanted)
 }
 
 // ownRecord reads the record, and returns an error if that shows a successor of this primary.
 func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
-	present, err := sy.records.ReadIfChanged(ctx)
+	present, err := sy.Records.ReadIfChanged(ctx)
 	if err == nil && present.Replaces(self, h) {
 		err = record.ErrSuperseded
 	}
@@ -57,8 +57,8 @@ func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*e
 
 // AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was stopped or lost.
 func (sy *Keeper) AfterStop(ctx context.Context) error {
-	n, self := sy.req.Notify, sy.req.Node()
-	if !sy.records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
+	n, self := sy.Req.Notify, sy.Req.Node()
+	if !sy.Records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
 		return nil
 	}
 	if len(sy.stoppedNodes()) == 0 {
@@ -69,7 +69,7 @@ func (sy *Keeper) AfterStop(ctx context.Context) error {
 
 // stoppedNodes returns the nodes whose instances this transition stops and does not start again.
 func (sy *Keeper) stoppedNodes() []string {
-	return action.Without(sy.req.Notify.Stop, sy.req.Notify.Start...)
+	return action.Without(sy.Req.Notify.Stop, sy.Req.Notify.Start...)
 }
 
 // PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other one runs an instance.
@@ -82,8 +82,8 @@ func PromotesWithoutStandby(r ocf.Request) bool {
 // AfterPromote empties the list of such a primary, if sync=prefer allows that. Its monitors would, too, but on a slow machine they have
 // too little time for all steps. The virtual IP waits for this notification, and is of no use to a commit before.
 func (sy *Keeper) AfterPromote(ctx context.Context) error {
-	failed := sy.server.PromotedAt().IsZero() // Pacemaker notifies all the same
-	if failed || !sy.records.KeepsList() || !sy.conf.MayPrefer() || !sy.records.Stored().Record.Synchronous() {
+	failed := sy.Server.PromotedAt().IsZero() // Pacemaker notifies all the same
+	if failed || !sy.Records.KeepsList() || !sy.Conf.MayPrefer() || !sy.Records.Stored().Record.Synchronous() {
 		return nil
 	}
 	return sy.shortenList(ctx, timing.AnswerShare)
@@ -93,12 +93,12 @@ func (sy *Keeper) AfterPromote(ctx context.Context) error {
 func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 	ctx, cancel := timing.Patiently(ctx, share)
 	defer cancel()
-	self := sy.req.Node()
-	status, err := sy.server.Status(ctx)
+	self := sy.Req.Node()
+	status, err := sy.Server.Status(ctx)
 	if err != nil || status.InRecovery {
 		return err
 	}
-	history, err := sy.server.History(status.Current.Timeline)
+	history, err := sy.Server.History(status.Current.Timeline)
 	if err != nil {
 		return err
 	}
@@ -115,13 +115,13 @@ func (sy *Keeper) staysAsynchronous(ctx context.Context, status pg.Status, recor
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	known, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.conf.SyncOutsiders...))
+	known, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.Conf.SyncOutsiders...))
 	return err != nil || !known
 }
 
 // RuleOf returns the rule that a primary's synchronous_standby_names expresses.
 func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (election.Rule, error) {
-	if sy.records.KeepsList() {
+	if sy.Records.KeepsList() {
 		return election.KeptRule(setting, primary, nodes, connected)
 	}
 	return election.RuleFor(setting, primary, nodes, connected)

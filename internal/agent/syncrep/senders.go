@@ -22,16 +22,16 @@ const (
 //
 // The signal is repeated: after the first one, a walsender with a full buffer blocks while it sends its error message.
 func (sy *Keeper) BeforeStart(ctx context.Context) error {
-	if !sy.req.IsPromoted() {
+	if !sy.Req.IsPromoted() {
 		return nil
 	}
 	wait, cancel := context.WithTimeout(ctx, endSendersTimeout)
 	defer cancel()
 	err := timing.Poll(wait, endSendersInterval, func() (gone bool, err error) {
-		senders := sy.server.WALSendersTo(ctx, sy.req.Notify.Start)
+		senders := sy.Server.WALSendersTo(ctx, sy.Req.Notify.Start)
 		for _, sender := range senders {
-			sy.log.Infof("%s is about to be started: the walsender of its last run is told to end", sender.Name)
-			err = errors.Join(err, sy.db.EndSender(pg.Worker{PID: sender.PID}))
+			sy.Log.Infof("%s is about to be started: the walsender of its last run is told to end", sender.Name)
+			err = errors.Join(err, sy.DB.EndSender(pg.Worker{PID: sender.PID}))
 		}
 		return len(senders) == 0, err
 	})

@@ -4,14 +4,12 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/ocf"
 )
 
 // ListSetting is the PostgreSQL setting that holds the list.
@@ -45,28 +43,11 @@ const (
 
 // Keeper changes the list of synchronous standbys in an order that loses no commit.
 type Keeper struct {
-	req     *action.Request
-	conf    *config.Config
-	log     *ocf.Logger
-	crm     Cluster
-	db      Postgres
-	host    Host
-	state   state.Section[State]
-	peers   *peers.View
-	server  *server.View
-	scores  *score.Keeper
-	records *record.Keeper
-	nodes   *nodes.Reader
-}
-
-// New returns the Keeper of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], peers *peers.View, server *server.View, scores *score.Keeper, records *record.Keeper,
-	nodes *nodes.Reader,
-) *Keeper {
-	return &Keeper{
-		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, peers: peers, server: server,
-		scores: scores, records: records, nodes: nodes,
-	}
+	action.Env
+	State   state.Section[State]
+	Peers   *peers.View
+	Server  *server.View
+	Scores  *score.Keeper
+	Records *record.Keeper
+	Nodes   *nodes.Reader
 }

@@ -18,22 +18,22 @@ import (
 func (sy *Keeper) wantedRule(
 	ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string,
 ) (election.Rule, error) {
-	st := sy.state.Get()
+	st := sy.State.Get()
 	ready, excluded := sy.confirming(status), sy.excluded(ctx)
-	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.conf.SyncStandbys + strings.Join(excluded, " ")
+	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.Conf.SyncStandbys + strings.Join(excluded, " ")
 	listed, pause := have.Listed(), changedInterval
-	specified := sy.conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
+	specified := sy.Conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
 	if len(specified) == len(listed) && !slices.ContainsFunc(specified, func(n string) bool { return !slices.Contains(listed, n) }) {
 		pause = steadyInterval
 	}
-	if len(stopped) == 0 && st.ListInputs == seen && system.Within(sy.host, st.ListCheckedAt, pause) {
+	if len(stopped) == 0 && st.ListInputs == seen && system.Within(sy.Host, st.ListCheckedAt, pause) {
 		return have, nil
 	}
 	c, err := sy.standbySet(ctx, self, ready, have, stopped)
 	if err != nil {
 		return have, err
 	}
-	sy.state.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = seen, sy.host.Now() })
+	sy.State.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = seen, sy.Host.Now() })
 	known, err := sy.allSupportSync(ctx, c.Streams)
 	if err != nil || !known {
 		return have, err
@@ -42,7 +42,7 @@ func (sy *Keeper) wantedRule(
 	c.IsAlone, c.Excluded = have.IsAlone() && record.Alone(), excluded
 	want := c.Rule()
 	if !have.Same(want) { // if this action is interrupted, the next one must not revert the record
-		sy.state.Update(func(st *State) { st.ListInputs = "" })
+		sy.State.Update(func(st *State) { st.ListInputs = "" })
 	}
 	return want, nil
 }
@@ -62,38 +62,38 @@ func caughtUp(status pg.Status) (names []string) {
 func (sy *Keeper) standbySet(
 	ctx context.Context, self string, ready []string, have election.Rule, stopped []string,
 ) (c election.StandbySet, err error) {
-	s, err := sy.crm.State(ctx)
+	s, err := sy.CRM.State(ctx)
 	if err != nil {
 		return c, err
 	}
-	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.conf.SyncSpec, Prefer: sy.conf.MayPrefer()}
-	before, since := sy.state.Get().ListStoppedSince, map[string]time.Time{}
+	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: sy.Conf.MayPrefer()}
+	before, since := sy.State.Get().ListStoppedSince, map[string]time.Time{}
 	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
 		switch {
 		case !node.IsKnown():
 		case !node.Online:
 			c.Away = append(c.Away, node.Name)
-		case !s.IsStopped(sy.req.Instance, node.Name):
+		case !s.IsStopped(sy.Req.Instance, node.Name):
 			if slices.Contains(ready, node.Name) {
 				c.Streams = append(c.Streams, node.Name)
 			}
 		default:
 			first, seen := before[node.Name]
 			if !seen {
-				first = sy.host.Now()
+				first = sy.Host.Now()
 			}
 			since[node.Name] = first
-			if slices.Contains(stopped, node.Name) || !system.Within(sy.host, first, stoppedWait) {
+			if slices.Contains(stopped, node.Name) || !system.Within(sy.Host, first, stoppedWait) {
 				c.Away = append(c.Away, node.Name)
 			}
 		}
 	}
-	sy.state.Update(func(st *State) { st.ListStoppedSince = since })
+	sy.State.Update(func(st *State) { st.ListStoppedSince = since })
 	c.Away = append(c.Away, sy.cascading(ctx, have, c.Streams)...)
 	c.Away = append(c.Away, sy.withLostWAL(ctx, c)...)
 	// Only a valid value of sync lets commits wait for fewer standbys.
-	c.AwayNodesWillKnow = !sy.conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
+	c.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
 	return c, nil
 }
 
@@ -102,10 +102,10 @@ func (sy *Keeper) standbySet(
 func (sy *Keeper) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
 	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote || sy.onlyVotes(n.Name) })
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
-		_, runs := s.On(sy.req.Instance, n.Name)
-		return sy.peers.IsBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
+		_, runs := s.On(sy.Req.Instance, n.Name)
+		return sy.Peers.IsBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
-	if len(allowed) < sy.conf.SyncSpec.Need { // a ban does not lower the number in sync_standbys
+	if len(allowed) < sy.Conf.SyncSpec.Need { // a ban does not lower the number in sync_standbys
 		return others
 	}
 	return allowed
@@ -126,29 +126,29 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, s crm.State) bool {
 	if online*2 > s.Members() {
 		return true
 	}
-	q, err := sy.crm.Quorum(ctx)
+	q, err := sy.CRM.Quorum(ctx)
 	return err == nil && q.Has(crm.FlagWaitForAll)
 }
 
 // allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until they do: an
 // older agent that is promoted would leave the setting to the administrator.
 func (sy *Keeper) allSupportSync(ctx context.Context, nodes []string) (bool, error) {
-	published, err := sy.crm.PrivateOfAll(ctx, sy.req.Attribute(attrKeepsList))
+	published, err := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList))
 	if err != nil {
 		return false, err
 	}
 	olderAgent := slices.DeleteFunc(slices.Clone(nodes), func(n string) bool { return published[n] != "" })
-	st := sy.state.Get()
+	st := sy.State.Get()
 	switch {
 	case len(olderAgent) == 0:
-		sy.state.Update(func(st *State) { st.ListOlderAgentSince, st.ListOlderAgentLogged = time.Time{}, false })
+		sy.State.Update(func(st *State) { st.ListOlderAgentSince, st.ListOlderAgentLogged = time.Time{}, false })
 		return true, nil
 	case st.ListOlderAgentSince.IsZero():
-		sy.state.Update(func(st *State) { st.ListOlderAgentSince = sy.host.Now() })
-	case !system.Within(sy.host, st.ListOlderAgentSince, olderAgentWait) && !st.ListOlderAgentLogged:
-		sy.log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
+		sy.State.Update(func(st *State) { st.ListOlderAgentSince = sy.Host.Now() })
+	case !system.Within(sy.Host, st.ListOlderAgentSince, olderAgentWait) && !st.ListOlderAgentLogged:
+		sy.Log.Warnf("synchronous_standby_names is left as it is: the agent on %s does not know the parameter sync",
 			strings.Join(olderAgent, " and "))
-		sy.state.Update(func(st *State) { st.ListOlderAgentLogged = true })
+		sy.State.Update(func(st *State) { st.ListOlderAgentLogged = true })
 	}
 	return false, nil
 }

@@ -30,12 +30,12 @@ func (r *Router) join(ctx context.Context, status pg.Status) {
 	}
 	switch why {
 	case "":
-		r.log.Infof("primary_conninfo leads to %s, the upstream of this standby", route.Upstream)
-	case r.state.Get().UpstreamUnused:
+		r.Log.Infof("primary_conninfo leads to %s, the upstream of this standby", route.Upstream)
+	case r.State.Get().UpstreamUnused:
 	default:
-		r.log.Infof("this standby streams from the primary instead of %s: %s", route.Upstream, why)
+		r.Log.Infof("this standby streams from the primary instead of %s: %s", route.Upstream, why)
 	}
-	r.state.Update(func(st *State) { st.UpstreamUnused = why })
+	r.State.Update(func(st *State) { st.UpstreamUnused = why })
 }
 
 // whyUnfit returns why the upstream cannot serve a standby whose WAL ends at end; empty if it can. The primary is asked last, so
@@ -43,7 +43,7 @@ func (r *Router) join(ctx context.Context, status pg.Status) {
 func (r *Router) whyUnfit(ctx context.Context, route pg.Route, end wal.Position) string {
 	asking, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	source, err := r.db.AskUpstream(asking, route, end)
+	source, err := r.DB.AskUpstream(asking, route, end)
 	if err != nil {
 		return err.Error()
 	}

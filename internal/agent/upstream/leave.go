@@ -42,13 +42,13 @@ func (r *Router) whyLeave(ctx context.Context, status pg.Status) string {
 // starves reports whether a whole interval has brought no WAL although some was due. That one rule covers an upstream that hangs, is
 // cut off, is halted or has diverged, wherever in a chain. As long as WAL arrives, isDue is not asked.
 func (r *Router) starves(end wal.Position, isDue func(wal.Position) bool) bool {
-	st := r.state.Get()
+	st := r.State.Get()
 	stands := end.LSN == st.UpstreamReceived
 	if stands && st.UpstreamOwes {
 		return true
 	}
 	owes := stands && isDue(end)
-	r.state.Update(func(st *State) { st.UpstreamReceived, st.UpstreamOwes = end.LSN, owes })
+	r.State.Update(func(st *State) { st.UpstreamReceived, st.UpstreamOwes = end.LSN, owes })
 	return false
 }
 
@@ -58,6 +58,6 @@ func (r *Router) lacksPrimary(ctx context.Context) bool {
 	if r.followsOutside() {
 		return false
 	}
-	promoted, known := r.peers.Promoted(ctx, timing.SilentPrimaryTimeout)
+	promoted, known := r.Peers.Promoted(ctx, timing.SilentPrimaryTimeout)
 	return known && len(promoted) == 0
 }

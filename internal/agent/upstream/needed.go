@@ -15,7 +15,7 @@ const isPrimary = "that node is the primary"
 
 // whyDirect returns why a standby that receives timeline t belongs on the primary, however well its upstream works; empty if it does not.
 func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline) string {
-	record := r.records.Stored().Record
+	record := r.Records.Stored().Record
 	if record == nil {
 		return ""
 	}
@@ -26,15 +26,15 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 		return ""
 	}
 	rule := latestRule(record)
-	all, self := r.nodes.Last(), r.req.Node()
-	if r.records.KeepsList() && !all.Node(self).NoSync { // it would be listed when it streams from the primary
-		rule.Need = max(rule.Need, r.conf.SyncSpec.Need)
+	all, self := r.Nodes.Last(), r.Req.Node()
+	if r.Records.KeepsList() && !all.Node(self).NoSync { // it would be listed when it streams from the primary
+		rule.Need = max(rule.Need, r.Conf.SyncSpec.Need)
 	} else if !rule.WaitsFor(self) {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	scores, err := r.scores.Read(ctx, standIns(rule, all, self))
+	scores, err := r.Scores.Read(ctx, standIns(rule, all, self))
 	if err != nil {
 		return "it is not known whether commits need this standby"
 	}
@@ -53,8 +53,8 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 func (r *Router) isBanned(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	scores, _ := r.scores.Read(ctx, []string{r.req.Node()})
-	return scores[r.req.Node()] == election.ScoreBanned || scores[r.req.Node()] == election.ScoreBannedHeld
+	scores, _ := r.Scores.Read(ctx, []string{r.Req.Node()})
+	return scores[r.Req.Node()] == election.ScoreBanned || scores[r.Req.Node()] == election.ScoreBannedHeld
 }
 
 // latestRule returns the rule by which commits wait, or will after the promotion that has begun.

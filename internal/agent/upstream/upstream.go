@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
@@ -13,7 +12,6 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -33,33 +31,19 @@ type State struct {
 
 // Router chooses between the primary and the upstream.
 type Router struct {
-	req     *action.Request
-	conf    *config.Config
-	log     *ocf.Logger
-	db      Postgres
-	host    Host
-	state   state.Section[State]
-	peers   *peers.View
-	nodes   *nodes.Reader
-	scores  *score.Keeper
-	records *record.Keeper
-}
-
-// New returns the Router of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, db Postgres, host Host, state state.Section[State],
-	peers *peers.View, nodes *nodes.Reader, scores *score.Keeper, records *record.Keeper,
-) *Router {
-	return &Router{
-		req: req, conf: conf, log: log, db: db, host: host, state: state, peers: peers, nodes: nodes, scores: scores, records: records,
-	}
+	action.Env
+	State   state.Section[State]
+	Peers   *peers.View
+	Nodes   *nodes.Reader
+	Scores  *score.Keeper
+	Records *record.Keeper
 }
 
 // Monitor chooses where an instance streams from. Its WAL receiver must not be halted. No failure here fails the monitor.
 func (r *Router) Monitor(ctx context.Context, status pg.Status) {
 	switch {
-	case !r.req.Recurring():
-	case status.Route.Primary != r.conf.RemotePrimary: // package site is changing the route
+	case !r.Req.Recurring():
+	case status.Route.Primary != r.Conf.RemotePrimary: // package site is changing the route
 	case status.Route.Upstream != "":
 		if why := r.whyLeave(ctx, status); why != "" {
 			r.leave(ctx, status.Route, why)
@@ -81,8 +65,8 @@ func (r *Router) Leave(ctx context.Context, why string) {
 
 // Downstream returns the nodes that may stream from this one, by the topology that was read last.
 func (r *Router) Downstream() (names []string) {
-	for _, n := range r.nodes.Last() {
-		if n.Upstream == r.req.Node() {
+	for _, n := range r.Nodes.Last() {
+		if n.Upstream == r.Req.Node() {
 			names = append(names, n.Name)
 		}
 	}
@@ -93,7 +77,7 @@ func (r *Router) Downstream() (names []string) {
 func (r *Router) configured(ctx context.Context) pg.Route {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	route, _ := r.db.Route(ctx)
+	route, _ := r.DB.Route(ctx)
 	return route
 }
 
@@ -101,26 +85,26 @@ func (r *Router) leave(ctx context.Context, route pg.Route, why string) {
 	from := route.Upstream
 	route.Upstream = ""
 	if err := r.set(ctx, route); err != nil {
-		r.log.Warnf("primary_conninfo still leads to %s, expected the primary: %v", from, err)
+		r.Log.Warnf("primary_conninfo still leads to %s, expected the primary: %v", from, err)
 		return
 	}
-	r.state.Update(func(st *State) { *st = State{UpstreamLookedAt: r.host.Now(), UpstreamUnused: why} })
-	r.log.Infof("primary_conninfo leads to the primary again, instead of %s: %s", from, why)
+	r.State.Update(func(st *State) { *st = State{UpstreamLookedAt: r.Host.Now(), UpstreamUnused: why} })
+	r.Log.Infof("primary_conninfo leads to the primary again, instead of %s: %s", from, why)
 }
 
 func (r *Router) set(ctx context.Context, route pg.Route) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	return r.db.SetRoute(ctx, route)
+	return r.DB.SetRoute(ctx, route)
 }
 
 // lookIsDue reports whether this monitor asks the questions that may take long, and notes that. While a monitor runs, no notification
 // of a failover begins on this node. The pause also keeps a standby from changing sides all the time.
 func (r *Router) lookIsDue() bool {
-	if system.Within(r.host, r.state.Get().UpstreamLookedAt, timing.Settled.Span) {
+	if system.Within(r.Host, r.State.Get().UpstreamLookedAt, timing.Settled.Span) {
 		return false
 	}
-	r.state.Update(func(st *State) { st.UpstreamLookedAt = r.host.Now() })
+	r.State.Update(func(st *State) { st.UpstreamLookedAt = r.Host.Now() })
 	return true
 }
 
@@ -128,21 +112,21 @@ func (r *Router) lookIsDue() bool {
 func (r *Router) wanted(ctx context.Context) string {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	t, _ := r.nodes.Recent(ctx) // without an answer the last one holds
-	return t.Node(r.req.Node()).Upstream
+	t, _ := r.Nodes.Recent(ctx) // without an answer the last one holds
+	return t.Node(r.Req.Node()).Upstream
 }
 
 // askPrimary returns the server that the standby would stream from without its upstream, and whether that is the source of its WAL.
 func (r *Router) askPrimary(ctx context.Context, timeout time.Duration) (s pg.Server, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	s, err := r.db.FirstServer(ctx)
+	s, err := r.DB.FirstServer(ctx)
 	return s, err == nil && (s.Primary || r.followsOutside())
 }
 
 // followsOutside reports whether the whole cluster follows a server at another site.
 func (r *Router) followsOutside() bool {
-	return r.conf.RemotePrimary != "" || r.records.Stored().FollowsOutside
+	return r.Conf.RemotePrimary != "" || r.Records.Stored().FollowsOutside
 }
 
 // endOf returns where the WAL of a standby that streams ends. After a restart it has replayed more than it has received.

@@ -14,12 +14,12 @@ import (
 // checkRejoin refuses data that `pgsqlms rejoin` is working on or has left half-done, which its work directory shows. It runs
 // before the check of the data directory, which may be missing for that reason.
 func (v *Validator) checkRejoin(context.Context) error {
-	found, err := v.db.UnfinishedRejoin()
+	found, err := v.DB.UnfinishedRejoin()
 	switch {
 	case err != nil:
 		return reason.DataDir.Because(err)
 	case found != "":
-		return reason.RejoinUnfinished.With(v.conf.DataDir, found)
+		return reason.RejoinUnfinished.With(v.Conf.DataDir, found)
 	}
 	return nil
 }
@@ -27,7 +27,7 @@ func (v *Validator) checkRejoin(context.Context) error {
 func (v *Validator) checkData(context.Context) error { return v.checkDataDir() }
 
 func (v *Validator) checkDataDir() error {
-	err := v.db.CheckDataDir()
+	err := v.DB.CheckDataDir()
 	if err == nil {
 		return nil
 	}
@@ -44,12 +44,12 @@ func (v *Validator) checkDataDir() error {
 // what is wrong with the directory. An empty mount point usually belongs to root, and changing its owner would not help.
 func (v *Validator) checkMounted(found error) error {
 	if !errors.Is(found, pg.ErrDataDirMissing) {
-		if v.exists(filepath.Join(v.conf.DataDir, "PG_VERSION")) {
+		if v.exists(filepath.Join(v.Conf.DataDir, "PG_VERSION")) {
 			return nil
 		}
-		found = fmt.Errorf("%w in %s", pg.ErrVersionMissing, v.conf.DataDir)
+		found = fmt.Errorf("%w in %s", pg.ErrVersionMissing, v.Conf.DataDir)
 	}
-	if point := v.db.MissingVolume(); point != "" {
+	if point := v.DB.MissingVolume(); point != "" {
 		return reason.DataNotMounted.Because(found, point)
 	}
 	return nil
@@ -62,7 +62,7 @@ func (v *Validator) checkTemplate(context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, file := range []string{v.conf.Template, filepath.Join(v.conf.DataDir, "recovery.conf")} {
+	for _, file := range []string{v.Conf.Template, filepath.Join(v.Conf.DataDir, "recovery.conf")} {
 		if v.exists(file) {
 			return reason.RecoveryTemplate.With(file, major)
 		}
@@ -72,8 +72,8 @@ func (v *Validator) checkTemplate(context.Context) error {
 
 // checkPidFile refuses a postmaster.pid that is not a regular file. The server would block forever on a named pipe.
 func (v *Validator) checkPidFile(context.Context) error {
-	file := filepath.Join(v.conf.DataDir, "postmaster.pid")
-	if mode, err := v.db.FileType(file); err == nil && !mode.IsRegular() {
+	file := filepath.Join(v.Conf.DataDir, "postmaster.pid")
+	if mode, err := v.DB.FileType(file); err == nil && !mode.IsRegular() {
 		return reason.PidFile.With(file)
 	}
 	return nil
@@ -81,12 +81,12 @@ func (v *Validator) checkPidFile(context.Context) error {
 
 // checkStandby checks that standby.signal can be created.
 func (v *Validator) checkStandby(context.Context) error {
-	if _, err := v.db.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
+	if _, err := v.DB.StandbySignal(); errors.Is(err, pg.ErrNotRegular) {
 		return reason.StandbySignalNotRegular.Because(err)
 	}
-	err := v.db.CheckWritable()
+	err := v.DB.CheckWritable()
 	if err != nil {
-		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", v.conf.User.Name, v.conf.DataDir, err))
+		return reason.StandbySignalDenied.Because(fmt.Errorf("%s may not write to %s: %w", v.Conf.User.Name, v.Conf.DataDir, err))
 	}
 	return nil
 }
@@ -94,7 +94,7 @@ func (v *Validator) checkStandby(context.Context) error {
 // StandbySignal reports whether standby.signal exists, as any kind of file: the server was started as a standby and has not been
 // promoted.
 func (v *Validator) StandbySignal() (bool, error) {
-	err := v.lstat(filepath.Join(v.conf.DataDir, "standby.signal"))
+	err := v.lstat(filepath.Join(v.Conf.DataDir, "standby.signal"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return false, nil
 	}
@@ -106,6 +106,6 @@ func (v *Validator) exists(file string) bool { return v.lstat(file) == nil }
 
 // lstat looks a file up as the system user, because it is below the data directory.
 func (v *Validator) lstat(file string) error {
-	_, err := v.db.FileType(file)
+	_, err := v.DB.FileType(file)
 	return err
 }

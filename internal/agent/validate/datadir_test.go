@@ -8,14 +8,16 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 )
 
 // dataDir is a data directory with something wrong.
 type dataDir struct {
-	Postgres
+	system.Postgres
 	wrong     error  // of CheckDataDir
 	hasData   bool   // PG_VERSION exists
 	unmounted string // a mount point above it
@@ -47,7 +49,8 @@ func TestVolumeThatIsNotMounted(t *testing.T) {
 		"empty, and no volume":   {dataDir{}, "data-directory", true},
 		"root's, with data":      {dataDir{wrong: ofRoot, hasData: true, unmounted: "/data"}, "data-directory-permissions", false},
 	} {
-		err := New(nil, &config.Config{}, nil, c.dataDir).CheckInstallation()
+		v := Validator{Env: action.Env{Conf: &config.Config{}, DB: c.dataDir}}
+		err := v.CheckInstallation()
 		var refusal *ocf.Error
 		require.ErrorAs(t, err, &refusal, name)
 		assert.Equal(t, c.reason, refusal.Name, name)

@@ -18,29 +18,29 @@ func (v *Validator) checkInstalled(ctx context.Context) error {
 	if _, err := v.version(); err != nil {
 		return err
 	}
-	if err := v.db.CheckVersion(ctx); err != nil {
-		return reason.Version.Because(trimmedError{err, pg.ErrVersionMismatch}, v.conf.BinDir, v.conf.DataDir)
+	if err := v.DB.CheckVersion(ctx); err != nil {
+		return reason.Version.Because(trimmedError{err, pg.ErrVersionMismatch}, v.Conf.BinDir, v.Conf.DataDir)
 	}
 	return nil
 }
 
 func (v *Validator) checkBinaries() error {
-	if err := v.db.CheckBinaries(); err != nil {
-		return reason.Binaries.Because(trimmedError{err, pg.ErrBinary}, v.conf.BinDir)
+	if err := v.DB.CheckBinaries(); err != nil {
+		return reason.Binaries.Because(trimmedError{err, pg.ErrBinary}, v.Conf.BinDir)
 	}
 	return nil
 }
 
 // version returns the data's major version, or the refusal that says why it is unknown.
 func (v *Validator) version() (int, error) {
-	major, err := v.db.Version()
+	major, err := v.DB.Version()
 	switch {
 	case err == nil:
 		return major, nil
 	case errors.Is(err, fs.ErrPermission):
 		return 0, reason.DataDirPerm.Because(err)
 	case errors.Is(err, pg.ErrVersionUnsupported):
-		return 0, reason.Version.Because(err, v.conf.BinDir, v.conf.DataDir)
+		return 0, reason.Version.Because(err, v.Conf.BinDir, v.Conf.DataDir)
 	}
 	return 0, cmp.Or[error](v.checkMounted(err), reason.DataDir.Because(err))
 }

@@ -17,7 +17,7 @@ var recoveryTargets = []string{
 // with start_opts.
 func (v *Validator) CheckSettings(ctx context.Context) error {
 	if err := v.checkSettings(ctx); err != nil {
-		return v.req.SoftenIfLate(err)
+		return v.Req.SoftenIfLate(err)
 	}
 	return nil
 }
@@ -26,9 +26,9 @@ func (v *Validator) checkSettings(ctx context.Context) error {
 	names := append([]string{
 		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level", "max_wal_senders",
 	}, recoveryTargets...)
-	settings, err := v.db.Settings(ctx, names...)
+	settings, err := v.DB.Settings(ctx, names...)
 	if err != nil {
-		return reason.Settings.Because(err, v.conf.PGData)
+		return reason.Settings.Because(err, v.Conf.PGData)
 	}
 	return v.checkSettingValues(ctx, settings)
 }
@@ -60,9 +60,9 @@ func (v *Validator) checkSettingValues(ctx context.Context, settings map[string]
 // checkDataDirectory checks that PostgreSQL will use the directory that the agent manages. The setting is never empty: it
 // defaults to the directory that postgres was given.
 func (v *Validator) checkDataDirectory(setting string) error {
-	same, err := v.db.IsDataDir(setting)
+	same, err := v.DB.IsDataDir(setting)
 	if !same {
-		return reason.DataDirSetting.Because(err, setting, v.conf.DataDir)
+		return reason.DataDirSetting.Because(err, setting, v.Conf.DataDir)
 	}
 	return nil
 }
@@ -71,11 +71,11 @@ func (v *Validator) checkDataDirectory(setting string) error {
 // shown, as it may hold a password. Its other errors prevent no start: the instance may become the primary, and as a standby it
 // reports why it does not stream.
 func (v *Validator) checkApplicationName(ctx context.Context, conninfo string) error {
-	self, err := v.req.NodeName(ctx)
+	self, err := v.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	read, err := v.db.ReadConninfo(ctx, conninfo)
+	read, err := v.DB.ReadConninfo(ctx, conninfo)
 	switch name := read.ApplicationName(); {
 	case name == self:
 		return nil
@@ -90,7 +90,7 @@ func (v *Validator) checkApplicationName(ctx context.Context, conninfo string) e
 // withOverride adds to a refusal where the setting comes from, if that overrides postgresql.conf. The value there may well be
 // right.
 func (v *Validator) withOverride(name string, refused *ocf.Error) error {
-	place := v.db.SettingOverride(name)
+	place := v.DB.SettingOverride(name)
 	if place == "" {
 		return refused
 	}

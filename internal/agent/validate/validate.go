@@ -5,22 +5,13 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/pg"
 )
 
 // Validator runs the checks of validate-all and start.
 type Validator struct {
-	req  *action.Request
-	conf *config.Config
-	crm  Cluster
-	db   Postgres
-}
-
-// New returns the Validator of one action.
-func New(req *action.Request, conf *config.Config, crm Cluster, db Postgres) *Validator {
-	return &Validator{req: req, conf: conf, crm: crm, db: db}
+	action.Env
 }
 
 // CheckAll runs the checks that validate-all and start share, and returns the first refusal.
@@ -33,15 +24,15 @@ func (v *Validator) CheckAll(ctx context.Context) error {
 
 // CheckNode is CheckAll without CheckSettings. Once it has passed, the agent may write to the data directory.
 func (v *Validator) CheckNode(ctx context.Context) error {
-	for _, problem := range v.conf.Problems {
-		return v.req.SoftenIfLate(problem)
+	for _, problem := range v.Conf.Problems {
+		return v.Req.SoftenIfLate(problem)
 	}
 	for _, check := range []func(context.Context) error{
 		v.checkMeta, v.checkFeatureSet, v.checkTools, v.checkRejoin, v.checkData, v.checkInstalled, v.checkTemplate,
 		v.checkPidFile, v.checkStandby,
 	} {
 		if err := check(ctx); err != nil {
-			return v.req.SoftenIfLate(err)
+			return v.Req.SoftenIfLate(err)
 		}
 	}
 	return nil
@@ -50,15 +41,15 @@ func (v *Validator) CheckNode(ctx context.Context) error {
 // CheckControl requires a valid pg_control if the instance is down. A running one is judged by its answers. start reads
 // pg_control itself.
 func (v *Validator) CheckControl(ctx context.Context) error {
-	processes, err := v.db.Processes()
+	processes, err := v.DB.Processes()
 	if err != nil {
-		return reason.StateUnknown.Because(err, v.conf.DataDir)
+		return reason.StateUnknown.Because(err, v.Conf.DataDir)
 	}
 	if processes.Postmaster != 0 {
 		return nil
 	}
-	if _, err = v.db.Control(ctx); err != nil {
-		return reason.Control.Because(err, v.conf.DataDir)
+	if _, err = v.DB.Control(ctx); err != nil {
+		return reason.Control.Because(err, v.Conf.DataDir)
 	}
 	return nil
 }

@@ -29,9 +29,9 @@ func (v *Voter) begin(
 	if err := v.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
 		return err
 	}
-	rule, err := v.list.RuleOf(status.SynchronousStandbyNames, me.Node, v.req.Notify.Available, nil)
-	if err != nil && v.conf.SyncGuard {
-		return v.scores.BanSelf(ctx, me.Node, reason.SyncNames.Because(err, me.Node))
+	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, me.Node, v.Req.Notify.Available, nil)
+	if err != nil && v.Conf.SyncGuard {
+		return v.Scores.BanSelf(ctx, me.Node, reason.SyncNames.Because(err, me.Node))
 	}
 	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
 		return err
@@ -39,8 +39,8 @@ func (v *Voter) begin(
 	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(a.term, record))
 	term, last := v.allowForUnseen(ctx, me, votes, record, last)
 	for t := me.Position.Timeline + 1; t <= last; t++ {
-		if err := v.db.SkipTimeline(ctx, t); err != nil {
-			return reason.Promote.Because(err, v.conf.DataDir)
+		if err := v.DB.SkipTimeline(ctx, t); err != nil {
+			return reason.Promote.Because(err, v.Conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
@@ -49,7 +49,7 @@ func (v *Voter) begin(
 	entry := v.promotionEntry(me, record, a.lost)
 	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
 	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
-	v.records.NoteBegun(next)
+	v.Records.NoteBegun(next)
 	return v.announce(ctx, a, rule, record, next, known)
 }
 
@@ -60,12 +60,12 @@ func (v *Voter) announce(
 	if !v.storeIfPlanned(ctx, a, record, next, known) {
 		defer v.preferSelf(ctx, a.me.Node, record) // also after a refusal: the score of a stopped old primary would hold up the next promotion
 		if record != nil {
-			if err := v.records.WriteBegun(ctx, next); err != nil {
+			if err := v.Records.WriteBegun(ctx, next); err != nil {
 				return reason.RecordNotWritten.Because(err)
 			}
 		}
 	}
-	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
+	if err := v.List.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)
 	}
 	if err := v.checkVotesUnchanged(ctx, a); err != nil {
@@ -82,9 +82,9 @@ func (v *Voter) storeIfPlanned(ctx context.Context, a approval, record *election
 		return false
 	}
 	failpoint.Hit("promote-record")
-	t := v.req.Transition()
-	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
-	return planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next)
+	t := v.Req.Transition()
+	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.Conf.SyncGuard && next.CanCommitWith(t.Voters)
+	return planned && record.Anticipates(next, known, t.Voters...) && v.Records.StoreBegun(ctx, next)
 }
 
 // preferSelf writes the scores while PostgreSQL is promoted, unless abandonPromotion has suspended them. That is soon enough: the DC
@@ -93,12 +93,12 @@ func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Re
 	if v.abandoned {
 		return
 	}
-	t := v.req.Transition()
+	t := v.Req.Transition()
 	old := t.OldPrimary
 	if record != nil {
 		old = cmp.Or(old, record.Node) // if the transition was aborted after the demotion, Pacemaker names no old primary
 	}
-	v.background.Go(func() { v.scores.PreferSelf(ctx, self, old, t.Voters) })
+	v.Background.Go(func() { v.Scores.PreferSelf(ctx, self, old, t.Voters) })
 }
 
 // checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had
@@ -106,7 +106,7 @@ func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Re
 func (v *Voter) checkConsent(
 	ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge,
 ) error {
-	if !v.conf.SyncGuard || !record.Synchronous() {
+	if !v.Conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
 	if known == nil {
@@ -117,16 +117,16 @@ func (v *Voter) checkConsent(
 			known[other.Node] = *other.Knowledge
 		}
 	}
-	if nodes := record.BlockingNodes(self, known, v.conf.SyncOutsiders...); len(nodes) > 0 {
-		return reason.VoteNotStored.Because(v.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+	if nodes := record.BlockingNodes(self, known, v.Conf.SyncOutsiders...); len(nodes) > 0 {
+		return reason.VoteNotStored.Because(v.Scores.Suspend(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }
 
 // promotionEntry returns the record's entry for the promotion that begins now.
 func (v *Voter) promotionEntry(me election.Vote, before *election.Record, lost election.Loss) election.Promotion {
-	t := v.req.Transition().ByRecord(before, me)
-	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: me.Node, Lost: lost}
+	t := v.Req.Transition().ByRecord(before, me)
+	p := election.Promotion{Time: v.Host.Now().Unix(), From: v.Cause.OldPrimary(t, before), To: me.Node, Lost: lost}
 	switch {
 	case t.Kind == election.Switchover: // the candidate is proved to have all WAL
 		p.Lost = election.Loss{Known: true, Settled: true}

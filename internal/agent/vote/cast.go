@@ -19,36 +19,36 @@ import (
 // BeforePromote handles the notification before a promotion: this node votes. A switchover has no election, and needs only the
 // old primary's shutdown LSN.
 func (v *Voter) BeforePromote(ctx context.Context) error {
-	if err := v.req.Notify.Problem(); err != nil {
+	if err := v.Req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := stops.Note(v.req, v.dir, v.req.Notify.Promote)
-	if v.req.Transition().Kind == election.Switchover {
+	noted := stops.Note(v.Req, v.Dir, v.Req.Notify.Promote)
+	if v.Req.Transition().Kind == election.Switchover {
 		return noted
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
-	return errors.Join(noted, parallel.Beside(func() { v.cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
+	return errors.Join(noted, parallel.Beside(func() { v.Cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 
 // castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate checks its candidacy instead.
 func (v *Voter) castVote(ctx context.Context) error {
-	self, t := v.req.Node(), v.req.Transition()
+	self, t := v.Req.Node(), v.Req.Transition()
 	if !slices.Contains(t.Voters, self) {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	before := v.receiver.State()
+	before := v.Receiver.State()
 	halt := func() error {
-		err := v.receiver.HaltForVote(ctx)
+		err := v.Receiver.HaltForVote(ctx)
 		if err != nil {
-			v.receiver.ReleaseUnneeded(ctx, before)
-			v.ballots.Withdraw(ctx)
+			v.Receiver.ReleaseUnneeded(ctx, before)
+			v.Ballots.Withdraw(ctx)
 			return fmt.Errorf("this node cannot vote: %w", err)
 		}
 		return nil
 	}
-	skipHalt := v.receiver.MayVoteUnhalted(ctx) // by the remembered record, which may be out of date
+	skipHalt := v.Receiver.MayVoteUnhalted(ctx) // by the remembered record, which may be out of date
 	if !skipHalt {
 		if err := halt(); err != nil {
 			return err
@@ -63,28 +63,28 @@ func (v *Voter) castVote(ctx context.Context) error {
 			return err
 		}
 		own, mayStream, err = v.voteFor(ctx, t.Candidate)
-	} else if err != nil && v.records.Refresh(ctx) == nil && v.receiver.CandidateWasLast() {
+	} else if err != nil && v.Records.Refresh(ctx) == nil && v.Receiver.CandidateWasLast() {
 		own, mayStream, err = v.voteFor(ctx, t.Candidate) // or one slow read keeps the receiver halted beside that primary
 	}
 	if mayStream {
-		v.receiver.ReleaseUnneeded(ctx, before)
+		v.Receiver.ReleaseUnneeded(ctx, before)
 	}
 	if err != nil { // the receiver stays halted: this node may have more WAL than the winner, and is compared first
-		v.ballots.Withdraw(ctx)
+		v.Ballots.Withdraw(ctx)
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
-	if err := v.ballots.PublishVote(ctx, own); err != nil {
+	if err := v.Ballots.PublishVote(ctx, own); err != nil {
 		return err
 	}
 	// A monitor withdraws an unprompted vote when the node streams, as it may from the candidate. This one must stay.
-	v.ballots.NoteRequestedVote()
+	v.Ballots.NoteRequestedVote()
 	failpoint.Hit("notify-voted")
-	return v.ballots.AwaitPublished(ctx, own)
+	return v.Ballots.AwaitPublished(ctx, own)
 }
 
 // checkCandidacy gives up a promotion that this node must not get, or that another node would win.
 func (v *Voter) checkCandidacy(ctx context.Context, self string, t election.Transition) error {
-	if !v.nodes.MayBePrimary(ctx, self) {
+	if !v.Nodes.MayBePrimary(ctx, self) {
 		return v.stepBack(ctx, self, ocf.Explain(reason.NeverPrimary.With(self)))
 	}
 	return v.yieldToBetterCandidate(ctx, self, t)
@@ -92,7 +92,7 @@ func (v *Voter) checkCandidacy(ctx context.Context, self string, t election.Tran
 
 // voteFor returns this node's vote, and whether its WAL receiver may go on streaming meanwhile.
 func (v *Voter) voteFor(ctx context.Context, candidate string) (own election.Vote, mayStream bool, err error) {
-	own, record, err := v.ballots.OwnVote(ctx, v.req.Node())
+	own, record, err := v.Ballots.OwnVote(ctx, v.Req.Node())
 	mayStream = err == nil && hold.MayStreamOn(record, candidate, own)
 	own.Replays = own.Replays || v.yields(record)
 	return own, mayStream, err

@@ -13,14 +13,14 @@ func (v *Voter) catchUpFor(ctx context.Context, q election.Question) (_ election
 	if election.Decide(q).Winner == q.Candidate.Node && !q.Candidate.Unreplayed {
 		return q, nil, nil
 	}
-	t, unread := v.nodes.Read(ctx)
+	t, unread := v.Nodes.Read(ctx)
 	if unread != nil {
-		v.log.Warnf("the election goes by what was read last: %v", unread)
+		v.Log.Warnf("the election goes by what was read last: %v", unread)
 	}
 	q.Setup = nodes.Ranked(q.Setup, t)
-	tried, failure := v.catchUp.Before(ctx, q)
+	tried, failure := v.CatchUp.Before(ctx, q)
 	if tried {
-		q.Candidate, err = v.catchUp.VoteAfter(ctx, q.Candidate, failure != nil)
+		q.Candidate, err = v.CatchUp.VoteAfter(ctx, q.Candidate, failure != nil)
 	}
 	if err != nil || q.CatchUp().Node == "" || election.Decide(q).Winner != "" {
 		return q, failure, err

@@ -23,7 +23,7 @@ func (v *Voter) elect(
 		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
 	}
 	if node, runs := v.silentPrimary(ctx, record, t, e.votes); runs {
-		return approval{}, reason.PrimaryRuns.Because(v.scores.Concede(ctx, node, me.Node), node)
+		return approval{}, reason.PrimaryRuns.Because(v.Scores.Concede(ctx, node, me.Node), node)
 	}
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
@@ -31,24 +31,24 @@ func (v *Voter) elect(
 	}
 	q, failure, err := v.catchUpFor(ctx, q)
 	if q.Candidate.Position != me.Position {
-		v.log.Infof("after the fetch, this node is the candidate with WAL up to %s", action.FormatPosition(q.Candidate.Position))
+		v.Log.Infof("after the fetch, this node is the candidate with WAL up to %s", action.FormatPosition(q.Candidate.Position))
 	}
 	o, me := election.Confirm(q), q.Candidate
 	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
 		if why := errors.Join(failure, err); why != nil {
-			v.status.ShowText(ctx, election.CatchUpFailed(why.Error()))
+			v.Status.ShowText(ctx, election.CatchUpFailed(why.Error()))
 		}
-		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.scores.StepBack(ctx, v.req.CachedNodeName())))
+		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.Scores.StepBack(ctx, v.Req.CachedNodeName())))
 	}
-	v.log.Infof("%s", o)
-	v.journal.NoteOutcome(o)
+	v.Log.Infof("%s", o)
+	v.Journal.NoteOutcome(o)
 	switch {
 	case o.Winner == me.Node:
 		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
 		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch, question: q, hasAllWAL: hasAllWAL}, nil
 	case o.Winner != "":
-		err := v.scores.Concede(ctx, o.Winner, me.Node)
+		err := v.Scores.Concede(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
 			return approval{}, reason.PrimaryRuns.Because(err, o.Winner)
 		}
@@ -63,12 +63,12 @@ func (v *Voter) question(
 	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
 ) (q election.Question, err error) {
 	if e.endsErr != nil {
-		v.log.Infof("the end of the WAL of the old primary is not known: %v", e.endsErr)
+		v.Log.Infof("the end of the WAL of the old primary is not known: %v", e.endsErr)
 	}
 	q = election.Question{
-		Candidate: me, Others: slices.Concat(e.votes, e.offline), Record: v.list.RecordForElection(ctx, me.Node, record),
-		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.conf.SyncGuard, Waiting: v.conf.ReplayWait(),
-		Begun: v.req.Action == metadata.Promote,
+		Candidate: me, Others: slices.Concat(e.votes, e.offline), Record: v.List.RecordForElection(ctx, me.Node, record),
+		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.Conf.SyncGuard, Waiting: v.Conf.ReplayWait(),
+		Begun: v.Req.Action == metadata.Promote,
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
 		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(t.OldPrimary, me.Node, e.votesWith(me)) {
@@ -84,26 +84,26 @@ func (v *Voter) question(
 // Setup returns what an election must know of the cluster's configuration. It reads the CIB only if the record needs the
 // nodes.
 func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
-	s := election.Setup{SyncMode: election.SyncModeOf(v.conf.Sync)}
+	s := election.Setup{SyncMode: election.SyncModeOf(v.Conf.Sync)}
 	var err error
-	if s.Outsiders, err = v.outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.conf.SyncGuard || !record.NeedsNodes(votes) {
+	if s.Outsiders, err = v.Outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.Conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, err
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	cib, err := v.crm.CIB(ctx)
+	cib, err := v.CRM.CIB(ctx)
 	if err != nil {
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
-	s.Nodes = cib.DatabaseNodes(v.req.Instance)
+	s.Nodes = cib.DatabaseNodes(v.Req.Instance)
 	s.WithoutData = len(cib.NodeNames) - len(s.Nodes)
 	return s, nil
 }
 
 // suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
 func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
-	v.status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
-	err := v.scores.Suspend(ctx, v.req.CachedNodeName())
+	v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
+	err := v.Scores.Suspend(ctx, v.Req.CachedNodeName())
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}

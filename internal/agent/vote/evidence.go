@@ -29,9 +29,9 @@ type evidence struct {
 // gather reads the evidence for a promotion, except for known. It does not depend on this node's WAL, so it can run beside
 // awaitOwnVote.
 func (v *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
-	votes := v.ballots.Votes
+	votes := v.Ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
-		votes = v.ballots.PresentTimelines
+		votes = v.Ballots.PresentTimelines
 	}
 	var found []election.Vote
 	err := parallel.Beside(
@@ -44,8 +44,8 @@ func (v *Voter) gather(ctx context.Context, self string, t election.Transition) 
 // gatherFromStopped is the part of gather that concerns the instances which do not run.
 func (v *Voter) gatherFromStopped(ctx context.Context, self string, t election.Transition) (e evidence) {
 	var running sync.WaitGroup
-	running.Go(func() { e.ends, e.endsErr = v.ballots.ShutdownLSNs(ctx) })
-	e.offline, _ = v.ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) // without them the election waits
+	running.Go(func() { e.ends, e.endsErr = v.Ballots.ShutdownLSNs(ctx) })
+	e.offline, _ = v.Ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) // without them the election waits
 	running.Wait()
 	return e
 }

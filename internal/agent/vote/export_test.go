@@ -47,7 +47,7 @@ func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self strin
 func (v *Voter) DecideAndAnnounce(
 	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
-	t := v.req.Transition()
+	t := v.Req.Transition()
 	e := v.gather(ctx, me.Node, t)
 	e.known = known
 	a, err := v.decide(ctx, me, record, t, e)
@@ -58,5 +58,5 @@ func (v *Voter) DecideAndAnnounce(
 }
 
 func (v *Voter) YieldToBetterCandidate(ctx context.Context) error {
-	return v.yieldToBetterCandidate(ctx, v.req.Node(), v.req.Transition())
+	return v.yieldToBetterCandidate(ctx, v.Req.Node(), v.Req.Transition())
 }

@@ -35,26 +35,26 @@ type Nomination struct {
 // Nominate votes, and gives the best node a first score. It does so only if no node is promotable, or if o.Abandoned reports
 // that the scores prove no primary. A standby site has its primary elsewhere.
 func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nomination, err error) {
-	if v.conf.RemotePrimary != "" {
+	if v.Conf.RemotePrimary != "" {
 		return result, nil
 	}
-	ctx = command.WithPatience(ctx, v.req.Timeout)
-	self, err := v.req.NodeName(ctx)
+	ctx = command.WithPatience(ctx, v.Req.Timeout)
+	self, err := v.Req.NodeName(ctx)
 	if err != nil {
 		return result, err
 	}
-	members, err := v.crm.Members(ctx)
+	members, err := v.CRM.Members(ctx)
 	if err != nil {
 		return result, err
 	}
-	scores, err := v.scores.Read(ctx, members)
+	scores, err := v.Scores.Read(ctx, members)
 	if err != nil {
 		return result, err
 	}
-	scored := v.scores.AnyCandidate(ctx, scores)
+	scored := v.Scores.AnyCandidate(ctx, scores)
 	if scored && (o.Abandoned == nil || !o.Abandoned(scores)) {
 		if o.VerifyScores {
-			v.scores.RewriteLost(ctx, scores)
+			v.Scores.RewriteLost(ctx, scores)
 		}
 		return result, nil
 	}
@@ -62,20 +62,20 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	var me election.Vote
 	var record *election.Record
 	err = parallel.Beside(
-		func() { promoted = !scored && v.peers.IsOtherNodePromoted(ctx, self) },
-		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
+		func() { promoted = !scored && v.Peers.IsOtherNodePromoted(ctx, self) },
+		func() (err error) { me, record, err = v.Ballots.OwnVote(ctx, self); return err })
 	if err != nil || promoted {
 		return result, err
 	}
-	v.ballots.NoteUnpromptedVote()
-	if err := v.ballots.VoteOnce(ctx, me); err != nil {
+	v.Ballots.NoteUnpromptedVote()
+	if err := v.Ballots.VoteOnce(ctx, me); err != nil {
 		return result, err
 	}
 	vacancy := election.Vacancy{
-		Members: members, Votes: []election.Vote{me}, Record: v.list.RecordForElection(ctx, self, record),
-		Guard: v.conf.SyncGuard, Patient: o.Patient, Waiting: v.conf.ReplayWait(), Known: v.records.KnownAtVote(),
+		Members: members, Votes: []election.Vote{me}, Record: v.List.RecordForElection(ctx, self, record),
+		Guard: v.Conf.SyncGuard, Patient: o.Patient, Waiting: v.Conf.ReplayWait(), Known: v.Records.KnownAtVote(),
 	}
-	if v.state.Get().WasPrimary {
+	if v.State.Get().WasPrimary {
 		vacancy.WerePrimary = []string{me.Node}
 	}
 	return v.nominateAmong(ctx, vacancy, scores)
@@ -84,8 +84,8 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 // NominateAfterStart nominates a node if none has a promotion score: at a cluster's first start, after all of it was down, and
 // when an election waited for this node. This instance is consistent by then, since PostgreSQL accepts no connections before.
 func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
-	n := v.req.Notify
-	if len(action.Without(n.Promoted, v.req.Node())) > 0 && len(n.Demote) == 0 {
+	n := v.Req.Notify
+	if len(action.Without(n.Promoted, v.Req.Node())) > 0 && len(n.Demote) == 0 {
 		return // there is a primary, and it stays one
 	}
 	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
@@ -94,17 +94,17 @@ func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
 	ctx, cancel := timing.Part(ctx, timing.NotificationShare)
 	defer cancel()
 	if wasPrimary { // the monitors try again if this fails
-		v.state.Update(func(m *State) { m.WasPrimary = true })
+		v.State.Update(func(m *State) { m.WasPrimary = true })
 	}
 	if len(n.Promote) > 0 {
 		return // this transition promotes a node already
 	}
 	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
 	if err != nil {
-		v.log.Warnf("it is not known whether this node should be promoted first: %v", err)
+		v.Log.Warnf("it is not known whether this node should be promoted first: %v", err)
 	}
 	if result.Waiting.Text != "" {
-		v.log.Infof("%s", result.Waiting.Text)
+		v.Log.Infof("%s", result.Waiting.Text)
 	}
 }
 
@@ -116,16 +116,16 @@ func (v *Voter) nominateAmong(
 	var described topology.Topology
 	var unread error
 	err = parallel.Beside(
-		func() { described, unread = v.nodes.ForElection(ctx) },
+		func() { described, unread = v.Nodes.ForElection(ctx) },
 		func() (err error) {
-			votes, err = v.ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
+			votes, err = v.Ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
 			return err
 		})
 	if err != nil {
 		return result, err
 	}
 	if unread != nil {
-		v.log.Infof("the nomination goes by what was read last: %v", unread)
+		v.Log.Infof("the nomination goes by what was read last: %v", unread)
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
 	certain := vacancy.Votes
@@ -136,18 +136,18 @@ func (v *Voter) nominateAmong(
 		return result, err
 	}
 	vacancy.Setup = nodes.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
-	vacancy.Setup.Unfetchable = !v.outsiders.Fetchable()
+	vacancy.Setup.Unfetchable = !v.Outsiders.Fetchable()
 	n := election.Nominate(vacancy)
 	if n.Node == "" && len(n.Awaits) > 0 {
 		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
 		n = election.Nominate(vacancy)
 	}
 	if n.Node == "" {
-		n, err = v.ballots.NominateWithOfflineVotes(ctx, vacancy, n)
+		n, err = v.Ballots.NominateWithOfflineVotes(ctx, vacancy, n)
 	}
 	if n.Node == "" {
-		notice, untried := v.outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.crm, vacancy, n))
-		return Nomination{Waiting: notice}, errors.Join(err, untried, v.list.OutrankLostPrimary(ctx, vacancy))
+		notice, untried := v.Outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.CRM, vacancy, n))
+		return Nomination{Waiting: notice}, errors.Join(err, untried, v.List.OutrankLostPrimary(ctx, vacancy))
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)
 }
@@ -157,18 +157,18 @@ func (v *Voter) giveFirstScore(
 	ctx context.Context, vacancy election.Vacancy, n election.Nomination, scores map[string]int,
 ) (result Nomination, err error) {
 	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Without, the best one will do.
-	lagged := v.conf.MaxLag > 0 && score.Lagged(scores[n.Node])
-	if lagged && !n.Outcome.Settled && !v.ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
+	lagged := v.Conf.MaxLag > 0 && score.Lagged(scores[n.Node])
+	if lagged && !n.Outcome.Settled && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
 		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
 			n.Node, scores[n.Node])
 		return Nomination{Waiting: nodestatus.Notice{Text: election.StatusNoneWithinLimit.Text(why)}}, nil
 	}
-	v.log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
-	v.journal.NoteNomination(n.Node)
+	v.Log.Infof("no node has a promotion score, that of %s is now %d: %s", n.Node, election.ScoreFirstStart, n.Reason)
+	v.Journal.NoteNomination(n.Node)
 	failpoint.Hit("start-nominate")
-	result.Renewed, err = v.scores.Nominate(ctx, n.Node, vacancy.Votes[0].Node, scores)
+	result.Renewed, err = v.Scores.Nominate(ctx, n.Node, vacancy.Votes[0].Node, scores)
 	if err == nil && n.Outcome.Fetch.Needed() {
-		v.outsiders.ForgetTrial()
+		v.Outsiders.ForgetTrial()
 	}
 	return result, err
 }
@@ -181,8 +181,8 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 	}
 	e := evidence{votes: vacancy.Votes}
 	_ = parallel.Beside( // without an answer the election goes on waiting
-		func() { e.known, _ = v.records.Published(ctx) },
-		func() (err error) { e.ends, err = v.ballots.ShutdownLSNs(ctx); return err })
+		func() { e.known, _ = v.Records.Published(ctx) },
+		func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
 	if old, found := e.stoppedPrimary(vacancy.Votes[0], r, voters); found {
 		return append(vacancy.Votes, old)
 	}
@@ -191,23 +191,23 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 
 // NoteWasPrimary records whether the instance was a primary before it was started.
 func (v *Voter) NoteWasPrimary(was bool) {
-	v.state.Update(func(m *State) { m.WasPrimary = was })
+	v.State.Update(func(m *State) { m.WasPrimary = was })
 }
 
 // HasCandidacy reports whether anything is left from a time without a primary: an unprompted vote, or the note of
 // NoteWasPrimary.
 func (v *Voter) HasCandidacy() bool {
-	return v.state.Get().WasPrimary || v.ballots.HasUnpromptedVote()
+	return v.State.Get().WasPrimary || v.Ballots.HasUnpromptedVote()
 }
 
 // EndCandidacy removes both for a standby that streams: from now on it receives more WAL than its vote says.
 func (v *Voter) EndCandidacy(ctx context.Context) {
-	v.ballots.EndCandidacy(ctx)
+	v.Ballots.EndCandidacy(ctx)
 	v.NoteWasPrimary(false)
 }
 
 // HasVoted reports whether a node's vote is published.
 func (v *Voter) HasVoted(ctx context.Context, node string) bool {
-	votes, _ := v.ballots.PresentVotes(ctx, []string{node})
+	votes, _ := v.Ballots.PresentVotes(ctx, []string{node})
 	return len(votes) > 0
 }

@@ -18,15 +18,15 @@ func (v *Voter) decideAndFetch(
 	if err != nil || !first.fetch.Needed() {
 		return first, err
 	}
-	me, err = v.outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
-		if err = v.catchUp.Run(ctx, catchup.Job{}); err == nil {
+	me, err = v.Outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
+		if err = v.CatchUp.Run(ctx, catchup.Job{}); err == nil {
 			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
 		}
 		return after, err
 	})
 	if err != nil {
-		v.status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
-		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.scores.Suspend(ctx, first.me.Node)), first.fetch.Subject())
+		v.Status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
+		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.Scores.Suspend(ctx, first.me.Node)), first.fetch.Subject())
 	}
 	second, err := v.decide(ctx, me, record, t, e)
 	if err == nil && second.fetch.Needed() && !second.fetch.Lineage.Same(first.fetch.Lineage) {

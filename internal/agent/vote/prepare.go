@@ -20,25 +20,25 @@ import (
 // Prepare refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
 // begun.
 func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
-	ctx = command.WithPatience(ctx, v.req.Timeout)
-	if !v.req.Notify.Present() {
-		if v.req.Node() != "" { // Pacemaker calls without lists: notify is off
-			value, _ := v.req.Meta("notify")
-			return reason.NotifyDisabled.Because(v.scores.Suspend(ctx, v.req.Node()), value)
+	ctx = command.WithPatience(ctx, v.Req.Timeout)
+	if !v.Req.Notify.Present() {
+		if v.Req.Node() != "" { // Pacemaker calls without lists: notify is off
+			value, _ := v.Req.Meta("notify")
+			return reason.NotifyDisabled.Because(v.Scores.Suspend(ctx, v.Req.Node()), value)
 		}
 		return v.checkManualPromotion(status)
 	}
-	if err := v.req.Notify.Problem(); err != nil {
+	if err := v.Req.Notify.Problem(); err != nil {
 		return reason.NotifyLists.Because(err)
 	}
-	self, err := v.req.NodeName(ctx)
+	self, err := v.Req.NodeName(ctx)
 	if err != nil {
 		return err
 	}
-	if !v.nodes.MayBePrimary(ctx, self) {
-		return v.scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
+	if !v.Nodes.MayBePrimary(ctx, self) {
+		return v.Scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
 	}
-	t := v.req.Transition()
+	t := v.Req.Transition()
 	var me election.Vote
 	var record *election.Record
 	var e evidence
@@ -49,15 +49,15 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		func() { e = v.gather(ctx, self, t) },
 		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reason.OwnPositionUnknown.Because(errors.Join(err, v.scores.Suspend(ctx, self)))
+		return reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.Suspend(ctx, self)))
 	}
-	e.known = v.records.KnownAtVote()
+	e.known = v.Records.KnownAtVote()
 	a, err := v.decideAndFetch(ctx, me, record, t, e)
 	if err != nil {
 		return err
 	}
 	if a.me.Unreplayed {
-		return reason.CatchUpFailed.Because(v.scores.StepBack(ctx, self))
+		return reason.CatchUpFailed.Because(v.Scores.StepBack(ctx, self))
 	}
 	return v.begin(ctx, a.me, a, record, e.known, status)
 }
@@ -76,7 +76,7 @@ func (v *Voter) refuseFrozenMinority(ctx context.Context, t election.Transition)
 	defer cancel()
 	var cib crm.CIB
 	var last error
-	if err := timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) { cib, last = v.crm.CIB(ctx); return last == nil, nil }); err != nil {
+	if err := timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) { cib, last = v.CRM.CIB(ctx); return last == nil, nil }); err != nil {
 		return reason.QuorumUnknown.Because(cmp.Or(last, err))
 	}
 	if !cib.Quorum && cib.NoQuorumPolicy() == crm.NoQuorumFreeze {
@@ -89,9 +89,9 @@ func (v *Voter) refuseFrozenMinority(ctx context.Context, t election.Transition)
 // WAL is streamed, since there is a primary then.
 func (v *Voter) checkManualPromotion(status pg.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
-		return reason.ManualPromotion.With(v.conf.DataDir)
+		return reason.ManualPromotion.With(v.Conf.DataDir)
 	}
-	v.log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
+	v.Log.Warnf("promoted by hand: no node was asked whether it holds more WAL")
 	return nil
 }
 
@@ -105,7 +105,7 @@ const ownVoteInterval = timing.ConnectInterval
 // its local WAL. It also retries errors: a promotion without its own vote suspends the scores of all nodes, and one slow
 // process is no reason for that. After a timeout the next attempt gets more time. A record that cannot be parsed is not retried.
 func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
-	if err := v.receiver.Renew(ctx); err != nil {
+	if err := v.Receiver.Renew(ctx); err != nil {
 		return me, r, err
 	}
 	wait, cancel := timing.Part(ctx, ownVoteShare)
@@ -113,20 +113,20 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	var last error
 	patience := timing.AttrdTimeout
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
-		if me, r, last = v.ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && me.Replays {
+		if me, r, last = v.Ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && me.Replays {
 			last = ballot.ErrReplaying
 		}
 		switch {
-		case last == nil && (!r.Synchronous() || v.records.KnownAtVote() != nil):
+		case last == nil && (!r.Synchronous() || v.Records.KnownAtVote() != nil):
 			return true, nil
 		case errors.Is(last, ballot.ErrReplaying):
 			return false, nil
 		case errors.Is(last, election.ErrRecord):
 			return false, last
 		case last == nil || pg.IsTimeout(last): // without an error, attrd has not told what the nodes have stored
-			patience = min(3*patience, v.req.Timeout)
+			patience = min(3*patience, v.Req.Timeout)
 		}
-		v.log.Infof("this node's vote is not complete yet: %v", cmp.Or(last, ballot.ErrNoAnswer))
+		v.Log.Infof("this node's vote is not complete yet: %v", cmp.Or(last, ballot.ErrNoAnswer))
 		return false, nil
 	})
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -139,14 +139,15 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 func (v *Voter) decide(
 	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
 ) (approval, error) {
-	v.log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
-	v.journal.NoteCandidate(t, me.Position, e.votes)
+	v.Log.Infof("%s: this node is the candidate, with WAL up to %s", t.Kind, action.FormatPosition(me.Position))
+	v.Journal.NoteCandidate(t, me.Position, e.votes)
 	if e.attrdHangs() || e.votesErr != nil && t.Kind != election.Switchover { // a switchover reads only once
-		v.ballots.BanPromotion(ctx)
+		v.Ballots.BanPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
-		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.req.StopsInDoubt}
-		unproved := switchover.New(v.req, v.log, v.crm, v.db, v.dir, v.scores, v.ballots).Check(ctx, me, record, old)
+		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.Req.StopsInDoubt}
+		prover := switchover.Prover{Env: v.Env, Dir: v.Dir, Scores: v.Scores, Ballots: v.Ballots}
+		unproved := prover.Check(ctx, me, record, old)
 		return approval{me: me, votes: e.votes, hasAllWAL: true}, cmp.Or(unproved, e.votesErr)
 	}
 	return v.elect(ctx, me, record, t, e)

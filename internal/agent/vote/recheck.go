@@ -18,10 +18,10 @@ import (
 // checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender proves
 // that report wrong, and two primaries are worse than none.
 func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
-	if v.req.Transition().Kind == election.Switchover {
+	if v.Req.Transition().Kind == election.Switchover {
 		return nil
 	}
-	s, err := v.server.WALPosition(ctx)
+	s, err := v.Server.WALPosition(ctx)
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(err)
 	}
@@ -31,9 +31,9 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 	if lastPrimaryVoted(record, me, votes) {
 		return nil // unread data are that server's refusal, or this node's own by way of the virtual IP
 	}
-	from, err := v.db.UnreadSender()
+	from, err := v.DB.UnreadSender()
 	if err != nil {
-		v.log.Infof("it is not known whether the old primary still sends WAL: %v", err)
+		v.Log.Infof("it is not known whether the old primary still sends WAL: %v", err)
 	}
 	if from != "" && !v.sentByStandby(ctx, from) {
 		return v.abandonPromotion(ctx, reason.OldPrimaryStillSends.With(from))
@@ -46,7 +46,7 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 func (v *Voter) refuseLivePrimary(
 	ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status,
 ) error {
-	t, back := v.req.Transition(), lastPrimaryVoted(last, me, votes)
+	t, back := v.Req.Transition(), lastPrimaryVoted(last, me, votes)
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
 	wait := timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
 	switch {
@@ -61,13 +61,13 @@ func (v *Voter) refuseLivePrimary(
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, outside := v.records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	server, outside := v.Records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
 	if !outside {
 		return nil
 	}
 	if !isClusterNode(server, me, votes, last) {
-		if _, err := v.records.Store(ctx, record.FollowingOutside); err != nil {
-			v.log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
+		if _, err := v.Records.Store(ctx, record.FollowingOutside); err != nil {
+			v.Log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
 	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
@@ -92,7 +92,7 @@ func (v *Voter) silentPrimary(ctx context.Context, last *election.Record, t elec
 	if node == t.Candidate || !slices.Contains(t.Voters, node) || slices.Contains(election.NodesOf(votes), node) {
 		return "", false
 	}
-	return node, v.server.IsPrimaryOn(ctx, node)
+	return node, v.Server.IsPrimaryOn(ctx, node)
 }
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
@@ -107,12 +107,12 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL.
 	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
 	switch {
-	case v.req.Transition().Kind == election.Switchover:
+	case v.Req.Transition().Kind == election.Switchover:
 		return nil
 	case len(votes) == 0:
 		return v.refuseMinority(ctx)
 	}
-	withdrawn, replaced, err := v.ballots.Changes(ctx, votes)
+	withdrawn, replaced, err := v.Ballots.Changes(ctx, votes)
 	if err != nil {
 		return reason.VotesUnavailable.Because(err)
 	}
@@ -130,7 +130,7 @@ func (v *Voter) refuseMinority(ctx context.Context) error {
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if cib, err := v.crm.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
+	if cib, err := v.CRM.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
 		return reason.NoQuorum.With()
 	}
 	return nil
@@ -140,9 +140,9 @@ func (v *Voter) refuseMinority(ctx context.Context) error {
 func (v *Voter) quorum(ctx context.Context) (q crm.Quorum, known bool) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	q, err := v.crm.Quorum(ctx)
+	q, err := v.CRM.Quorum(ctx)
 	if err != nil {
-		v.log.Infof("Corosync's votes are not known: %v", err)
+		v.Log.Infof("Corosync's votes are not known: %v", err)
 	}
 	return q, err == nil
 }
@@ -157,12 +157,12 @@ func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bo
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(o election.Vote) bool { return slices.Contains(absent, o.Node) })
 	setup, err := v.Setup(ctx, q.Record, append([]election.Vote{q.Candidate}, q.Others...))
 	if err != nil {
-		v.log.Infof("the election cannot be repeated: %v", err)
+		v.Log.Infof("the election cannot be repeated: %v", err)
 		return false
 	}
 	q.Setup.Nodes, q.Setup.WithoutData = setup.Nodes, setup.WithoutData
 	o := election.Confirm(q)
-	v.log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), o)
+	v.Log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), o)
 	return o.Winner == a.me.Node && !o.Fetch.Needed() && (!a.lost.Settled || o.Settled && !o.Unproved)
 }
 
@@ -183,9 +183,9 @@ func lastPrimaryVoted(record *election.Record, me election.Vote, votes []electio
 func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	standby, err := v.db.SenderIsStandby(ctx, address)
+	standby, err := v.DB.SenderIsStandby(ctx, address)
 	if err != nil {
-		v.log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
+		v.Log.Infof("the server at %s does not say whether it is a standby: %v", address, err)
 	}
 	return err == nil && standby
 }
@@ -194,10 +194,10 @@ func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 // Nobody is promoted until the standbys find that there is no primary.
 func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
 	v.abandoned = true
-	v.status.ShowText(ctx, why.Error())
-	if err := v.scores.Suspend(ctx, v.req.CachedNodeName()); err != nil {
-		v.log.Warnf("Pacemaker may try the same promotion again: %v", err)
+	v.Status.ShowText(ctx, why.Error())
+	if err := v.Scores.Suspend(ctx, v.Req.CachedNodeName()); err != nil {
+		v.Log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
-	v.receiver.Release()
+	v.Receiver.Release()
 	return why
 }

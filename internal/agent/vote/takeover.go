@@ -17,7 +17,7 @@ const takeoverSkip wal.Timeline = 10
 func (v *Voter) skipForTakeover(ctx context.Context, self string, last wal.Timeline) wal.Timeline {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if _, announced, err := v.crm.Private(ctx, self, crm.TakeoverAttribute(v.req.Instance)); err == nil && !announced {
+	if _, announced, err := v.CRM.Private(ctx, self, crm.TakeoverAttribute(v.Req.Instance)); err == nil && !announced {
 		return last
 	}
 	return last + takeoverSkip

@@ -34,15 +34,15 @@ func (v *Voter) allowForUnseen(
 // With the guard the stored votes limit the term, so it is zero, but see sharesOnlyOutsiders. Without, it is from the
 // clock if any node is absent: that node may have stored a record with such a term, even if it was never promoted.
 func (v *Voter) mayHaveMissed(ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record) (election.Term, bool) {
-	voters, elected := append(election.NodesOf(votes), me.Node), v.req.Transition().Kind != election.Switchover
+	voters, elected := append(election.NodesOf(votes), me.Node), v.Req.Transition().Kind != election.Switchover
 	informed := v.knowsLastPrimary(r, voters)
-	if v.conf.SyncGuard && r.Synchronous() {
+	if v.Conf.SyncGuard && r.Synchronous() {
 		rival := elected && election.VotedForAbsent(append([]election.Vote{me}, votes...))
 		return v.clockTermIf(v.sharesOnlyOutsiders(ctx, me, votes)),
-			rival || !informed && r.SettledBy(append(action.Without(v.databaseNodes(ctx), voters...), v.conf.SyncOutsiders...))
+			rival || !informed && r.SettledBy(append(action.Without(v.databaseNodes(ctx), voters...), v.Conf.SyncOutsiders...))
 	}
 	if informed {
-		return v.clockTermIf(elected && len(action.Without(v.req.Notify.Available, voters...)) > 0), false
+		return v.clockTermIf(elected && len(action.Without(v.Req.Notify.Available, voters...)) > 0), false
 	}
 	absent := len(action.Without(v.databaseNodes(ctx), voters...)) > 0
 	return v.clockTermIf(absent || !slices.Contains(voters, r.LastToldToPromote())), absent
@@ -52,12 +52,12 @@ func (v *Voter) mayHaveMissed(ctx context.Context, me election.Vote, votes []ele
 // outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
 func (v *Voter) sharesOnlyOutsiders(ctx context.Context, me election.Vote, votes []election.Vote) bool {
 	broken := me.Knowledge != nil && !me.Knowledge.Unbroken
-	return len(v.conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(v.databaseNodes(ctx)) == 2
+	return len(v.Conf.SyncOutsiders) > 0 && broken && len(votes) == 0 && len(v.databaseNodes(ctx)) == 2
 }
 
 func (v *Voter) clockTermIf(needed bool) election.Term {
 	if needed {
-		return v.records.TermByClock()
+		return v.Records.TermByClock()
 	}
 	return 0
 }
@@ -66,19 +66,19 @@ func (v *Voter) clockTermIf(needed bool) election.Term {
 func (v *Voter) databaseNodes(ctx context.Context) []string {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	cib, err := v.crm.CIB(ctx)
+	cib, err := v.CRM.CIB(ctx)
 	if err != nil {
-		return v.req.Notify.Available
+		return v.Req.Notify.Available
 	}
-	return cib.DatabaseNodes(v.req.Instance)
+	return cib.DatabaseNodes(v.Req.Instance)
 }
 
 // knowsLastPrimary reports whether no promotion can have been missed. Either Pacemaker names an old primary that the record names, too,
 // or that votes. Or it names none, and this node has followed the record's primary to its end.
 func (v *Voter) knowsLastPrimary(r *election.Record, voters []string) bool {
-	old := v.req.Transition().OldPrimary
+	old := v.Req.Transition().OldPrimary
 	if old == "" {
-		return v.records.LastSeen().ConfirmedTimeline == r.History.Timeline
+		return v.Records.LastSeen().ConfirmedTimeline == r.History.Timeline
 	}
 	return slices.Contains(slices.Concat(voters, r.Successors(), []string{r.Node}), old)
 }

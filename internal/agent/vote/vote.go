@@ -6,7 +6,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
@@ -20,50 +19,29 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/ocf"
 )
 
 // Voter takes part in elections for this node.
 type Voter struct {
-	req        *action.Request
-	conf       *config.Config
-	log        *ocf.Logger
-	crm        Cluster
-	db         Postgres
-	host       Host
-	state      state.Section[State]
-	journal    *journal.Journal
-	background *sync.WaitGroup
-	dir        *state.Dir
-	peers      *peers.View
-	status     *nodestatus.Reporter
-	server     *server.View
-	scores     *score.Keeper
-	cause      *cause.Finder
-	records    *record.Keeper
-	list       *syncrep.Keeper
-	ballots    *ballot.Box
-	receiver   *hold.Holder
-	outsiders  *outsider.Fetcher
-	nodes      *nodes.Reader
-	catchUp    *catchup.Runner
+	action.Env
+	State      state.Section[State]
+	Journal    *journal.Journal
+	Background *sync.WaitGroup
+	Dir        *state.Dir
+	Peers      *peers.View
+	Status     *nodestatus.Reporter
+	Server     *server.View
+	Scores     *score.Keeper
+	Cause      *cause.Finder
+	Records    *record.Keeper
+	List       *syncrep.Keeper
+	Ballots    *ballot.Box
+	Receiver   *hold.Holder
+	Outsiders  *outsider.Fetcher
+	Nodes      *nodes.Reader
+	CatchUp    *catchup.Runner
 
 	abandoned bool // this action has left the role to the old primary; see abandonPromotion
-}
-
-// New returns the Voter of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
-	status *nodestatus.Reporter, server *server.View, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
-	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder, nodes *nodes.Reader, catchUp *catchup.Runner,
-	outsiders *outsider.Fetcher,
-) *Voter {
-	return &Voter{
-		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal,
-		background: background, dir: dir, peers: peers, status: status, server: server, scores: scores, cause: cause,
-		records: records, list: list, ballots: ballots, receiver: receiver, nodes: nodes, catchUp: catchUp, outsiders: outsiders,
-	}
 }
 
 // State is this package's part of the state file.

@@ -32,19 +32,19 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	var record *election.Record
 	err := parallel.Beside(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
-		func() (err error) { me, record, err = v.ballots.OwnVote(ctx, self); return err })
+		func() (err error) { me, record, err = v.Ballots.OwnVote(ctx, self); return err })
 	if me.Inconsistent {
 		return v.stepBack(ctx, self, "") // its monitors show why
 	}
 	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
-	e.votes, e.votesErr = v.ballots.EarlyVotes(ctx, voters)
+	e.votes, e.votesErr = v.Ballots.EarlyVotes(ctx, voters)
 	if e.attrdHangs() && ctx.Err() == nil { // otherwise the vote's time is over
-		v.ballots.BanPromotion(ctx)
+		v.Ballots.BanPromotion(ctx)
 	}
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {
 		return err
 	}
-	e.known = v.records.KnownAtVote()
+	e.known = v.Records.KnownAtVote()
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
 		return err
@@ -61,26 +61,26 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 		return v.stepBack(ctx, self, election.CatchUpFailed(cmp.Or(failure, err).Error()))
 	}
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
-		v.status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
-		return errors.Join(v.scores.Suspend(ctx, self), v.scores.AwaitSuspended(ctx, self))
+		v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
+		return errors.Join(v.Scores.Suspend(ctx, self), v.Scores.AwaitSuspended(ctx, self))
 	}
 	if o.Winner == "" || o.Winner == self {
 		return nil
 	}
 	if o.AlreadyPrimary {
-		v.log.Infof("%s: stepping aside before the promotion begins", o)
+		v.Log.Infof("%s: stepping aside before the promotion begins", o)
 	} else {
-		v.log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
+		v.Log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
 			o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
 	failpoint.Hit("notify-aside")
-	return v.scores.Yield(ctx, o.Winner, self)
+	return v.Scores.Yield(ctx, o.Winner, self)
 }
 
 // stepBack makes Pacemaker choose among the other nodes before this one's promotion begins, and shows why.
 func (v *Voter) stepBack(ctx context.Context, self, why string) error {
-	v.status.ShowText(ctx, why)
-	return errors.Join(v.scores.StepBack(ctx, self), v.scores.AwaitSuspended(ctx, self))
+	v.Status.ShowText(ctx, why)
+	return errors.Join(v.Scores.StepBack(ctx, self), v.Scores.AwaitSuspended(ctx, self))
 }
 
 // yieldDuration is how long after a crash this node still lets another one win the election.
@@ -89,41 +89,41 @@ const yieldDuration = 10 * time.Second
 // YieldAfterCrash gives up the role of a crashed primary that is up again, if the parameter after_crash asks for a failover.
 // In that election this node votes like one that cannot be promoted yet; in any later one it is a candidate like the others.
 func (v *Voter) YieldAfterCrash(ctx context.Context) {
-	v.state.Update(func(m *State) { m.WasPrimary, m.YieldedAt = true, v.host.Now() })
-	v.log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)",
-		v.conf.AfterCrash)
+	v.State.Update(func(m *State) { m.WasPrimary, m.YieldedAt = true, v.Host.Now() })
+	v.Log.Infof("this node was the primary and has crashed: another node is promoted if the election allows it (after_crash=%s)",
+		v.Conf.AfterCrash)
 	v.WithdrawCandidacy(ctx)
 }
 
 // yields reports whether this is still the election in which this node has given up its role: no other has been promoted since.
 func (v *Voter) yields(record *election.Record) bool {
-	return system.Within(v.host, v.state.Get().YieldedAt, yieldDuration) && (record == nil || record.LastToldToPromote() == v.req.Node())
+	return system.Within(v.Host, v.State.Get().YieldedAt, yieldDuration) && (record == nil || record.LastToldToPromote() == v.Req.Node())
 }
 
 // WithdrawCandidacy keeps Pacemaker from promoting a crashed primary again. The node votes first, because with asynchronous
 // replication it alone may have the last commits. Pacemaker then promotes the best standby, whose election decides whether to
 // wait for this node.
 func (v *Voter) WithdrawCandidacy(ctx context.Context) {
-	own, _, err := v.ballots.OwnVote(ctx, v.req.Node())
+	own, _, err := v.Ballots.OwnVote(ctx, v.Req.Node())
 	if err == nil {
 		own.Replays = true // also if the replay has just ended: the role is about to move
-		err = v.ballots.VoteOnce(ctx, own)
+		err = v.Ballots.VoteOnce(ctx, own)
 	}
-	v.ballots.NoteUnpromptedVote()
+	v.Ballots.NoteUnpromptedVote()
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
-	record, unread := v.records.Read(ctx)
-	if err != nil && unread == nil && v.conf.SyncGuard && record.Synchronous() {
-		v.log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
+	record, unread := v.Records.Read(ctx)
+	if err != nil && unread == nil && v.Conf.SyncGuard && record.Synchronous() {
+		v.Log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil
 	}
-	if err != nil || v.conf.AfterCrash == metadata.AfterCrashRecover {
-		err = errors.Join(err, v.scores.Suspend(ctx, v.req.Node()))
+	if err != nil || v.Conf.AfterCrash == metadata.AfterCrashRecover {
+		err = errors.Join(err, v.Scores.Suspend(ctx, v.Req.Node()))
 	} else {
-		err = v.scores.SuspendOwn(ctx, v.req.Node())
+		err = v.Scores.SuspendOwn(ctx, v.Req.Node())
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
-	if err = errors.Join(err, v.scores.AwaitSuspended(ctx, v.req.Node())); err != nil {
-		v.log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
+	if err = errors.Join(err, v.Scores.AwaitSuspended(ctx, v.Req.Node())); err != nil {
+		v.Log.Warnf("Pacemaker may promote this node before it has replayed its WAL: %v", err)
 	}
 }

@@ -33,7 +33,7 @@ var ErrRestarting = errors.New("the crashed PostgreSQL is being started again, a
 // than Pacemaker. A killed postmaster looks gone as soon as it begins to exit, but the watcher wakes up only when the kernel has
 // freed the postmaster's memory.
 func (c *Claim) LetWatcherClaim(ctx context.Context) {
-	if killed, _ := c.db.HasPidFile(); !killed || !c.req.Recurring() {
+	if killed, _ := c.DB.HasPidFile(); !killed || !c.Req.Recurring() {
 		return
 	}
 	ctx, cancelShare := timing.Part(ctx, yieldShare)
@@ -41,7 +41,7 @@ func (c *Claim) LetWatcherClaim(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, yieldTimeout)
 	defer cancel()
 	_ = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
-		_, err := c.host.Stat(c.deathFile())
+		_, err := c.Host.Stat(c.deathFile())
 		return err == nil || c.isLockFree(), nil
 	})
 }
@@ -66,11 +66,11 @@ func (c *Claim) ClaimOrAwait(ctx context.Context) error {
 
 // forbidRestart clears the mode of the lock file, which makes ClaimRestart fail. That works on a full file system. On a read-only
 // one the watcher cannot claim anything either.
-func (c *Claim) forbidRestart() { _ = c.host.Chmod(c.lockFile(), 0) }
+func (c *Claim) forbidRestart() { _ = c.Host.Chmod(c.lockFile(), 0) }
 
 // watcherMayStart reports whether the watcher may still start the server.
 func (c *Claim) watcherMayStart() bool {
-	if info, err := c.host.Stat(c.deathFile()); err != nil || !info.Own {
+	if info, err := c.Host.Stat(c.deathFile()); err != nil || !info.Own {
 		return false // the watcher has created none
 	}
 	// A killed watcher leaves its claim behind. Its lock is free once it is gone and the server that it was about to execute runs.
@@ -80,7 +80,7 @@ func (c *Claim) watcherMayStart() bool {
 // TakeOver is ClaimOrAwait for an action that stops the server, even one that the watcher has just started. It ends a restart on
 // request instead of waiting for it: that shutdown may take longer than restartTimeout, and a failed stop gets the node fenced.
 func (c *Claim) TakeOver(ctx context.Context) error {
-	_ = c.host.EndLockHolder(c.lockFile(), string(background.RestartPrimary)) // ClaimOrAwait sees whether it still holds the lock
+	_ = c.Host.EndLockHolder(c.lockFile(), string(background.RestartPrimary)) // ClaimOrAwait sees whether it still holds the lock
 	err := c.ClaimOrAwait(ctx)
 	if err == nil {
 		_ = c.apply(actionTakesOver)
@@ -91,6 +91,6 @@ func (c *Claim) TakeOver(ctx context.Context) error {
 // IsReported reports whether the watcher has just reported the death to Pacemaker. If not, the monitor must.
 func (c *Claim) IsReported() bool {
 	s := c.State()
-	info, err := c.host.Stat(c.deathFile())
-	return s == Reported && err == nil && system.Within(c.host, info.Modified, reportValidity)
+	info, err := c.Host.Stat(c.deathFile())
+	return s == Reported && err == nil && system.Within(c.Host, info.Modified, reportValidity)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // BecomeWatcher makes this process the watcher until it closes the result or ends. It fails if there is another watcher.
-func (c *Claim) BecomeWatcher() (io.Closer, error) { return c.host.TryLock(c.lockFile()) }
+func (c *Claim) BecomeWatcher() (io.Closer, error) { return c.Host.TryLock(c.lockFile()) }
 
 // ReplaceWatcher ends the watcher, takes its place and removes any earlier claim. It keeps trying, because a monitor may start
 // another watcher in between.
@@ -29,12 +29,12 @@ func (c *Claim) ReplaceWatcher(ctx context.Context) (lock io.Closer, err error) 
 
 // EnsureWatcher starts a watcher if there is none, and ends one that is older than the installed program.
 func (c *Claim) EnsureWatcher(ctx context.Context) {
-	if c.req.Node() == "" { // the action is run by hand, and Pacemaker may not know the instance
+	if c.Req.Node() == "" { // the action is run by hand, and Pacemaker may not know the instance
 		return
 	}
-	lock, err := c.host.TryLock(c.lockFile())
+	lock, err := c.Host.TryLock(c.lockFile())
 	if err != nil { // there is a watcher
-		if c.host.InstalledSince(c.lockFile()) {
+		if c.Host.InstalledSince(c.lockFile()) {
 			_ = c.endWatcher() // the next monitor starts one from the new program
 		}
 		return
@@ -42,18 +42,18 @@ func (c *Claim) EnsureWatcher(ctx context.Context) {
 	_ = c.apply(released) // under the lock, it cannot be a living watcher's claim
 	_ = lock.Chmod(0o600) // undoes forbidRestart
 	lock.Close()
-	if err := c.launcher.Start(ctx, background.WatchPostmaster); err != nil {
-		c.log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
+	if err := c.Launcher.Start(ctx, background.WatchPostmaster); err != nil {
+		c.Log.Debugf("a dead postmaster is noticed by the monitors only: %v", err)
 	}
 }
 
 func (c *Claim) endWatcher() error {
-	return c.host.EndLockHolder(c.lockFile(), string(background.WatchPostmaster))
+	return c.Host.EndLockHolder(c.lockFile(), string(background.WatchPostmaster))
 }
 
 // isLockFree reports whether no watcher lives.
 func (c *Claim) isLockFree() bool {
-	lock, err := c.host.TryLock(c.lockFile())
+	lock, err := c.Host.TryLock(c.lockFile())
 	if err == nil {
 		lock.Close()
 	}

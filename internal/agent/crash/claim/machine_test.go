@@ -64,5 +64,5 @@ func TestActionsWaitLongerThanTheWatcherTakes(t *testing.T) {
 func claimOfAStop(t *testing.T) *Claim {
 	req := action.New(ocf.Request{Action: "stop", Instance: "pgsqld"}, nil)
 	host := system.LocalHost("", nil)
-	return New(req, nil, nil, host, nil, state.NewDir(req, host, t.TempDir()))
+	return &Claim{Env: action.Env{Req: req, Host: host}, Dir: state.NewDir(req, host, t.TempDir())}
 }

@@ -15,11 +15,11 @@ var errForbidden = errors.New("an action has forbidden the watcher to start Post
 // ClaimRestart claims the right to start the server, for the holder of the watcher's lock. After any error the caller must not
 // start it. fs.ErrExist means that another process handles the death.
 func (c *Claim) ClaimRestart() error {
-	defer func() { _ = c.host.Remove(c.temporaryFile()) }()
+	defer func() { _ = c.Host.Remove(c.temporaryFile()) }()
 	if err := c.apply(watcherClaims); err != nil {
 		return errors.Join(err, c.apply(watcherCannotClaim))
 	}
-	lock, err := c.host.Stat(c.lockFile())
+	lock, err := c.Host.Stat(c.lockFile())
 	if err == nil && lock.Perm == 0 {
 		err = errForbidden
 	}

@@ -19,16 +19,16 @@ func (r *Tracker) HasEnded(ctx context.Context) bool {
 }
 
 func (r *Tracker) ended(ctx context.Context) (pg.Recovery, bool) {
-	now, err := r.db.Recovery()
-	if err != nil || now.Startup == 0 || r.db.PostmasterStatus() == pg.StatusStopping {
+	now, err := r.DB.Recovery()
+	if err != nil || now.Startup == 0 || r.DB.PostmasterStatus() == pg.StatusStopping {
 		return now, false
 	}
-	if standby, err := r.db.StandbySignal(); err != nil || !standby {
+	if standby, err := r.DB.StandbySignal(); err != nil || !standby {
 		return now, false
 	}
-	switch known := r.state.Get().ReplayEndedPID == now.Startup; {
+	switch known := r.State.Get().ReplayEndedPID == now.Startup; {
 	case now.Waits, now.Receiver && !known:
-		r.state.Update(func(m *State) { m.ReplayEndedPID, m.ReplayFileSince = now.Startup, r.host.Now() })
+		r.State.Update(func(m *State) { m.ReplayEndedPID, m.ReplayFileSince = now.Startup, r.Host.Now() })
 		return now, true
 	case known:
 		return now, r.Advances(ctx, 0)
@@ -39,12 +39,12 @@ func (r *Tracker) ended(ctx context.Context) (pg.Recovery, bool) {
 // replayable returns how far a replay of the local WAL gets. It reads on from where it has stopped before, so that no amount of WAL is
 // too much, and WAL that has arrived since is included.
 func (r *Tracker) replayable(ctx context.Context, control pg.ControlData, startup int) (wal.Position, error) {
-	from, m := wal.Position{Timeline: control.Timeline, LSN: control.Redo}, r.state.Get()
+	from, m := wal.Position{Timeline: control.Timeline, LSN: control.Redo}, r.State.Get()
 	if last, err := wal.ParsePosition(m.ReadTo); err == nil && startup != 0 && m.ReadToPID == startup && last.LSN > from.LSN {
 		from = last
 	}
-	end, err := r.db.ReplayEnd(ctx, control, from)
-	r.state.Update(func(m *State) { m.ReadTo, m.ReadToPID = end.String(), startup })
+	end, err := r.DB.ReplayEnd(ctx, control, from)
+	r.State.Update(func(m *State) { m.ReadTo, m.ReadToPID = end.String(), startup })
 	return end, err
 }
 
@@ -61,7 +61,7 @@ func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 	if !ended {
 		return s, errReplays
 	}
-	if s.Control, err = r.db.Control(ctx); err != nil {
+	if s.Control, err = r.DB.Control(ctx); err != nil {
 		return s, err
 	}
 	if s.Control.State != pg.StateArchiveRecovery {
@@ -72,9 +72,9 @@ func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 		return s, err
 	}
 	s.WALPosition, s.Streams = pg.WALPosition{System: s.Control.SystemIdentifier, Read: true, Closed: pg.LacksSnapshot}, now.Streams
-	s.End, s.Unreplayed = r.db.WithCopiedWAL(ctx, s.Control, end)
+	s.End, s.Unreplayed = r.DB.WithCopiedWAL(ctx, s.Control, end)
 	if end.LSN < s.Control.Replayed().LSN || s.Control.BackupStart != 0 {
-		s.WALPosition, err = r.db.WALPositionOnDisk(ctx) // the data files may be further than the WAL
+		s.WALPosition, err = r.DB.WALPositionOnDisk(ctx) // the data files may be further than the WAL
 		s.Closed = pg.Inconsistent
 	}
 	s.Replayed = end

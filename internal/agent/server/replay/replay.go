@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"time"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/wal"
 )
@@ -32,16 +32,9 @@ const walEndShare = 0.5
 
 // Tracker tracks the crash recovery of a server that accepts no connections yet.
 type Tracker struct {
-	log             *ocf.Logger
-	db              Postgres
-	host            system.Clock
-	state           state.Section[State]
-	restartedWithin func(time.Duration) bool // whether the primary was restarted in place so recently
-}
-
-// New returns the Tracker of one action.
-func New(log *ocf.Logger, db Postgres, host system.Clock, state state.Section[State], restartedWithin func(time.Duration) bool) *Tracker {
-	return &Tracker{log: log, db: db, host: host, state: state, restartedWithin: restartedWithin}
+	action.Env
+	State           state.Section[State]
+	RestartedWithin func(time.Duration) bool // whether the primary was restarted in place so recently
 }
 
 // State is the package's part of the state file.
@@ -61,25 +54,25 @@ type State struct {
 
 // Record notes that a start leaves the server replaying.
 func (r *Tracker) Record() {
-	file, _ := r.db.Replaying()
-	r.state.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.host.Now() })
-	r.log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
+	file, _ := r.DB.Replaying()
+	r.State.Update(func(m *State) { m.ReplayFile, m.ReplayFileSince = file, r.Host.Now() })
+	r.Log.Infof("PostgreSQL recovers from a crash, is at %s and goes on with that: the start has succeeded", file)
 }
 
 // Forget notes that the server accepts connections.
 func (r *Tracker) Forget() {
-	r.state.Update(func(m *State) {
+	r.State.Update(func(m *State) {
 		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen = "", time.Time{}, 0, time.Time{}
 		m.ReplayEndedPID, m.ReadTo, m.ReadToPID = 0, "", 0
 	})
 }
 
 // IsRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
-func (r *Tracker) IsRecorded() bool { return r.state.Get().ReplayFile != "" }
+func (r *Tracker) IsRecorded() bool { return r.State.Get().ReplayFile != "" }
 
 // InProgress reports whether the server was left replaying, and has not come to the end of its local WAL.
 func (r *Tracker) InProgress(ctx context.Context) bool {
-	return r.IsRecorded() && r.db.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
+	return r.IsRecorded() && r.DB.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
 }
 
 // IsCrashRecovery reports whether such a server was a primary, and so cannot have had a WAL receiver yet.
@@ -87,30 +80,30 @@ func (r *Tracker) IsCrashRecovery(ctx context.Context) bool {
 	if !r.InProgress(ctx) {
 		return false
 	}
-	control, err := r.db.Control(ctx)
+	control, err := r.DB.Control(ctx)
 	return err == nil && control.State != pg.StateArchiveRecovery
 }
 
 // Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
 // than StallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
 func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
-	file, err := r.db.Replaying()
+	file, err := r.DB.Replaying()
 	if err != nil {
 		return false
 	}
-	m := r.state.Get()
+	m := r.State.Get()
 	if file == "" { // no WAL file is open during the end-of-recovery checkpoint
-		return system.Within(r.host, m.ReplayFileSince, StallTimeout) || r.restartedWithin(StallTimeout)
+		return system.Within(r.Host, m.ReplayFileSince, StallTimeout) || r.RestartedWithin(StallTimeout)
 	}
 	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() {
-		return system.Within(r.host, m.ReplayFileSince, StallTimeout)
+		return system.Within(r.Host, m.ReplayFileSince, StallTimeout)
 	}
-	now := r.host.Now()
+	now := r.Host.Now()
 	if m.ReplayFirstSeen.IsZero() && segment != 0 && !filepath.IsAbs(file) {
 		m.ReplayFirstSeen = now
-		m.ReplayBytesAtFirst, _ = r.db.ToReplay(ctx, file, segment)
+		m.ReplayBytesAtFirst, _ = r.DB.ToReplay(ctx, file, segment)
 	}
-	r.state.Update(func(next *State) {
+	r.State.Update(func(next *State) {
 		next.ReplayFile, next.ReplayFileSince = file, now
 		next.ReplayFirstSeen, next.ReplayBytesAtFirst = m.ReplayFirstSeen, m.ReplayBytesAtFirst
 	})
@@ -119,30 +112,30 @@ func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 
 // Describe returns how far the replay is, and how long it will take at its rate so far.
 func (r *Tracker) Describe(ctx context.Context, segment uint64) string {
-	m := r.state.Get()
+	m := r.State.Get()
 	if filepath.IsAbs(m.ReplayFile) {
 		return "replays its WAL when all files are written to the disk, now " + m.ReplayFile
 	}
-	left, err := r.db.ToReplay(ctx, m.ReplayFile, segment)
+	left, err := r.DB.ToReplay(ctx, m.ReplayFile, segment)
 	if err != nil {
 		return fmt.Sprintf("replays its WAL, now %s", m.ReplayFile)
 	}
 	text := fmt.Sprintf("replays its WAL, now %s: %d MB are left", m.ReplayFile, left>>20)
 	if done := m.ReplayBytesAtFirst - left; m.ReplayBytesAtFirst > left && done > 0 {
-		text += fmt.Sprintf(", about %d s", int(r.host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
+		text += fmt.Sprintf(", about %d s", int(r.Host.Now().Sub(m.ReplayFirstSeen).Seconds()*float64(left)/float64(done)))
 	}
 	return text
 }
 
 // BytesLeft returns the bytes of WAL after the file that the server was last seen to replay.
 func (r *Tracker) BytesLeft(ctx context.Context, segment uint64) (uint64, error) {
-	return r.db.ToReplay(ctx, r.state.Get().ReplayFile, segment)
+	return r.DB.ToReplay(ctx, r.State.Get().ReplayFile, segment)
 }
 
 // WALEnd returns a position that covers all WAL which the server may have confirmed. With roughly, or if that cannot be read in time, it
 // is the end of the last file.
 func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error) {
-	control, err := r.db.Control(ctx)
+	control, err := r.DB.Control(ctx)
 	if err != nil {
 		return wal.Position{}, err
 	}
@@ -153,19 +146,19 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 			return end, nil
 		}
 	}
-	end, _, err := r.db.Backlog(ctx, control)
+	end, _, err := r.DB.Backlog(ctx, control)
 	return end, err
 }
 
 // ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
 // their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
 func (r *Tracker) ExactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
-	now, _ := r.db.Recovery()
+	now, _ := r.DB.Recovery()
 	end, err := r.replayable(ctx, control, now.Startup)
 	if err != nil || end.LSN >= control.Replayed().LSN {
 		return end, err == nil
 	}
-	held, err := r.db.WALPositionOnDisk(ctx)
+	held, err := r.DB.WALPositionOnDisk(ctx)
 	if err != nil || held.Read {
 		return held.End, err == nil
 	}

@@ -17,31 +17,31 @@ const banDuration = 10 * time.Minute
 // BanPromotion creates the constraint that keeps the promoted role from this node. A primary that Pacemaker takes for a standby needs
 // no votes to be promoted again, and gets none.
 func (b *Box) BanPromotion(ctx context.Context) {
-	ctx, cancel := b.req.FinalContext(ctx)
+	ctx, cancel := b.Req.FinalContext(ctx)
 	defer cancel()
-	if standby, err := b.db.StandbySignal(); err == nil && !standby {
+	if standby, err := b.DB.StandbySignal(); err == nil && !standby {
 		return
 	}
-	cib, err := b.crm.CIB(ctx)
+	cib, err := b.CRM.CIB(ctx)
 	if err != nil {
-		b.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
+		b.Log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
 		return
 	}
-	resource, _ := cib.Resource(b.req.Instance)
+	resource, _ := cib.Resource(b.Req.Instance)
 	if resource.Clone != "" {
-		err = b.crm.BanPromotion(ctx, resource.Clone, b.req.Node(), b.host.Now().Add(banDuration))
+		err = b.CRM.BanPromotion(ctx, resource.Clone, b.Req.Node(), b.Host.Now().Add(banDuration))
 	}
 	if err != nil || resource.Clone == "" {
-		b.log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
+		b.Log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)
 		return
 	}
-	b.state.Save(func(m *State) { m.BannedClone = resource.Clone })
-	b.log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
+	b.State.Save(func(m *State) { m.BannedClone = resource.Clone })
+	b.Log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
 }
 
 // AllowPromotion removes the constraint once attrd answers. Every monitor of a standby calls it.
 func (b *Box) AllowPromotion(ctx context.Context) {
-	clone := b.state.Get().BannedClone
+	clone := b.State.Get().BannedClone
 	if clone == "" {
 		return
 	}
@@ -52,14 +52,14 @@ func (b *Box) AllowPromotion(ctx context.Context) {
 	}
 	ctx, cancelLast := timing.Part(ctx, timing.MonitorShare)
 	defer cancelLast()
-	if err := b.crm.AllowPromotion(ctx, clone, b.req.Node()); err != nil {
-		b.log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
+	if err := b.CRM.AllowPromotion(ctx, clone, b.Req.Node()); err != nil {
+		b.Log.Warnf("a constraint still keeps the promoted role from this node: %v", err)
 		return
 	}
-	b.state.Update(func(m *State) { m.BannedClone = "" })
+	b.State.Update(func(m *State) { m.BannedClone = "" })
 }
 
 // NoteBan records a constraint of BanPromotion that was found in the CIB, so that AllowPromotion removes it.
 func (b *Box) NoteBan(clone string) {
-	b.state.Update(func(m *State) { m.BannedClone = clone })
+	b.State.Update(func(m *State) { m.BannedClone = clone })
 }

@@ -80,8 +80,8 @@ func (b *Box) requestLSNs(ctx context.Context, v election.Vacancy, awaited []str
 		return err
 	}
 	// The request is remembered even after an error, since it may have gone out.
-	b.state.Save(func(m *State) {
-		m.LSNRequestedAt, m.LSNRequestValidFor = b.host.Now(), max(lsnRequestValidity, 3*b.req.Interval)
+	b.State.Save(func(m *State) {
+		m.LSNRequestedAt, m.LSNRequestValidFor = b.Host.Now(), max(lsnRequestValidity, 3*b.Req.Interval)
 	})
 	return parallel.Each(stopped, func(node string) error { return b.sendRequest(ctx, v.Votes[0].Node, node) })
 }
@@ -91,7 +91,7 @@ func (b *Box) requestLSNs(ctx context.Context, v election.Vacancy, awaited []str
 func (b *Box) repeatRequest(ctx context.Context, self string, displaced []string) error {
 	stopped, err := b.stoppedOnPurpose(ctx, displaced)
 	return errors.Join(err, parallel.Each(stopped, func(node string) error {
-		if err := b.crm.DeletePrivate(ctx, node, b.req.Attribute(attrOfflineLSN)); err != nil {
+		if err := b.CRM.DeletePrivate(ctx, node, b.Req.Attribute(attrOfflineLSN)); err != nil {
 			return err
 		}
 		return b.sendRequest(ctx, self, node)
@@ -100,12 +100,12 @@ func (b *Box) repeatRequest(ctx context.Context, self string, displaced []string
 
 // stoppedOnPurpose returns those of the nodes that may be asked for their LSN: none, as long as a primary may run.
 func (b *Box) stoppedOnPurpose(ctx context.Context, nodes []string) (stopped []string, err error) {
-	s, err := b.crm.State(ctx)
-	if err != nil || !s.Settled() || len(s.Promoted(b.req.Instance)) > 0 {
+	s, err := b.CRM.State(ctx)
+	if err != nil || !s.Settled() || len(s.Promoted(b.Req.Instance)) > 0 {
 		return nil, err
 	}
 	for _, n := range s.Nodes {
-		if slices.Contains(nodes, n.Name) && b.peers.IsStoppedOnPurpose(s, n) {
+		if slices.Contains(nodes, n.Name) && b.Peers.IsStoppedOnPurpose(s, n) {
 			stopped = append(stopped, n.Name)
 		}
 	}
@@ -114,23 +114,23 @@ func (b *Box) stoppedOnPurpose(ctx context.Context, nodes []string) (stopped []s
 
 // sendRequest sets the current request on a node, and asks for a probe there.
 func (b *Box) sendRequest(ctx context.Context, self, node string) error {
-	b.log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", node)
-	timeout := min(probeRequestTimeout, time.Until(b.req.Deadline)/2)
+	b.Log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", node)
+	timeout := min(probeRequestTimeout, time.Until(b.Req.Deadline)/2)
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(timeout, time.Until(deadline))
 	}
 	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	if err := b.crm.SetPrivate(wait, node, b.req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
+	if err := b.CRM.SetPrivate(wait, node, b.Req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
 		return err
 	}
-	return b.crm.Probe(wait, b.req.Instance, node)
+	return b.CRM.Probe(wait, b.Req.Instance, node)
 }
 
 // lsnRequest returns this node's current request, which answers must quote. It is empty if there is none.
 func (b *Box) lsnRequest(self string) string {
-	m := b.state.Get()
-	if !system.Within(b.host, m.LSNRequestedAt, m.LSNRequestValidFor) {
+	m := b.State.Get()
+	if !system.Within(b.Host, m.LSNRequestedAt, m.LSNRequestValidFor) {
 		return ""
 	}
 	return fmt.Sprintf("%s@%d", self, m.LSNRequestedAt.UnixMilli())
@@ -151,7 +151,7 @@ func (b *Box) readAnswers(ctx context.Context, self string, running []string) (v
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	answers, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrOfflineLSN))
+	answers, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, requestSeparator)
 		v, err := election.ParseBallot(node, ballot)
@@ -173,28 +173,28 @@ func requester(request string) string { return request[:max(0, strings.LastIndex
 // PublishOfflineLSN answers an LSN request in a probe that has found the instance stopped. After any failure the election goes
 // on waiting.
 func (b *Box) PublishOfflineLSN(ctx context.Context) {
-	self := b.req.Node()
-	b.records.FollowWhileStopped(ctx)
+	self := b.Req.Node()
+	b.Records.FollowWhileStopped(ctx)
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
-	if standby, err := b.db.StandbySignal(); self == "" || err != nil || !standby && !b.isFormerPrimary(ctx) {
+	if standby, err := b.DB.StandbySignal(); self == "" || err != nil || !standby && !b.isFormerPrimary(ctx) {
 		return
 	}
 	wait, cancelWait := timing.ForQuery(ctx)
 	defer cancelWait()
-	request, requested, err := b.crm.Private(wait, self, b.req.Attribute(attrLSNRequest))
+	request, requested, err := b.CRM.Private(wait, self, b.Req.Attribute(attrLSNRequest))
 	if err != nil || !requested {
 		return
 	}
-	_ = b.crm.DeletePrivate(wait, self, b.req.Attribute(attrLSNRequest)) // else the next probe answers once more
+	_ = b.CRM.DeletePrivate(wait, self, b.Req.Attribute(attrLSNRequest)) // else the next probe answers once more
 	v, err := b.offlineVote(ctx, self, requester(request))
 	if err == nil {
-		b.log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", action.FormatPosition(v.Position))
-		b.state.Save(func(m *State) { m.OfflineLSNPublished = true })
-		err = b.crm.SetPrivate(ctx, self, b.req.Attribute(attrOfflineLSN), v.Ballot()+requestSeparator+request)
+		b.Log.Infof("PostgreSQL is stopped, and its files say for the election: WAL up to %s", action.FormatPosition(v.Position))
+		b.State.Save(func(m *State) { m.OfflineLSNPublished = true })
+		err = b.CRM.SetPrivate(ctx, self, b.Req.Attribute(attrOfflineLSN), v.Ballot()+requestSeparator+request)
 	}
 	if err != nil {
-		b.log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; "+
+		b.Log.Warnf("an election waits for this node, and its files do not tell how much WAL it holds: %v; "+
 			"let Pacemaker start PostgreSQL here", err)
 	}
 }
@@ -202,11 +202,11 @@ func (b *Box) PublishOfflineLSN(ctx context.Context) {
 // isFormerPrimary reports whether the data are those of a primary of this cluster that was shut down cleanly. After a handover
 // it stays without standby.signal until its next start. Only a synchronous record makes an election ask for it.
 func (b *Box) isFormerPrimary(ctx context.Context) bool {
-	stored := b.records.Stored()
+	stored := b.Records.Stored()
 	if !stored.Record.Synchronous() {
 		return false
 	}
-	control, err := b.db.Control(ctx)
+	control, err := b.DB.Control(ctx)
 	return err == nil && control.State == pg.StateShutDown && control.SystemIdentifier == stored.System
 }
 
@@ -215,17 +215,17 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
 	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare) // a delayed standby may have much WAL to read
 	defer cancel()
-	record, err := b.records.Read(ctx)
+	record, err := b.Records.Read(ctx)
 	if err != nil {
 		return v, err
 	}
-	control, controlErr := b.db.Control(ctx)
-	held, diskErr := b.db.WALPositionOnDisk(ctx)
+	control, controlErr := b.DB.Control(ctx)
+	held, diskErr := b.DB.WALPositionOnDisk(ctx)
 	if !held.Read && control.BackupStart != 0 { // it is not consistent yet, and its WAL may end before the minimum recovery point
-		held.End, held.Read = b.server.Replay.ExactEnd(ctx, control)
+		held.End, held.Read = b.Server.Replay.ExactEnd(ctx, control)
 	}
-	rejoin, rejoinErr := b.db.UnfinishedRejoin()
-	restored, labelErr := b.db.BackupLabel()
+	rejoin, rejoinErr := b.DB.UnfinishedRejoin()
+	restored, labelErr := b.DB.BackupLabel()
 	switch err := errors.Join(controlErr, diskErr, rejoinErr, labelErr); {
 	case err != nil:
 		return v, err
@@ -239,21 +239,21 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	if v, err = b.voteOf(self, held); err != nil {
 		return v, err
 	}
-	b.records.CheckData(ctx, control)
+	b.Records.CheckData(ctx, control)
 	v.Witness = true
-	v.Knowledge, err = b.records.StoreVote(ctx, record, candidate)
-	return v.Under(record, b.records.Held(), b.conf.SyncGuard), err
+	v.Knowledge, err = b.Records.StoreVote(ctx, record, candidate)
+	return v.Under(record, b.Records.Held(), b.Conf.SyncGuard), err
 }
 
 // ClearOfflineLSN deletes the answer. It must precede a start, after which the instance may acknowledge more than the answer
 // says.
 func (b *Box) ClearOfflineLSN(ctx context.Context) {
-	if !b.state.Get().OfflineLSNPublished {
+	if !b.State.Get().OfflineLSNPublished {
 		return
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if err := b.crm.DeletePrivate(ctx, b.req.Node(), b.req.Attribute(attrOfflineLSN)); err != nil {
-		b.log.Infof("what this node said of its WAL could not be taken back: %v", err)
+	if err := b.CRM.DeletePrivate(ctx, b.Req.Node(), b.Req.Attribute(attrOfflineLSN)); err != nil {
+		b.Log.Infof("what this node said of its WAL could not be taken back: %v", err)
 	}
 }

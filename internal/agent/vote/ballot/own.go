@@ -26,11 +26,11 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
-			if record, recordErr = b.records.Read(wait); recordErr == nil {
-				knowledge, recordErr = b.records.StoreVote(ctx, record, b.candidates()...)
+			if record, recordErr = b.Records.Read(wait); recordErr == nil {
+				knowledge, recordErr = b.Records.StoreVote(ctx, record, b.candidates()...)
 			}
 		},
-		func() (err error) { s, err = b.server.WALPosition(ctx); return err })
+		func() (err error) { s, err = b.Server.WALPosition(ctx); return err })
 	var v election.Vote
 	switch {
 	case recordErr != nil:
@@ -38,27 +38,27 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 	case pg.IsStartingUp(err), s.Closed == pg.Inconsistent:
 		v, err = b.replayingVote(ctx, self, record, s.Closed == pg.Inconsistent)
 	case err != nil:
-		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", b.conf.DataDir, err)
+		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
 	case !s.EndKnown():
 		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
 	default:
 		v, err = b.voteOf(self, s)
 	}
 	v.Knowledge = knowledge
-	return v.Under(record, b.records.Held(), b.conf.SyncGuard), record, err
+	return v.Under(record, b.Records.Held(), b.Conf.SyncGuard), record, err
 }
 
 // candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.
 func (b *Box) candidates() []string {
-	if b.req.Action == metadata.Promote || b.req.Action == metadata.Notify {
-		return b.req.Notify.Promote
+	if b.Req.Action == metadata.Promote || b.Req.Action == metadata.Notify {
+		return b.Req.Notify.Promote
 	}
 	return nil
 }
 
 // voteOf returns the vote for a WAL position, with the history of its timeline.
 func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
-	history, err := b.server.History(s.End.Timeline)
+	history, err := b.Server.History(s.End.Timeline)
 	if err != nil {
 		return election.Vote{}, err
 	}
@@ -72,13 +72,13 @@ func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
 // in time, or the election does not need the exact end, the vote names the end of the last file. This node then counts as one
 // that may have more WAL than the others, and never wins by that.
 func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record, inconsistent bool) (election.Vote, error) {
-	spare := b.conf.SyncGuard && record.SettledBy(action.Without(b.req.Transition().Voters, self))
-	end, err := b.server.Replay.WALEnd(ctx, spare && !inconsistent)
+	spare := b.Conf.SyncGuard && record.SettledBy(action.Without(b.Req.Transition().Voters, self))
+	end, err := b.Server.Replay.WALEnd(ctx, spare && !inconsistent)
 	if err != nil {
 		return election.Vote{}, err
 	}
-	history, err := b.server.History(end.Timeline)
+	history, err := b.Server.History(end.Timeline)
 	return election.Vote{
-		Node: self, System: b.records.Stored().System, Position: end, History: history, Replays: true, Inconsistent: inconsistent,
+		Node: self, System: b.Records.Stored().System, Position: end, History: history, Replays: true, Inconsistent: inconsistent,
 	}, err
 }

@@ -18,18 +18,18 @@ func (b *Box) PublishVote(ctx context.Context, v election.Vote) error {
 	defer cancel()
 	switch {
 	case v.Inconsistent:
-		b.log.Infof("this node votes: WAL up to %s; it is not consistent, and cannot be promoted", action.FormatPosition(v.Position))
+		b.Log.Infof("this node votes: WAL up to %s; it is not consistent, and cannot be promoted", action.FormatPosition(v.Position))
 	case v.Replays:
-		b.log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))
+		b.Log.Infof("this node still replays its WAL, which ends before %s, and cannot be promoted yet", action.FormatPosition(v.Position))
 	default:
-		b.log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
+		b.Log.Infof("this node votes: WAL up to %s", action.FormatPosition(v.Position))
 	}
-	b.journal.NotePosition(v.Position)
-	if err := b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(attrBallot), v.Ballot()); err != nil {
+	b.Journal.NotePosition(v.Position)
+	if err := b.CRM.SetPrivate(ctx, v.Node, b.Req.Attribute(attrBallot), v.Ballot()); err != nil {
 		return err
 	}
 	failpoint.Hit("notify-ballot")
-	return b.crm.SetPrivate(ctx, v.Node, b.req.Attribute(attrVote), v.Position.String())
+	return b.CRM.SetPrivate(ctx, v.Node, b.Req.Attribute(attrVote), v.Position.String())
 }
 
 // VoteOnce publishes a vote and waits for it, unless it is published already: every monitor repeats an election that waits.
@@ -47,7 +47,7 @@ func (b *Box) VoteOnce(ctx context.Context, me election.Vote) error {
 // AwaitPublished waits until both parts of a vote can be read back.
 func (b *Box) AwaitPublished(ctx context.Context, v election.Vote) error {
 	return parallel.Each([][2]string{{attrBallot, v.Ballot()}, {attrVote, v.Position.String()}}, func(part [2]string) error {
-		return b.peers.AwaitAttribute(ctx, v.Node, b.req.Attribute(part[0]), part[1])
+		return b.Peers.AwaitAttribute(ctx, v.Node, b.Req.Attribute(part[0]), part[1])
 	})
 }
 
@@ -55,12 +55,12 @@ func (b *Box) AwaitPublished(ctx context.Context, v election.Vote) error {
 // can have more WAL than the candidate after the old primary's clean shutdown, so an early vote will do, and costs the clients
 // no time. The ballot has no serial, which keeps it from being counted in a later election.
 func (b *Box) VoteForPAF(ctx context.Context, self string) error {
-	t := b.req.Transition()
-	if b.req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
+	t := b.Req.Transition()
+	if b.Req.Notify.Problem() != nil || t.Kind != election.Switchover || self == t.Candidate || !slices.Contains(t.Voters, self) {
 		return nil
 	}
 	failpoint.Hit("notify-vote")
-	s, err := b.server.WALPosition(ctx)
+	s, err := b.Server.WALPosition(ctx)
 	if err != nil {
 		return fmt.Errorf("this node cannot vote: %w", err)
 	}
@@ -77,10 +77,10 @@ func (b *Box) VoteForPAF(ctx context.Context, self string) error {
 
 // NoteUnpromptedVote records that this node is about to vote without a notification. It withdraws that vote when it streams
 // again.
-func (b *Box) NoteUnpromptedVote() { b.state.Save(func(m *State) { m.Voted = true }) }
+func (b *Box) NoteUnpromptedVote() { b.State.Save(func(m *State) { m.Voted = true }) }
 
 // NoteRequestedVote records that this node's vote was given for a promotion, and so stays while the node streams.
-func (b *Box) NoteRequestedVote() { b.state.Update(func(m *State) { m.Voted = false }) }
+func (b *Box) NoteRequestedVote() { b.State.Update(func(m *State) { m.Voted = false }) }
 
 // HasUnpromptedVote reports whether an unprompted vote may still be published.
-func (b *Box) HasUnpromptedVote() bool { return b.state.Get().Voted }
+func (b *Box) HasUnpromptedVote() bool { return b.State.Get().Voted }

@@ -39,10 +39,10 @@ func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, erro
 	}
 	for _, node := range others {
 		if why, ok := missing[node]; ok {
-			b.log.Warnf("%s counts as absent: %v within %s", node, why, timing.AttrdTimeout)
+			b.Log.Warnf("%s counts as absent: %v within %s", node, why, timing.AttrdTimeout)
 			continue
 		}
-		b.log.Infof("vote of %s: WAL up to %s", node, action.FormatPosition(found[node].Position))
+		b.Log.Infof("vote of %s: WAL up to %s", node, action.FormatPosition(found[node].Position))
 	}
 	return inOrder(others, found), nil
 }
@@ -83,8 +83,8 @@ func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, re
 	var positions, ballots map[string]string
 	var ballotsErr error
 	err = parallel.Beside(
-		func() { ballots, ballotsErr = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot)) },
-		func() (err error) { positions, err = b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote)); return err })
+		func() { ballots, ballotsErr = b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrBallot)) },
+		func() (err error) { positions, err = b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote)); return err })
 	if err = cmp.Or(err, ballotsErr); err != nil {
 		return nil, nil, err
 	}
@@ -110,7 +110,7 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
+	positions, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
 	for _, node := range nodes {
 		if p, unread := wal.ParsePosition(positions[node]); unread == nil {
 			votes = append(votes, election.Vote{Node: node, Position: p, History: wal.History{Timeline: p.Timeline}})
@@ -121,7 +121,7 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 
 // attrdAnswers reports whether this node's vote can be read.
 func (b *Box) attrdAnswers(ctx context.Context) bool {
-	_, _, err := b.crm.Private(ctx, b.req.Node(), b.req.Attribute(attrVote))
+	_, _, err := b.CRM.Private(ctx, b.Req.Node(), b.Req.Attribute(attrVote))
 	return err == nil
 }
 
@@ -132,13 +132,13 @@ func (b *Box) VotePosition(ctx context.Context, node string) (wal.Position, bool
 
 // readPosition returns the position in one of a node's private attributes, and whether the attribute exists.
 func (b *Box) readPosition(ctx context.Context, node, name string) (wal.Position, bool, error) {
-	value, ok, err := b.crm.Private(ctx, node, b.req.Attribute(name))
+	value, ok, err := b.CRM.Private(ctx, node, b.Req.Attribute(name))
 	if err != nil || !ok {
 		return wal.Position{}, false, err
 	}
 	p, err := wal.ParsePosition(value)
 	if err != nil {
-		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", b.req.Attribute(name), node, err)
+		return wal.Position{}, false, fmt.Errorf("attribute %s of %s: %w", b.Req.Attribute(name), node, err)
 	}
 	return p, true, nil
 }
@@ -153,7 +153,7 @@ func (b *Box) readVotes(
 	if len(nodes) == 0 {
 		return found, missing, nil
 	}
-	positions, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
+	positions, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
 	if err != nil {
 		return nil, nil, err
 	}
@@ -180,11 +180,11 @@ func (b *Box) readVotes(
 // readBallots returns the ballots, and removes from positions the votes that were withdrawn meanwhile. Without its ballot such a vote
 // would pass for PAF's, and no longer say that its node cannot be promoted.
 func (b *Box) readBallots(ctx context.Context, voted []string, positions map[string]string) (map[string]string, error) {
-	ballots, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrBallot))
+	ballots, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrBallot))
 	if err != nil || !slices.ContainsFunc(voted, func(node string) bool { return ballots[node] == "" }) {
 		return ballots, err
 	}
-	again, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrVote))
+	again, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
 	maps.DeleteFunc(positions, func(node, position string) bool { return ballots[node] == "" && again[node] != position })
 	return ballots, err
 }
@@ -197,7 +197,7 @@ func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	}
 	p, err := wal.ParsePosition(position)
 	if err != nil {
-		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.req.Attribute(attrVote), node, err)
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.Req.Attribute(attrVote), node, err)
 	}
 	if ballot == "" {
 		return election.Vote{Node: node, Position: p}, nil

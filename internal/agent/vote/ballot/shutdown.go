@@ -17,14 +17,14 @@ import (
 func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	ctx, cancel := timing.Part(ctx, timing.DemotionShare)
 	defer cancel()
-	self, err := b.req.NodeName(ctx)
+	self, err := b.Req.NodeName(ctx)
 	if err == nil {
 		err = parallel.Beside(
-			func() { b.archive.PublishAtShutdown(ctx, self, end.Timeline) },
-			func() error { return b.crm.SetPrivate(ctx, self, b.req.Attribute(attrShutdown), end.String()) })
+			func() { b.Archive.PublishAtShutdown(ctx, self, end.Timeline) },
+			func() error { return b.CRM.SetPrivate(ctx, self, b.Req.Attribute(attrShutdown), end.String()) })
 	}
 	if err != nil {
-		b.log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
+		b.Log.Warnf("cannot tell the other nodes where the WAL ended (%s): %v", action.FormatPosition(end), err)
 	}
 }
 
@@ -34,8 +34,8 @@ func (b *Box) PublishStopped(ctx context.Context) {
 	var control pg.ControlData
 	err := parallel.Beside(
 		func() { b.ClearShutdownLSN(ctx) },
-		func() (err error) { control, err = b.db.Control(ctx); return err })
-	if err == nil && control.State == pg.StateShutDown && !b.server.MayBeBackup() {
+		func() (err error) { control, err = b.DB.Control(ctx); return err })
+	if err == nil && control.State == pg.StateShutDown && !b.Server.MayBeBackup() {
 		b.PublishShutdownLSN(ctx, ShutdownLSNOf(control))
 	}
 }
@@ -43,18 +43,18 @@ func (b *Box) PublishStopped(ctx context.Context) {
 // RenewHandover has a primary that an aborted transition has demoted vote for the candidates of this one, before its instance is
 // stopped for good. Its shutdown LSN counts only for a candidate that it has voted for, and it hears of no later transition.
 func (b *Box) RenewHandover(ctx context.Context) {
-	self, candidates := b.req.Node(), action.Lists(b.req.Notify).Candidates()
-	if len(candidates) == 0 || !b.req.StaysDownWithoutPrimary() || !b.records.Stored().Record.PromotedLast(self) {
+	self, candidates := b.Req.Node(), action.Lists(b.Req.Notify).Candidates()
+	if len(candidates) == 0 || !b.Req.StaysDownWithoutPrimary() || !b.Records.Stored().Record.PromotedLast(self) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
 	defer cancel()
 	_, published, err := b.ShutdownLSN(ctx, self)
 	if published {
-		err = b.records.ConsentTo(ctx, candidates)
+		err = b.Records.ConsentTo(ctx, candidates)
 	}
 	if err != nil {
-		b.log.Infof("the promotion of another node may wait for this one's vote: %v", err)
+		b.Log.Infof("the promotion of another node may wait for this one's vote: %v", err)
 	}
 }
 
@@ -68,12 +68,12 @@ func ShutdownLSNOf(control pg.ControlData) wal.Position {
 func (b *Box) ClearShutdownLSN(ctx context.Context) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	self, err := b.req.NodeName(ctx)
+	self, err := b.Req.NodeName(ctx)
 	if err == nil {
-		err = b.crm.DeletePrivate(ctx, self, b.req.Attribute(attrShutdown))
+		err = b.CRM.DeletePrivate(ctx, self, b.Req.Attribute(attrShutdown))
 	}
 	if err != nil {
-		b.log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
+		b.Log.Warnf("the note of where the WAL ended in an earlier demotion cannot be deleted: %v", err)
 	}
 }
 
@@ -86,7 +86,7 @@ func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool,
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	texts, err := b.crm.PrivateOfAll(ctx, b.req.Attribute(attrShutdown))
+	texts, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
 		if end, bad := wal.ParsePosition(text); bad == nil {

@@ -20,9 +20,7 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -34,15 +32,6 @@ const (
 	fetchShare = 0.7
 )
 
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
-	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error
-	Reload(ctx context.Context) error
-	RestartReceiver(ctx context.Context) (bool, error)
-	WALPosition(ctx context.Context) (pg.WALPosition, error)
-}
-
 // State is this package's part of the state file.
 type State struct {
 	CatchUpFailedAt time.Time `json:"catchUpFailed,omitzero"`
@@ -50,22 +39,11 @@ type State struct {
 
 // Runner carries out this node's catch-up.
 type Runner struct {
-	req      *action.Request
-	log      *ocf.Logger
-	db       Postgres
-	clock    system.Clock
-	state    state.Section[State]
-	server   *server.Server
-	ballots  *ballot.Box
-	receiver *hold.Holder
-}
-
-// New returns the Runner of one action.
-func New(
-	req *action.Request, log *ocf.Logger, db Postgres, clock system.Clock, state state.Section[State], server *server.Server,
-	ballots *ballot.Box, receiver *hold.Holder,
-) *Runner {
-	return &Runner{req: req, log: log, db: db, clock: clock, state: state, server: server, ballots: ballots, receiver: receiver}
+	action.Env
+	State    state.Section[State]
+	Server   *server.Server
+	Ballots  *ballot.Box
+	Receiver *hold.Holder
 }
 
 // Job is one catch-up.
@@ -81,27 +59,27 @@ type Job struct {
 // also after an error. A promotion does not repeat a fetch that has just failed in its notification.
 func (r *Runner) Before(ctx context.Context, q election.Question) (tried bool, err error) {
 	c := q.CatchUp()
-	repeated := r.req.Action == metadata.Promote && system.Within(r.clock, r.state.Get().CatchUpFailedAt, hold.Timeout)
+	repeated := r.Req.Action == metadata.Promote && system.Within(r.Host, r.State.Get().CatchUpFailedAt, hold.Timeout)
 	job := Job{MayRestart: !c.Optional}
 	switch {
 	case c.Node != "" && !repeated:
-		r.log.Infof("the promotion %s", c)
+		r.Log.Infof("the promotion %s", c)
 		job.Fetch = func(ctx context.Context) error { return r.fetch(ctx, c.From) }
 	case !q.Candidate.Unreplayed || election.Decide(q).Winner != q.Candidate.Node:
 		return false, nil
 	}
 	if err = r.Run(ctx, job); err != nil {
-		r.state.Update(func(s *State) { s.CatchUpFailedAt = r.clock.Now() })
-		r.log.Warnf("this node has not caught up: %v", err)
+		r.State.Update(func(s *State) { s.CatchUpFailedAt = r.Host.Now() })
+		r.Log.Warnf("this node has not caught up: %v", err)
 	}
 	return true, err
 }
 
 // fetch copies the WAL of a vote from its node, with the user and the password of primary_conninfo.
 func (r *Runner) fetch(ctx context.Context, from election.Vote) error {
-	conninfo, err := r.db.ConfiguredConninfo(ctx)
+	conninfo, err := r.DB.ConfiguredConninfo(ctx)
 	if err == nil {
-		err = r.db.FetchWAL(ctx, conninfo.At(from.Node), from.Position)
+		err = r.DB.FetchWAL(ctx, conninfo.At(from.Node), from.Position)
 	}
 	if err != nil {
 		return fmt.Errorf("fetching WAL from %s has failed: %w", from.Node, err)
@@ -113,15 +91,15 @@ func (r *Runner) fetch(ctx context.Context, from election.Vote) error {
 // too. The WAL receiver is halted afterwards, unless the replay has to go on.
 func (r *Runner) Run(ctx context.Context, job Job) error {
 	err := r.attempt(ctx, job)
-	stuck := errors.Is(err, errStuck) && job.MayRestart && r.req.Action != metadata.Promote // Pacemaker restarts it after that failure
+	stuck := errors.Is(err, errStuck) && job.MayRestart && r.Req.Action != metadata.Promote // Pacemaker restarts it after that failure
 	if !stuck && !errors.Is(err, errClosed) {
 		return err
 	}
-	r.log.Warnf("%v: the standby is started again, without restore_command", err)
-	if err := r.server.RestartStandbyWithoutArchive(ctx); err != nil {
+	r.Log.Warnf("%v: the standby is started again, without restore_command", err)
+	if err := r.Server.RestartStandbyWithoutArchive(ctx); err != nil {
 		return err
 	}
-	if err := r.receiver.HaltForVote(ctx); err != nil {
+	if err := r.Receiver.HaltForVote(ctx); err != nil {
 		return err
 	}
 	return r.attempt(ctx, job)
@@ -135,20 +113,20 @@ func (r *Runner) attempt(ctx context.Context, job Job) (fetchErr error) {
 		defer cancel()
 		fetchErr = job.Fetch(fetching)
 	}
-	held, err := r.server.WALPosition(wait)
+	held, err := r.Server.WALPosition(wait)
 	if err != nil || !held.Unreplayed {
 		return errors.Join(fetchErr, err)
 	}
 	// The hold may have stopped the startup process. Without it the node may confirm more WAL, so no earlier vote may stand.
-	if !r.ballots.Withdraw(wait) {
+	if !r.Ballots.Withdraw(wait) {
 		return errors.Join(fetchErr, ballot.ErrNoAnswer)
 	}
 	if held.Closed != pg.NotClosed {
 		return errors.Join(fetchErr, errClosed)
 	}
-	r.receiver.Release()
+	r.Receiver.Release()
 	if err := r.awaitReplay(wait, held); err != nil {
 		return errors.Join(fetchErr, err)
 	}
-	return errors.Join(fetchErr, r.receiver.HaltForVote(ctx))
+	return errors.Join(fetchErr, r.Receiver.HaltForVote(ctx))
 }

@@ -36,7 +36,7 @@ func (r *Runner) awaitReplay(ctx context.Context, held pg.WALPosition) error {
 			r.wake(ctx)
 			woken = time.Now()
 		}
-		now, err := r.db.WALPosition(ctx)
+		now, err := r.DB.WALPosition(ctx)
 		switch {
 		case err != nil:
 			return false, err
@@ -59,8 +59,8 @@ func (r *Runner) awaitReplay(ctx context.Context, held pg.WALPosition) error {
 // wake makes the startup process look into pg_wal. It does so when its WAL receiver has ended, which may wait minutes for a lost
 // primary, and when a signal ends the pause of wal_retrieve_retry_interval after that.
 func (r *Runner) wake(ctx context.Context) {
-	_, err := r.db.RestartReceiver(ctx)
-	if err = errors.Join(err, r.db.Reload(ctx)); err != nil && ctx.Err() == nil {
-		r.log.Infof("PostgreSQL may notice the fetched WAL late: %v", err)
+	_, err := r.DB.RestartReceiver(ctx)
+	if err = errors.Join(err, r.DB.Reload(ctx)); err != nil && ctx.Err() == nil {
+		r.Log.Infof("PostgreSQL may notice the fetched WAL late: %v", err)
 	}
 }

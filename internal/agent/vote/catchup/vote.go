@@ -12,10 +12,10 @@ var errRecordChanged = errors.New("another promotion has begun meanwhile")
 // VoteAfter returns the candidate's new vote, or with an error the one before. A failed catch-up may have left the WAL receiver
 // running, and no vote wins like that.
 func (r *Runner) VoteAfter(ctx context.Context, before election.Vote, failed bool) (election.Vote, error) {
-	me, _, err := r.ballots.OwnVote(ctx, before.Node)
+	me, _, err := r.Ballots.OwnVote(ctx, before.Node)
 	if err == nil && failed && !me.Unreplayed {
-		if err = r.receiver.Renew(ctx); err == nil {
-			me, _, err = r.ballots.OwnVote(ctx, before.Node)
+		if err = r.Receiver.Renew(ctx); err == nil {
+			me, _, err = r.Ballots.OwnVote(ctx, before.Node)
 		}
 	}
 	if err == nil && me.Serial != before.Serial {

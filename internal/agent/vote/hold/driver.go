@@ -41,7 +41,7 @@ func (h *Holder) handleCurrent(ctx context.Context, e event) result {
 
 // handleAlways is handle for an event that has the same transition in every state. It does not read the marker file.
 func (h *Holder) handleAlways(ctx context.Context, e event) result {
-	return h.handle(ctx, Streaming, Marker{Since: h.host.Now()}, e)
+	return h.handle(ctx, Streaming, Marker{Since: h.Host.Now()}, e)
 }
 
 // perform does the I/O of a step. m is the marker of the step's new state.
@@ -51,10 +51,10 @@ func (h *Holder) perform(ctx context.Context, s step, m Marker) (r result) {
 		r.err = h.haltWithFollower(ctx, m)
 	case haltAtOnce:
 		if r.stored = h.Write(m) == nil; r.stored {
-			_, r.err = h.db.HaltReceiver(ctx)
+			_, r.err = h.DB.HaltReceiver(ctx)
 		}
 	case haltAgain:
-		r.receiverFound, r.err = h.db.HaltReceiver(ctx)
+		r.receiverFound, r.err = h.DB.HaltReceiver(ctx)
 	case keepHalted:
 		_ = h.Write(m)
 		r.replayEnded = h.endReplay(ctx)
@@ -97,10 +97,10 @@ func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
 	}
 	h.startFollower(ctx)
 	failpoint.Hit("vote-promised")
-	if h.replay.IsCrashRecovery(ctx) {
+	if h.Replay.IsCrashRecovery(ctx) {
 		return nil // the follower halts the receiver as soon as there is one
 	}
-	_, err := h.db.HaltReceiver(ctx)
+	_, err := h.DB.HaltReceiver(ctx)
 	if !h.isCurrent(m) { // the follower of an earlier vote has just ended this hold with its own
 		_ = h.Write(m)
 		h.startFollower(ctx)
@@ -121,9 +121,9 @@ func (h *Holder) extend(ctx context.Context, m Marker) bool {
 // resume lets the receiver go on. If that fails the marker stays, so that a monitor tries again. A cascading standby goes on
 // with the primary, because only that has been compared: its upstream may have diverged.
 func (h *Holder) resume(ctx context.Context) {
-	h.upstream.Leave(context.WithoutCancel(ctx), "this standby has voted")
-	if err := h.db.ResumeReceiver(); err != nil {
-		h.log.Warnf("the WAL receiver cannot be woken: %v", err)
+	h.Upstream.Leave(context.WithoutCancel(ctx), "this standby has voted")
+	if err := h.DB.ResumeReceiver(); err != nil {
+		h.Log.Warnf("the WAL receiver cannot be woken: %v", err)
 		return
 	}
 	h.File().Remove()
@@ -132,13 +132,13 @@ func (h *Holder) resume(ctx context.Context) {
 // endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was one. At the end of
 // the replay its WAL receiver would connect, and acknowledge WAL that it does not have. The next start checks the instance.
 func (h *Holder) endReplay(ctx context.Context) bool {
-	if !h.replay.InProgress(ctx) {
+	if !h.Replay.InProgress(ctx) {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
-	if err := h.db.Shutdown(ctx, pg.Immediate); err != nil {
-		h.log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
+	if err := h.DB.Shutdown(ctx, pg.Immediate); err != nil {
+		h.Log.Warnf("the server that replays a diverged log cannot be ended: %v", err)
 	}
 	return true
 }
@@ -147,26 +147,26 @@ func (h *Holder) endReplay(ctx context.Context) bool {
 func (h *Holder) awaitSignal(ctx context.Context) event {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	return resumeIf(timing.Poll(ctx, time.Millisecond, h.db.PromotionSignalled) == nil)
+	return resumeIf(timing.Poll(ctx, time.Millisecond, h.DB.PromotionSignalled) == nil)
 }
 
 func (h *Holder) checkSignal() event {
-	signalled, err := h.db.PromotionSignalled()
+	signalled, err := h.DB.PromotionSignalled()
 	return resumeIf(err == nil && signalled)
 }
 
 // checkRecord decides about a hold after which no new primary has answered. There may be one that is unreachable so far, so the
 // receiver stays halted if the record shows a divergence. It also stays halted as long as it could connect to the old primary.
 func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
-	diverged := h.divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
+	diverged := h.Divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
 	var oldAnswers, oldMayAnswer bool
 	if !diverged {
-		oldAnswers, oldMayAnswer = h.divergence.MayMeetOldPrimary(ctx)
+		oldAnswers, oldMayAnswer = h.Divergence.MayMeetOldPrimary(ctx)
 	}
 	switch {
 	case !h.isCurrent(m):
 		return noEvent
-	case diverged, oldAnswers, oldMayAnswer && !h.replay.InProgress(ctx):
+	case diverged, oldAnswers, oldMayAnswer && !h.Replay.InProgress(ctx):
 		return unsafeToResume
 	}
 	return safeToResume
@@ -174,9 +174,9 @@ func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
 
 // checkPrimary compares this node's history with the primary's, and returns the error of a divergence.
 func (h *Holder) checkPrimary(ctx context.Context, m Marker) (event, error) {
-	v := h.divergence.WhileHalted(ctx)
+	v := h.Divergence.WhileHalted(ctx)
 	if v.Outcome == diverge.Diverged {
-		return noEvent, h.divergence.Report(ctx, v.Divergence)
+		return noEvent, h.Divergence.Report(ctx, v.Divergence)
 	}
-	return resumeIf(v.Outcome == diverge.Follows && m.overdue(h.host)), nil // before that there is nobody to follow
+	return resumeIf(v.Outcome == diverge.Follows && m.overdue(h.Host)), nil // before that there is nobody to follow
 }

@@ -17,8 +17,8 @@ func (h *Holder) expire(own Marker) {
 	if m, current := h.reread(own); !current || h.extendForPromotion(ctx, m) {
 		return
 	}
-	h.log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: the vote is taken back", Timeout)
-	h.ballots.Withdraw(ctx)
+	h.Log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: the vote is taken back", Timeout)
+	h.Ballots.Withdraw(ctx)
 	time.Sleep(withdrawalDelay)
 	if s, m := h.read(); h.isCurrent(own) {
 		h.handle(ctx, s, m, expired)
@@ -43,7 +43,7 @@ func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
 	if !current {
 		return true
 	}
-	m.Since, m.Renewals = h.host.Now(), m.Renewals+1
+	m.Since, m.Renewals = h.Host.Now(), m.Renewals+1
 	return underWay && h.handle(ctx, m.state(), m, promotionContinues).stored
 }
 
@@ -62,8 +62,8 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 	}
 	query, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	s, err := h.crm.State(query)
-	if i, found := s.On(h.req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
+	s, err := h.CRM.State(query)
+	if i, found := s.On(h.Req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
 		return true
 	}
 	if m.state() != Held {
@@ -79,21 +79,21 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 // begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether that was after this
 // node's vote.
 func (h *Holder) begunPromotion(ctx context.Context) (node string, afterVote bool) {
-	record, err := h.records.ReadBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.req.Node() {
+	record, err := h.Records.ReadBriefly(ctx)
+	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.Req.Node() {
 		return "", false
 	}
-	votes, _ := h.ballots.PresentVotes(ctx, []string{h.req.Node()})
+	votes, _ := h.Ballots.PresentVotes(ctx, []string{h.Req.Node()})
 	return record.LastToldToPromote(), len(votes) > 0 && record.Serial > votes[0].Serial
 }
 
 // promotionDue reports whether Pacemaker has no primary, and can promote a running standby.
 func (h *Holder) promotionDue(ctx context.Context, s crm.State) (bool, error) {
-	if !s.Quorum || s.Maintenance || len(s.Primaries(h.req.Instance)) > 0 {
+	if !s.Quorum || s.Maintenance || len(s.Primaries(h.Req.Instance)) > 0 {
 		return false, nil
 	}
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	scores, err := h.crm.Scores(ctx, h.req.Instance, s.NotStopped(h.req.Instance))
+	scores, err := h.CRM.Scores(ctx, h.Req.Instance, s.NotStopped(h.Req.Instance))
 	return score.AnyPromotable(scores), err
 }

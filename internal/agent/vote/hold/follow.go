@@ -29,8 +29,8 @@ const (
 
 // startFollower starts the background process that runs Follow.
 func (h *Holder) startFollower(ctx context.Context) {
-	if err := h.launcher.Start(ctx, background.FollowNewPrimary); err != nil {
-		h.log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
+	if err := h.Launcher.Start(ctx, background.FollowNewPrimary); err != nil {
+		h.Log.Warnf("the WAL receiver goes on at the next monitor only: %v", err)
 	}
 }
 
@@ -40,10 +40,10 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	if !held {
 		return ocf.Success, nil
 	}
-	if !h.replay.InProgress(ctx) {
+	if !h.Replay.InProgress(ctx) {
 		time.Sleep(followDelay)
 	}
-	ctx, cancel := context.WithTimeout(ctx, own.Since.Add(Timeout).Sub(h.host.Now()))
+	ctx, cancel := context.WithTimeout(ctx, own.Since.Add(Timeout).Sub(h.Host.Now()))
 	defer cancel()
 	appeared := h.awaitPrimary(ctx)
 	var halted time.Time
@@ -69,7 +69,7 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 		case r.receiverFound:
 			halted = time.Now()
 		case r.err != nil && ctx.Err() == nil:
-			h.log.Warnf("this node has voted, and may acknowledge WAL to the old primary: %v", r.err)
+			h.Log.Warnf("this node has voted, and may acknowledge WAL to the old primary: %v", r.err)
 		}
 	}
 	h.expire(own)
@@ -87,20 +87,20 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
 	context.AfterFunc(hold, cancel)
 	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
 	go func() {
-		up, found, err := h.db.AwaitPrimary(ctx)
+		up, found, err := h.DB.AwaitPrimary(ctx)
 		for found && (up.Timeline <= replaced || up.LacksSlot()) {
 			if up.Timeline > replaced {
-				h.slots.LeaveSlot(hold, up.Cause)
+				h.Slots.LeaveSlot(hold, up.Cause)
 			}
 			if command.Pause(ctx, followDelay) != nil {
 				return
 			}
-			up, found, err = h.db.AwaitPrimary(ctx)
+			up, found, err = h.DB.AwaitPrimary(ctx)
 		}
 		if found {
 			appeared <- up
 		} else if err != nil {
-			h.log.Infof("the new primary cannot be waited for: %v", err)
+			h.Log.Infof("the new primary cannot be waited for: %v", err)
 		}
 	}()
 	return appeared
@@ -109,21 +109,21 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
 // replacedTimeline returns the timeline of the primary that this vote replaces, or zero if there is none. It goes by the record
 // on this node's disk, which a reboot does not lose.
 func (h *Holder) replacedTimeline() wal.Timeline {
-	return h.records.Stored().Record.TimelineReplacedBy(h.req.Transition().Candidate)
+	return h.Records.Stored().Record.TimelineReplacedBy(h.Req.Transition().Candidate)
 }
 
 // ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
 // then acknowledge commits that this node does not have, so it stays halted, and the monitor stops the instance. In doubt it
 // stays halted, too, until a monitor knows more.
 func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up pg.Upstream) {
-	v := h.divergence.OnNewPrimary(ctx, up)
+	v := h.Divergence.OnNewPrimary(ctx, up)
 	if v.Outcome == diverge.Follows {
 		h.handle(ctx, m.state(), m, safeToResume) // first: clients wait for it, and logging starts a program
-		h.log.Infof("there is a new primary: the WAL receiver goes on")
+		h.Log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
-	h.log.Warnf("this node cannot follow the new primary, and does not connect to it")
+	h.Log.Warnf("this node cannot follow the new primary, and does not connect to it")
 	if h.handle(ctx, m.state(), m, unsafeToResume).replayEnded && v.Outcome == diverge.Diverged {
-		_ = h.divergence.Report(ctx, v.Divergence)
+		_ = h.Divergence.Report(ctx, v.Divergence)
 	}
 }

@@ -15,36 +15,19 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 )
 
 // Holder halts and resumes this node's WAL receiver.
 type Holder struct {
-	req        *action.Request
-	log        *ocf.Logger
-	crm        Cluster
-	db         Postgres
-	host       Host
-	launcher   *background.Launcher
-	dir        *state.Dir
-	replay     *replay.Tracker
-	records    *record.Keeper
-	divergence *diverge.Judge
-	ballots    *ballot.Box
-	upstream   *upstream.Router
-	slots      *slots.Manager
-}
-
-// New returns the Holder of one action.
-func New(
-	req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, host Host, launcher *background.Launcher,
-	dir *state.Dir, replay *replay.Tracker, records *record.Keeper, divergence *diverge.Judge, ballots *ballot.Box,
-	upstream *upstream.Router, slots *slots.Manager,
-) *Holder {
-	return &Holder{
-		req: req, log: log, crm: crm, db: db, host: host, launcher: launcher, dir: dir, replay: replay, records: records,
-		divergence: divergence, ballots: ballots, upstream: upstream, slots: slots,
-	}
+	action.Env
+	Launcher   *background.Launcher
+	Dir        *state.Dir
+	Replay     *replay.Tracker
+	Records    *record.Keeper
+	Divergence *diverge.Judge
+	Ballots    *ballot.Box
+	Upstream   *upstream.Router
+	Slots      *slots.Manager
 }
 
 const (
@@ -78,10 +61,10 @@ func (h *Holder) ReleaseUnneeded(ctx context.Context, before State) {
 
 // Renew halts the candidate's receiver again, unless its hold is recent: a promotion may come long after its notification.
 func (h *Holder) Renew(ctx context.Context) error {
-	if h.req.Transition().Kind == election.Switchover {
+	if h.Req.Transition().Kind == election.Switchover {
 		return nil // the old primary has published where its WAL ends
 	}
-	if m, held := h.Current(); held && system.Within(h.host, m.Since, FreshFor) || h.CandidateWasLast() {
+	if m, held := h.Current(); held && system.Within(h.Host, m.Since, FreshFor) || h.CandidateWasLast() {
 		return nil
 	}
 	return h.HaltForVote(ctx)
@@ -91,14 +74,14 @@ func (h *Holder) Renew(ctx context.Context) error {
 // may even run as the primary: after a reload, Pacemaker takes a primary for a standby and promotes it again. Its commits
 // would hang if the standbys' receivers were halted.
 func (h *Holder) CandidateWasLast() bool {
-	record, err := election.ParseRecord(h.records.LastSeen().Record)
-	return err == nil && record.PromotedLast(h.req.Transition().Candidate)
+	record, err := election.ParseRecord(h.Records.LastSeen().Record)
+	return err == nil && record.PromotedLast(h.Req.Transition().Candidate)
 }
 
 // MayVoteUnhalted reports whether a vote may need no hold. That of a cascading standby does: its upstream may go on sending WAL that
 // the candidate lacks.
 func (h *Holder) MayVoteUnhalted(ctx context.Context) bool {
-	return h.CandidateWasLast() && !h.upstream.Cascades(ctx)
+	return h.CandidateWasLast() && !h.Upstream.Cascades(ctx)
 }
 
 // MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from it.
@@ -120,7 +103,7 @@ func (h *Holder) Release() { h.handleAlways(context.Background(), safeToResume) 
 // starts no other.
 func (h *Holder) ReleaseOnPromotion(ctx context.Context) {
 	e := promotionOrdered
-	if h.req.Transition().Kind == election.Switchover {
+	if h.Req.Transition().Kind == election.Switchover {
 		e = switchoverOrdered
 	}
 	h.handleCurrent(ctx, e)

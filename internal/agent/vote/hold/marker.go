@@ -30,7 +30,7 @@ func (m Marker) overdue(clock system.Clock) bool {
 }
 
 // File returns the marker file.
-func (h *Holder) File() state.File { return h.dir.File(".promise") }
+func (h *Holder) File() state.File { return h.Dir.File(".promise") }
 
 // Current returns the marker, and whether there is a hold.
 func (h *Holder) Current() (m Marker, held bool) {
@@ -42,7 +42,7 @@ func (h *Holder) Current() (m Marker, held bool) {
 func (h *Holder) Write(m Marker) error {
 	err := h.File().Replace(m)
 	if err != nil {
-		h.log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
+		h.Log.Warnf("it cannot be noted for how long the WAL receiver is halted: %v", err)
 	}
 	return err
 }
@@ -72,7 +72,7 @@ func (h *Holder) isCurrent(m Marker) bool {
 // that asked, too, would wait for the virtual IP, whose start waits for a notification, which waits for that monitor.
 func (h *Holder) HasJustVoted() bool {
 	m, held := h.Current()
-	return held && !m.Diverged && m.Renewals == 0 && system.Within(h.host, m.Since, FreshFor)
+	return held && !m.Diverged && m.Renewals == 0 && system.Within(h.Host, m.Since, FreshFor)
 }
 
 // StaysHalted reports whether the WAL receiver is halted until a comparison with the primary. PostgreSQL may show it as

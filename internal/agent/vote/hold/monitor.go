@@ -11,11 +11,11 @@ import (
 // that of an instance which does not answer.
 func (h *Holder) ReleaseOverdue(ctx context.Context) {
 	s, m := h.read()
-	if !m.overdue(h.host) || s == Held && h.extendForPromotion(ctx, m) {
+	if !m.overdue(h.Host) || s == Held && h.extendForPromotion(ctx, m) {
 		return
 	}
 	if h.handle(ctx, s, m, foundOverdue).released {
-		h.log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
+		h.Log.Warnf("the WAL receiver was halted for a vote, and no process has woken it: it goes on")
 	}
 }
 
@@ -39,11 +39,11 @@ func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record
 	if !r.stored {
 		return false
 	}
-	h.log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted",
+	h.Log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted",
 		status.Receiver.Timeline, left)
 	if r.err != nil {
 		h.handleAlways(ctx, receiverNotHeld) // the next monitor tries again
-		h.log.Infof("the WAL receiver goes on: %v", r.err)
+		h.Log.Infof("the WAL receiver goes on: %v", r.err)
 	}
 	return true
 }

@@ -15,34 +15,15 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/wal"
 )
 
-// Cluster is what this package needs of Pacemaker, out of system.Cluster.
-type Cluster interface {
-	Private(ctx context.Context, node, name string) (value string, ok bool, err error)
-}
-
-// Postgres is what this package needs of PostgreSQL, out of system.Postgres.
-type Postgres interface {
-	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
-}
-
 // Prover checks this node as the candidate.
 type Prover struct {
-	req     *action.Request
-	log     *ocf.Logger
-	crm     Cluster
-	db      Postgres
-	dir     *state.Dir
-	scores  *score.Keeper
-	ballots *ballot.Box
-}
-
-// New returns the Prover of one action.
-func New(req *action.Request, log *ocf.Logger, crm Cluster, db Postgres, dir *state.Dir, scores *score.Keeper, ballots *ballot.Box) *Prover {
-	return &Prover{req: req, log: log, crm: crm, db: db, dir: dir, scores: scores, ballots: ballots}
+	action.Env
+	Dir     *state.Dir
+	Scores  *score.Keeper
+	Ballots *ballot.Box
 }
 
 // OldPrimary is what the candidate knows of the demoted primary.
@@ -56,22 +37,22 @@ type OldPrimary struct {
 func (p *Prover) Check(ctx context.Context, me election.Vote, record *election.Record, old OldPrimary) error {
 	at := action.FormatPosition(me.Position)
 	if !record.Follows(me) {
-		return p.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+at))
+		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+at))
 	}
 	if began := record.TimelineBegunBy(old.Node); me.Position.Timeline < began {
 		why := fmt.Sprintf("this node has nothing of what %s wrote on timeline %d, it is at %s", old.Node, began, at)
-		return p.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
+		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
 	if record.PrecedesPromotionOf(old.Node, me) { // a shutdown LSN or checkpoint of its timeline is from an earlier shutdown
 		why := fmt.Sprintf("this node has nothing of what %s wrote after its promotion, it is at %s", old.Node, at)
-		return p.scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
+		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
 	end, verdict, err := p.awaitShutdownLSN(ctx, me, old)
 	switch verdict {
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(end)))
+		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(end)))
 	}
 	return p.checkShutdownCheckpoint(ctx, me, old, err)
 }
@@ -84,7 +65,7 @@ func (p *Prover) awaitShutdownLSN(
 		return old.End, verdict, nil
 	}
 	err = timing.AwaitAttributes(ctx, func(ctx context.Context, _ bool) (published bool, err error) {
-		if end, published, err = p.ballots.ShutdownLSN(ctx, old.Node); published {
+		if end, published, err = p.Ballots.ShutdownLSN(ctx, old.Node); published {
 			verdict = election.Compare(me.Position, end)
 		}
 		return verdict != election.Unknown, err
@@ -99,22 +80,22 @@ func (p *Prover) awaitShutdownLSN(
 // primary's last record was its shutdown checkpoint, so the candidate's last record must be one.
 func (p *Prover) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old OldPrimary, noLSN error) error {
 	if old.MayBeFenced { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
-		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old.Node, p.dir.Name()))
+		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old.Node, p.Dir.Name()))
 	}
 	at := action.FormatPosition(me.Position)
 	if err := p.expectPAF(ctx, old.Node); err != nil {
-		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
+		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
 	}
-	complete, err := p.db.EndsWithShutdown(ctx, me.Position)
+	complete, err := p.DB.EndsWithShutdown(ctx, me.Position)
 	wait, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if vote, ok, _ := p.ballots.VotePosition(wait, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote)))
+	if vote, ok, _ := p.Ballots.VotePosition(wait, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
+		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
-		return p.scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
+		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
 	}
-	p.log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); "+
+	p.Log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); "+
 		"the last WAL record here, before %s, is a shutdown checkpoint", old.Node, at)
 	return nil
 }
@@ -124,8 +105,8 @@ func (p *Prover) checkShutdownCheckpoint(ctx context.Context, me election.Vote, 
 func (p *Prover) expectPAF(ctx context.Context, node string) error {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	attribute := crm.VersionAttribute(p.req.Instance)
-	_, found, err := p.crm.Private(ctx, node, attribute)
+	attribute := crm.VersionAttribute(p.Req.Instance)
+	_, found, err := p.CRM.Private(ctx, node, attribute)
 	if found {
 		return fmt.Errorf("%s has the attribute %s, and a shutdown checkpoint counts only beside PAF", node, attribute)
 	}
