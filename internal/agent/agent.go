@@ -11,8 +11,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/config"
-	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
@@ -105,7 +103,7 @@ func RunOn(ctx context.Context, sys system.System, p Process) ocf.ExitCode {
 	}
 	ctx, cancel := context.WithDeadline(ctx, req.Deadline)
 	defer cancel()
-	journal := journal.New(req, journalWriter(sys.Host, p, req, log))
+	journal := action.NewJournal(req, journalWriter(sys.Host, p, req, log))
 	code, err := action.WithinTimeout(req, func() (ocf.ExitCode, error) {
 		return action.RecoverPanic(log, func() (ocf.ExitCode, error) {
 			a := newAgent(ctx, sys, p, req, log, journal)
@@ -134,9 +132,9 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 }
 
 // newAgent reads the parameters and builds the parts for one action.
-func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *journal.Journal) *agent {
+func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal) *agent {
 	env := func(name string) string { return command.Variable(p.Environ, name) }
-	conf := config.Read(ctx, sys, req, env("PGSQLMS_LOG_DIR"))
+	conf := action.ReadConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
 		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, CRM: sys.Cluster, Host: sys.Host},
 		Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),

@@ -11,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
@@ -74,6 +74,6 @@ func reconfigure(a agenttest.RealInstance, t *testing.T) {
 	req := ocf.ParseRequest([]string{"monitor"}, []string{
 		"OCF_RESKEY_pgdata=" + a.Conf.DataDir, "OCF_RESKEY_bindir=" + a.Conf.BinDir, "OCF_RESKEY_pghost=" + a.Conf.Host,
 	}, time.Now())
-	*a.Conf = config.Read(t.Context(), system.Local(nil), req, filepath.Dir(a.Conf.LogPath))
+	*a.Conf = action.ReadConfig(t.Context(), system.Local(nil), req, filepath.Dir(a.Conf.LogPath))
 	a.UseInstance()
 }

@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
@@ -14,7 +14,7 @@ import (
 // monitorAtActualAddress monitors an instance that does not listen at pghost and pgport, and has answered at its actual address.
 // The result is degraded.
 func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
-	why := reason.WrongAddress.With(config.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
+	why := reason.WrongAddress.With(action.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
 	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))
 	code, err := a.monitorRole(ctx, status)

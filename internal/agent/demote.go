@@ -5,10 +5,10 @@ import (
 	"sync"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/stops"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -20,7 +20,7 @@ import (
 // starts it.
 func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("demote-begin")
-	stops.Complete(a.Req, a.Dir)
+	peers.CompleteStops(a.Req, a.Dir)
 	if err := a.Claim.TakeOver(ctx); err != nil {
 		return a.stateUnknown(err)
 	}
@@ -41,7 +41,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if processes.Postmaster == 0 {
 		return a.demoteStopped(ctx)
 	}
-	var deferral demoted.Deferral
+	var deferral server.Deferral
 	var senders map[int]pg.WALSender
 	var asking sync.WaitGroup
 	asking.Go(func() { senders = a.Server.WALSenders(ctx) })
@@ -63,7 +63,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 
 // demoteDown continues after the shutdown, which must have been clean. It publishes where the WAL ends, and starts the standby or
 // defers that. The instance may also have been a standby that did not answer.
-func (a *agent) demoteDown(ctx context.Context, deferral demoted.Deferral) (ocf.ExitCode, error) {
+func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.ExitCode, error) {
 	control, err := a.DB.Control(ctx)
 	if err != nil && a.Req.StoppedNext() {
 		a.Log.Warnf("it cannot be proved that the shutdown was clean, so PostgreSQL is not started again: %v", err)

@@ -14,7 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/demoted"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -42,7 +42,7 @@ func TestWhichDemotionMayStartLater(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration, cluster.Failing = monitoredAs(c.monitored), c.cibErr
 		agenttest.NextAction(a, "demote", append(c.lists, "promoted_uname=b", "demote_uname=b")...)
-		assert.Equal(t, c.want, a.Demoted.Choose(t.Context()) == demoted.UntilPromotion, name)
+		assert.Equal(t, c.want, a.Demoted.Choose(t.Context()) == server.UntilPromotion, name)
 	}
 }
 
@@ -51,7 +51,7 @@ func TestAVirtualIPDoesNotWaitForTheOldPrimarysStart(t *testing.T) {
 	cluster.Configuration = monitoredAs(crm.RoleUnpromoted)
 	cluster.Configuration.Colocations = []crm.Colocation{{Resource: "vip", With: "pgsqld", WithRole: crm.RolePromoted, Score: crm.Infinity}}
 	agenttest.NextAction(a, "demote", "promote_uname=a", "promoted_uname=b", "demote_uname=b")
-	assert.Equal(t, demoted.UntilMonitor, a.Demoted.Choose(t.Context()))
+	assert.Equal(t, server.UntilMonitor, a.Demoted.Choose(t.Context()))
 }
 
 func TestWhichActionsStartADeferredStandby(t *testing.T) {
@@ -60,7 +60,7 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 		action   string // empty for a recurring monitor
 		lists    []string
 		launches int
-		until    demoted.Deferral
+		until    server.Deferral
 	}{
 		"a recurring monitor":             {(*agent).monitor, "", nil, 1, ""},
 		"a probe":                         {(*agent).monitor, "monitor", nil, 0, ""},
@@ -68,13 +68,13 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 		"promote":                         {(*agent).promote, "promote", []string{"promote_uname=b"}, 1, ""},
 		"pre-demote":                      {(*agent).notify, "notify", []string{"type=pre", "operation=demote", "demote_uname=a"}, 1, ""},
 		"pre-promote":                     {(*agent).notify, "notify", []string{"type=pre", "operation=promote", "promote_uname=c"}, 1, ""},
-		"post-promote":                    {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 1, demoted.UntilPromotion},
+		"post-promote":                    {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 1, server.UntilPromotion},
 		"post-promote, with a virtual IP": {(*agent).notify, "notify", []string{"type=post", "operation=promote"}, 0, ""},
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.WithoutServer(t)
 			db := a.UseDownInstance()
-			require.NoError(t, a.Demoted.DeferStart(t.Context(), cmp.Or(c.until, demoted.UntilMonitor)))
+			require.NoError(t, a.Demoted.DeferStart(t.Context(), cmp.Or(c.until, server.UntilMonitor)))
 			a.Next()
 			if agenttest.NextAction(a, c.action, c.lists...); c.action == "" {
 				a.UseRequest(agenttest.MonitorOf("Unpromoted", "3.16.1"))
@@ -83,7 +83,7 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 			defer cancel()
 			_, _ = c.run(actionsOn(a.Parts), ctx) // the start fails
 			assert.Equal(t, c.launches, db.Launches)
-			assert.Equal(t, c.launches == 0, a.Demoted.Deferral() != demoted.NotDeferred)
+			assert.Equal(t, c.launches == 0, a.Demoted.Deferral() != server.NotDeferred)
 		}))
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/standby"
@@ -36,7 +36,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()
 	}
-	config.LogProblems(a.Log, a.Conf.Ignored, a.Conf.Problems)
+	action.LogProblems(a.Log, a.Conf.Ignored, a.Conf.Problems)
 	if _, remain := a.Storage.KilledProcesses(); remain { // killed for hung storage, and unable to exit
 		return ocf.NotRunning, nil
 	}

@@ -7,11 +7,10 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/standby"
-	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
@@ -36,7 +35,7 @@ func idle(r ocf.Request) bool {
 	}
 	phase := r.Notify.Phase()
 	if phase == action.PrePromote { // in a switchover nobody votes
-		return r.Notify.Problem() == nil && !stops.HasAnyToNote(r, r.Notify.Promote) &&
+		return r.Notify.Problem() == nil && !peers.HasStopsToNote(r, r.Notify.Promote) &&
 			election.Classify(action.Lists(r.Notify)).Kind == election.Switchover
 	}
 	if phase == action.PostPromote {
@@ -83,7 +82,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 	if syncrep.PromotesWithoutStandby(a.Req.Request) {
 		return a.List.AfterPromote(ctx)
 	}
-	if a.Demoted.Deferral() == demoted.UntilPromotion {
+	if a.Demoted.Deferral() == server.UntilPromotion {
 		a.Demoted.StartIfDeferred(ctx)
 	}
 	return a.Standby.AfterPromote(ctx)
@@ -91,7 +90,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 
 // beforeDemote does ahead of time, while clients can still write, what the demotion and the promotion would have to wait for.
 func (a *agent) beforeDemote(ctx context.Context) error {
-	noted := stops.Note(a.Req, a.Dir, a.Req.Notify.Demote)
+	noted := peers.NoteStops(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
 	a.Demoted.StartIfDeferred(ctx)
 	a.Primary.AnnouncePromotion(ctx)

@@ -3,10 +3,10 @@ package agent
 import (
 	"context"
 
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -37,7 +37,7 @@ func (a *agent) takeRefusal() (refused bool) {
 func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("promote-begin")
 	defer a.Background.Wait()
-	stops.Complete(a.Req, a.Dir) // beside fencing, Pacemaker names only one of the nodes that it stops
+	peers.CompleteStops(a.Req, a.Dir) // beside fencing, Pacemaker names only one of the nodes that it stops
 	a.Demoted.StartIfDeferred(ctx)
 	conn, status, err := a.Promoter.Connect(ctx)
 	if err != nil {

@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -19,7 +19,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Storage.RefuseHung(); err != nil {
 		return reason.Refuse(err)
 	}
-	config.LogProblems(a.Log, a.Conf.Ignored)
+	action.LogProblems(a.Log, a.Conf.Ignored)
 	if err := a.Validator.CheckNode(ctx); err != nil {
 		return reason.Refuse(err)
 	}

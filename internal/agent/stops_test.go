@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/stops"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/election"
 )
 
@@ -41,7 +41,7 @@ func TestAPromotionLearnsOfStopsFromItsNotification(t *testing.T) {
 			require.Error(t, err, "there is no PostgreSQL")
 			assert.Equal(t, c.want, a.Req.Transition())
 			assert.Equal(t, c.doubt, a.Req.StopsInDoubt)
-			assert.NoFileExists(t, stops.File(a.Dir).Path)
+			assert.NoFileExists(t, peers.StopsFile(a.Dir).Path)
 		})
 	}
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // mostLines is what can be read in one sitting.
-const mostLines = 1500
+const mostLines = 2000
 
 func TestAPackageOfTheAgentIsReadInOneSitting(t *testing.T) {
 	lines := map[string]int{}

@@ -21,7 +21,7 @@ type Request struct {
 	cluster  system.Cluster
 	nodeName string // cached by NodeName
 
-	StopsInDoubt bool // the transition may stop more instances than the lists say; see package stops
+	StopsInDoubt bool // the transition may stop more instances than the lists say; see peers.CompleteStops
 }
 
 // New returns the Request of one action.

@@ -1,7 +1,6 @@
 package action
 
 import (
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
@@ -10,7 +9,7 @@ import (
 // part show all that it depends on.
 type Env struct {
 	Req  *Request
-	Conf *config.Config
+	Conf *Config
 	Log  *ocf.Logger
 	CRM  system.Cluster
 	DB   system.Postgres

@@ -11,7 +11,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
@@ -38,7 +37,7 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, &bytes.Buffer{}, true)
 	req := ocf.ParseRequest([]string{"promote"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
-	conf := config.Config{Parameters: parameters.Parameters{SyncGuard: true}}
+	conf := action.Config{Parameters: parameters.Parameters{SyncGuard: true}}
 	a := &Agent{&assembly.Parts{
 		Env:      action.Env{Req: action.New(req, cluster), Conf: &conf, Log: log, CRM: cluster},
 		LimitsOf: func(*assembly.Parts, background.Name) background.Limits { return background.Limits{} },

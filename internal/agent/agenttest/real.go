@@ -13,7 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
@@ -64,7 +64,7 @@ func NewRealAgent(t *testing.T) RealInstance {
 
 	data := filepath.Join(dir, "data")
 	a, _ := New(map[string]string{})
-	*a.Conf = config.Config{
+	*a.Conf = action.Config{
 		Parameters: parameters.Parameters{BinDir: bin, PGData: data, DataDir: data, Host: dir, Port: 5432},
 		User:       user, LogPath: filepath.Join(dir, "log"),
 	}

@@ -5,19 +5,11 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
-	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/configure"
-	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
-	"pgsqlms/internal/agent/delay"
-	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/diverge"
-	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/judge"
-	"pgsqlms/internal/agent/keptrows"
 	"pgsqlms/internal/agent/leftover"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/peers"
@@ -26,21 +18,17 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/selftest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/replay"
-	"pgsqlms/internal/agent/site"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/storage"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/pg"
@@ -60,7 +48,7 @@ type Parts struct {
 	LimitsOf func(*Parts, background.Name) background.Limits
 
 	State    *state.Store[ActionState]
-	Journal  *journal.Journal
+	Journal  *action.Journal
 	Launcher *background.Launcher
 
 	// Background runs a promotion's calls to the cluster while PostgreSQL is promoted. The action waits for them before it ends.
@@ -68,38 +56,38 @@ type Parts struct {
 
 	Dir        *state.Dir
 	Peers      *peers.View
-	Nodes      *nodes.Reader
-	Delay      *delay.Publisher
+	Nodes      *peers.TopologyReader
+	Delay      *nodestatus.DelayPublisher
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
-	Demoted    *demoted.Starter
+	Demoted    *server.DemotedStarter
 	Validator  *validate.Validator
 	Scores     *score.Keeper
-	Cause      *cause.Finder
+	Cause      *record.CauseFinder
 	Records    *record.Keeper
-	Storage    *storage.Checker
-	KeptRows   *keptrows.Discarder
+	Storage    *judge.StorageChecker
+	KeptRows   *promotion.RowDiscarder
 	Judge      *judge.Judge
 	Promoter   *promotion.Promoter
 	Archive    *archive.Keeper
 	Outsiders  *outsider.Fetcher
 	Slots      *slots.Manager
-	Consumers  *consumers.Keeper
+	Consumers  *slots.ConsumerKeeper
 	List       *syncrep.Keeper
 	Upstream   *upstream.Router
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
-	CatchUp    *catchup.Runner
+	CatchUp    *vote.CatchUpRunner
 	Voter      *vote.Voter
 	Crashes    *crash.Handler
 	Restarts   *restart.Planner
-	Settings   *configure.Keeper
-	Site       *site.Follower
+	Settings   *server.SettingsKeeper
+	Site       *upstream.SiteFollower
 	Standby    *standby.Monitor
 	Primary    *primary.Monitor
-	SelfTest   *selftest.Tester
+	SelfTest   *nodestatus.SelfTester
 	Leftovers  *leftover.Finder
 }
 
@@ -115,19 +103,19 @@ func (a *Parts) Wire() {
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
 	a.Peers = &peers.View{Env: a.Env}
-	a.Nodes = &nodes.Reader{Env: a.Env, State: section[nodes.State](a)}
-	a.Delay = &delay.Publisher{Env: a.Env, State: section[delay.State](a)}
+	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
+	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
 	a.Status = &nodestatus.Reporter{Env: a.Env, Version: a.Program, State: section[nodestatus.State](a)}
-	a.SelfTest = &selftest.Tester{Env: a.Env, State: section[selftest.State](a)}
+	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, State: section[nodestatus.SelfTestState](a)}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
-	a.Settings = &configure.Keeper{Env: a.Env, State: section[configure.State](a)}
-	a.Site = &site.Follower{Env: a.Env}
+	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
+	a.Site = &upstream.SiteFollower{Env: a.Env}
 	view := server.NewView(a.Env, a.Dir, section[server.State](a), section[replay.State](a))
 	a.Server = &server.Server{View: view, Open: a.Open, Claim: a.Claim, Settings: a.Settings}
-	a.Demoted = &demoted.Starter{Env: a.Env, State: section[demoted.State](a), Server: a.Server}
+	a.Demoted = &server.DemotedStarter{Env: a.Env, State: section[server.DemotedState](a), Server: a.Server}
 	a.Validator = &validate.Validator{Env: a.Env}
 	a.Scores = &score.Keeper{Env: a.Env, State: section[score.State](a), Server: view, Nodes: a.Nodes}
-	a.Cause = &cause.Finder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
+	a.Cause = &record.CauseFinder{Env: a.Env, Journal: a.Journal, Launcher: a.Launcher, Dir: a.Dir, Scores: a.Scores}
 	a.Records = &record.Keeper{
 		Env: a.Env, Disk: a.Disk, Program: a.Program, State: section[record.State](a), Journal: a.Journal, Peers: a.Peers,
 		Server: view, Cause: a.Cause, NotStreaming: a.notStreaming,
@@ -138,8 +126,8 @@ func (a *Parts) Wire() {
 // wireProtocols builds the parts that may depend on the record.
 func (a *Parts) wireProtocols() {
 	view := a.Server.View
-	a.Storage = &storage.Checker{
-		Env: a.Env, State: section[storage.State](a), Dir: a.Dir, Status: a.Status, Server: a.Server, Scores: a.Scores,
+	a.Storage = &judge.StorageChecker{
+		Env: a.Env, State: section[judge.StorageState](a), Dir: a.Dir, Status: a.Status, Server: a.Server, Scores: a.Scores,
 		Records: a.Records,
 	}
 	a.Judge = &judge.Judge{Env: a.Env, State: section[judge.State](a), Validator: a.Validator}
@@ -147,10 +135,10 @@ func (a *Parts) wireProtocols() {
 	a.Archive = &archive.Keeper{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
 	}
-	a.KeptRows = &keptrows.Discarder{Env: a.Env, Records: a.Records}
+	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes}
 	a.Slots = &slots.Manager{Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores}
-	a.Consumers = &consumers.Keeper{Env: a.Env, State: section[consumers.State](a), Nodes: a.Nodes}
+	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
 	a.List = &syncrep.Keeper{
 		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores, Records: a.Records,
 		Nodes: a.Nodes,
@@ -170,8 +158,8 @@ func (a *Parts) wireProtocols() {
 		Env: a.Env, Launcher: a.Launcher, Dir: a.Dir, Replay: view.Replay, Records: a.Records, Divergence: a.Divergence,
 		Ballots: a.Ballots, Upstream: a.Upstream, Slots: a.Slots,
 	}
-	a.CatchUp = &catchup.Runner{
-		Env: a.Env, State: section[catchup.State](a), Server: a.Server, Ballots: a.Ballots, Receiver: a.Receiver,
+	a.CatchUp = &vote.CatchUpRunner{
+		Env: a.Env, State: section[vote.CatchUpState](a), Server: a.Server, Ballots: a.Ballots, Receiver: a.Receiver,
 	}
 	a.Voter = &vote.Voter{
 		Env: a.Env, State: section[vote.State](a), Journal: a.Journal, Background: &a.Background, Dir: a.Dir, Peers: a.Peers,

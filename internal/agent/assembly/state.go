@@ -2,36 +2,29 @@ package assembly
 
 import (
 	"pgsqlms/internal/agent/archive"
-	"pgsqlms/internal/agent/configure"
-	"pgsqlms/internal/agent/consumers"
 	"pgsqlms/internal/agent/crash"
-	"pgsqlms/internal/agent/delay"
-	"pgsqlms/internal/agent/demoted"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
 	"pgsqlms/internal/agent/leftover"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/promotion"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/agent/selftest"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/server/replay"
 	"pgsqlms/internal/agent/slots"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/storage"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/catchup"
 )
 
-// ActionState is the content of the state file, which one action leaves for the next on this node. Each package owns one part. It
+// ActionState is the content of the state file, which one action leaves for the next on this node. Each part has one owner. It
 // can be lost at any time: it saves queries to the cluster, and decides nothing that could cost data. What must not be lost is in
 // the record file. The JSON keys are flat and must not change, because an older agent on this node reads them.
 type ActionState struct {
@@ -41,11 +34,11 @@ type ActionState struct {
 	PromotionState
 	RecordState
 	JudgeState
-	StorageState
+	judge.StorageState
 	StandbyState
 	BallotState
 	VoteState
-	CatchupState
+	vote.CatchUpState
 	NodestatusState
 	DivergeState
 	CrashState
@@ -53,18 +46,18 @@ type ActionState struct {
 	ArchiveState
 	SyncrepState
 	SlotsState
-	ConsumersState
+	slots.ConsumersState
 	UpstreamState
 	OutsiderState
-	ConfigureState
-	NodesState
-	DelayState
-	DemotedState
+	server.SettingsState
+	peers.TopologyState
+	nodestatus.DelayState
+	server.DemotedState
 	LeftoverState
-	SelftestState
+	nodestatus.SelfTestState
 }
 
-// The parts of the state file. The aliases give the embedded fields their names.
+// These aliases give distinct names to the embedded fields whose types are all called State.
 type (
 	ScoreState      = score.State
 	ServerState     = server.State
@@ -72,11 +65,9 @@ type (
 	PromotionState  = promotion.State
 	RecordState     = record.State
 	JudgeState      = judge.State
-	StorageState    = storage.State
 	StandbyState    = standby.State
 	BallotState     = ballot.State
 	VoteState       = vote.State
-	CatchupState    = catchup.State
 	NodestatusState = nodestatus.State
 	DivergeState    = diverge.State
 	CrashState      = crash.State
@@ -85,14 +76,8 @@ type (
 	SyncrepState    = syncrep.State
 	OutsiderState   = outsider.State
 	SlotsState      = slots.State
-	ConsumersState  = consumers.State
 	UpstreamState   = upstream.State
-	ConfigureState  = configure.State
-	NodesState      = nodes.State
-	DelayState      = delay.State
-	DemotedState    = demoted.State
 	LeftoverState   = leftover.State
-	SelftestState   = selftest.State
 )
 
 // section returns the part of the state file that has the type T.
@@ -109,10 +94,10 @@ func (m ActionState) keptByStart() ActionState {
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		SlotsState:      m.SlotsState.KeptByStart(),
-		ConfigureState:  m.ConfigureState,
-		NodesState:      m.NodesState,
+		SettingsState:   m.SettingsState,
+		TopologyState:   m.TopologyState,
 		DelayState:      m.DelayState,
-		SelftestState:   m.SelftestState,
+		SelfTestState:   m.SelfTestState,
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
@@ -19,7 +18,7 @@ import (
 type Judge struct {
 	action.Env
 	State    state.Section[State]
-	Journal  *journal.Journal
+	Journal  *action.Journal
 	Launcher *background.Launcher
 	Peers    *peers.View
 	Status   *nodestatus.Reporter

@@ -5,4 +5,6 @@
 // after several monitors in a row had no answer.
 //
 // The package owns State and the private attribute AttrMisses.
+//
+// StorageChecker judges a primary that answers, but whose storage hangs (storage.go).
 package judge

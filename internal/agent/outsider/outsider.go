@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/nodes"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/background"
@@ -20,7 +20,7 @@ type Fetcher struct {
 	State    state.Section[State]
 	Launcher *background.Launcher
 	Dir      *state.Dir
-	Nodes    *nodes.Reader
+	Nodes    *peers.TopologyReader
 }
 
 // Declared returns the parameter sync_outsiders without the names of nodes, whose votes nothing stands in for.

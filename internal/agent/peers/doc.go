@@ -1,2 +1,3 @@
-// Package peers queries what Pacemaker knows about the other nodes. It keeps no state.
+// Package peers tells what Pacemaker knows about the other nodes: their roles and attributes (View), the topology
+// (TopologyReader), and which of their instances a transition stops (stops.go).
 package peers

@@ -6,4 +6,6 @@
 // also holds its votes. With synchronous replication, the private attribute "stored" publishes a summary of that file
 // (election.Knowledge). Only the attribute says that a node is unbroken: so that status ends with the node's membership, and
 // the primary sees what the node will claim in its vote.
+//
+// CauseFinder finds out why the primary changes (cause.go).
 package record

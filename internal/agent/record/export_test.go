@@ -3,6 +3,7 @@ package record
 import (
 	"context"
 
+	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
 )
@@ -11,3 +12,13 @@ func (rk *Keeper) PrimaryVouches(ctx context.Context, record *election.Record, t
 	_, vouches, err := rk.primaryVouches(ctx, record, t)
 	return vouches, err
 }
+
+type Finding = foundCause
+
+func (f *CauseFinder) CauseOf(ctx context.Context, t election.Transition) Finding {
+	return f.causeOf(ctx, t)
+}
+
+func (f *CauseFinder) File() state.File { return f.file() }
+
+func (f *CauseFinder) ReadFinding() Finding { return f.readFinding() }

@@ -4,8 +4,6 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -19,10 +17,10 @@ type Keeper struct {
 	Disk         system.RecordFile
 	Program      string // this agent's version
 	State        state.Section[State]
-	Journal      *journal.Journal
+	Journal      *action.Journal
 	Peers        *peers.View
 	Server       *server.View
-	Cause        *cause.Finder
+	Cause        *CauseFinder
 	NotStreaming func() bool // the last monitor has found a standby that does not stream
 
 	knownAtVote    map[string]election.Knowledge

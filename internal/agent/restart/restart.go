@@ -5,8 +5,8 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/crash/claim"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/background"
@@ -20,7 +20,7 @@ type Planner struct {
 	Status   *nodestatus.Reporter
 	Claim    *claim.Claim
 	Server   *server.Server
-	Nodes    *nodes.Reader
+	Nodes    *peers.TopologyReader
 }
 
 // State is what the monitors know of the next start.

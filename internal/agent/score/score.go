@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/election"
@@ -19,7 +19,7 @@ type Keeper struct {
 	action.Env
 	State  state.Section[State]
 	Server *server.View
-	Nodes  *nodes.Reader
+	Nodes  *peers.TopologyReader
 }
 
 // State is what a primary's monitors remember of the promotion scores.

@@ -2,4 +2,7 @@
 //
 // View only queries. Server adds starts and shutdowns. Replay tracks a crash recovery that outlasts the start action. The package
 // owns State and the file .restarted, and creates standby.signal and the file for the postmaster's output.
+//
+// DemotedStarter starts the old primary of a switchover. SettingsKeeper applies the parameter settings. ManagedSetting changes a
+// setting that the agent manages, and notices when somebody else has changed it.
 package server

@@ -1,8 +1,7 @@
 package server
 
 import (
-	"pgsqlms/internal/agent/config"
-	"pgsqlms/internal/agent/configure"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
@@ -13,7 +12,7 @@ type Server struct {
 	*View
 	Open     func(pg.Config) system.Postgres
 	Claim    *claim.Claim
-	Settings *configure.Keeper
+	Settings *SettingsKeeper
 
 	override *setting // what this copy's starts set in place of the configuration, if anything
 }
@@ -36,7 +35,7 @@ func (s *Server) withSetting(name, value string) *Server {
 }
 
 // withConfig returns a copy of the Server that acts on the instance that conf describes.
-func (s *Server) withConfig(conf config.Config) *Server {
+func (s *Server) withConfig(conf action.Config) *Server {
 	other := s.withInstance(s.Open(conf.Instance()))
 	other.Conf = &conf
 	if o := s.override; o != nil {

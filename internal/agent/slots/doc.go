@@ -6,4 +6,6 @@
 // again for one that has been away so long that its slot is lost.
 //
 // It also keeps the slots that the parameter permanent_slots names, for consumers outside the cluster (permanent.go).
+//
+// ConsumerKeeper looks after the consumers of logical slots (consumers.go).
 package slots

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/managed"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -41,7 +40,7 @@ type State struct {
 	SlotsPublishedAt  time.Time `json:"slotsToldAt,omitzero"`
 	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
 
-	SlotManaged managed.Value `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
+	SlotManaged server.ManagedValue `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
 
 	Permanent PermanentState `json:"permanentSlots,omitzero"`
 }

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/agent/managed"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
@@ -60,9 +60,9 @@ func (ss *session) useSlot(ctx context.Context, own string, exists bool) error {
 }
 
 // managedSlot returns the setting primary_slot_name.
-func (sl *Manager) managedSlot() managed.Setting {
-	last := state.Field(sl.State, func(s *State) *managed.Value { return &s.SlotManaged })
-	return managed.Setting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.Log, Last: last}
+func (sl *Manager) managedSlot() server.ManagedSetting {
+	last := state.Field(sl.State, func(s *State) *server.ManagedValue { return &s.SlotManaged })
+	return server.ManagedSetting{Name: "primary_slot_name", Parameter: metadata.Slots, Log: sl.Log, Last: last}
 }
 
 // LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams without a slot

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/managed"
+	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
@@ -13,9 +13,9 @@ import (
 )
 
 // managedList returns the setting synchronous_standby_names.
-func (sy *Keeper) managedList() managed.Setting {
-	last := state.Field(sy.State, func(s *State) *managed.Value { return &s.ListManaged })
-	return managed.Setting{Name: ListSetting, Parameter: metadata.Sync, Log: sy.Log, Last: last}
+func (sy *Keeper) managedList() server.ManagedSetting {
+	last := state.Field(sy.State, func(s *State) *server.ManagedValue { return &s.ListManaged })
+	return server.ManagedSetting{Name: ListSetting, Parameter: metadata.Sync, Log: sy.Log, Last: last}
 }
 
 // setList changes the setting of this node's instance to a rule.
@@ -40,7 +40,7 @@ func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 func (sy *Keeper) CheckOverwritten(status pg.Status) {
 	switch {
 	case !sy.Records.KeepsList():
-		sy.State.Update(func(st *State) { st.ListManaged = managed.Value{} })
+		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
 	case sy.managedList().CheckOverwritten(status.SynchronousStandbyNames):
 		sy.State.Update(func(st *State) { st.ListReady = false })
 	}

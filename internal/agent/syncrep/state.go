@@ -3,7 +3,7 @@ package syncrep
 import (
 	"time"
 
-	"pgsqlms/internal/agent/managed"
+	"pgsqlms/internal/agent/server"
 )
 
 // State is what the last actions found out about the list.
@@ -23,7 +23,7 @@ type State struct {
 	// ListChanging means that an action began to change the setting, and may have been interrupted.
 	ListChanging bool `json:"listChanging,omitempty"`
 
-	ListManaged managed.Value `json:"listManaged,omitzero"` // the value that the agent has set
+	ListManaged server.ManagedValue `json:"listManaged,omitzero"` // the value that the agent has set
 
 	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
 

@@ -4,7 +4,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
@@ -49,5 +48,5 @@ type Keeper struct {
 	Server  *server.View
 	Scores  *score.Keeper
 	Records *record.Keeper
-	Nodes   *nodes.Reader
+	Nodes   *peers.TopologyReader
 }

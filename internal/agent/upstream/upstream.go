@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
@@ -34,7 +33,7 @@ type Router struct {
 	action.Env
 	State   state.Section[State]
 	Peers   *peers.View
-	Nodes   *nodes.Reader
+	Nodes   *peers.TopologyReader
 	Scores  *score.Keeper
 	Records *record.Keeper
 }

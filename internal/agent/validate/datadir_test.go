@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/config"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
@@ -49,7 +48,7 @@ func TestVolumeThatIsNotMounted(t *testing.T) {
 		"empty, and no volume":   {dataDir{}, "data-directory", true},
 		"root's, with data":      {dataDir{wrong: ofRoot, hasData: true, unmounted: "/data"}, "data-directory-permissions", false},
 	} {
-		v := Validator{Env: action.Env{Conf: &config.Config{}, DB: c.dataDir}}
+		v := Validator{Env: action.Env{Conf: &action.Config{}, DB: c.dataDir}}
 		err := v.CheckInstallation()
 		var refusal *ocf.Error
 		require.ErrorAs(t, err, &refusal, name)

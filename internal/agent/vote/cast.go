@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/stops"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
@@ -22,7 +22,7 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	if err := v.Req.Notify.Problem(); err != nil {
 		return err
 	}
-	noted := stops.Note(v.Req, v.Dir, v.Req.Notify.Promote)
+	noted := peers.NoteStops(v.Req, v.Dir, v.Req.Notify.Promote)
 	if v.Req.Transition().Kind == election.Switchover {
 		return noted
 	}

@@ -3,7 +3,7 @@ package vote
 import (
 	"context"
 
-	"pgsqlms/internal/agent/nodes"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/election"
 )
 
@@ -17,7 +17,7 @@ func (v *Voter) catchUpFor(ctx context.Context, q election.Question) (_ election
 	if unread != nil {
 		v.Log.Warnf("the election goes by what was read last: %v", unread)
 	}
-	q.Setup = nodes.Ranked(q.Setup, t)
+	q.Setup = peers.Ranked(q.Setup, t)
 	tried, failure := v.CatchUp.Before(ctx, q)
 	if tried {
 		q.Candidate, err = v.CatchUp.VoteAfter(ctx, q.Candidate, failure != nil)

@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
@@ -135,7 +135,7 @@ func (v *Voter) nominateAmong(
 	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, certain); err != nil {
 		return result, err
 	}
-	vacancy.Setup = nodes.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
+	vacancy.Setup = peers.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
 	vacancy.Setup.Unfetchable = !v.Outsiders.Fetchable()
 	n := election.Nominate(vacancy)
 	if n.Node == "" && len(n.Awaits) > 0 {

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/election"
 )
 
@@ -19,7 +18,7 @@ func (v *Voter) decideAndFetch(
 		return first, err
 	}
 	me, err = v.Outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
-		if err = v.CatchUp.Run(ctx, catchup.Job{}); err == nil {
+		if err = v.CatchUp.Run(ctx, CatchUpJob{}); err == nil {
 			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
 		}
 		return after, err

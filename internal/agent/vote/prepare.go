@@ -10,7 +10,6 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/switchover"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
@@ -145,8 +144,8 @@ func (v *Voter) decide(
 		v.Ballots.BanPromotion(ctx)
 	}
 	if t.Kind == election.Switchover {
-		old := switchover.OldPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.Req.StopsInDoubt}
-		prover := switchover.Prover{Env: v.Env, Dir: v.Dir, Scores: v.Scores, Ballots: v.Ballots}
+		old := demotedPrimary{Node: t.OldPrimary, End: e.ends[t.OldPrimary], MayBeFenced: v.Req.StopsInDoubt}
+		prover := switchoverProver{Env: v.Env, Dir: v.Dir, Scores: v.Scores, Ballots: v.Ballots}
 		unproved := prover.Check(ctx, me, record, old)
 		return approval{me: me, votes: e.votes, hasAllWAL: true}, cmp.Or(unproved, e.votesErr)
 	}

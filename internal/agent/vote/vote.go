@@ -5,9 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/journal"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/peers"
@@ -17,7 +14,6 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
 )
 
@@ -25,21 +21,21 @@ import (
 type Voter struct {
 	action.Env
 	State      state.Section[State]
-	Journal    *journal.Journal
+	Journal    *action.Journal
 	Background *sync.WaitGroup
 	Dir        *state.Dir
 	Peers      *peers.View
 	Status     *nodestatus.Reporter
 	Server     *server.View
 	Scores     *score.Keeper
-	Cause      *cause.Finder
+	Cause      *record.CauseFinder
 	Records    *record.Keeper
 	List       *syncrep.Keeper
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
 	Outsiders  *outsider.Fetcher
-	Nodes      *nodes.Reader
-	CatchUp    *catchup.Runner
+	Nodes      *peers.TopologyReader
+	CatchUp    *CatchUpRunner
 
 	abandoned bool // this action has left the role to the old primary; see abandonPromotion
 }

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
-	"pgsqlms/internal/agent/journal"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
@@ -17,7 +16,7 @@ import (
 type Box struct {
 	action.Env
 	State   state.Section[State]
-	Journal *journal.Journal
+	Journal *action.Journal
 	Peers   *peers.View
 	Server  *server.View
 	Scores  *score.Keeper

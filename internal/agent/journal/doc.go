@@ -1,2 +1,0 @@
-// Package journal collects an action's journal entry, which the commands history and explain read.
-package journal

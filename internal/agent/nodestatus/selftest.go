@@ -1,0 +1,99 @@
+package nodestatus
+
+import (
+	"context"
+	"errors"
+	"hash/crc32"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/topology"
+)
+
+// SelfTestState is this package's part of the state file. It survives a change of role, which a test would only delay.
+type SelfTestState struct {
+	SelfTestedAt     time.Time `json:"selfTested,omitzero"`
+	SelfTestChecksum uint32    `json:"selfTest,omitempty"` // of the published value
+}
+
+// SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and whether it could
+// log in at the other nodes. No decision of an agent depends on it, and no failure here fails an action.
+type SelfTester struct {
+	action.Env
+	State state.Section[SelfTestState]
+}
+
+const (
+	// selfTestInterval is the time between two tests. Each costs two local connections, and one to each other node.
+	selfTestInterval = 10 * time.Second
+	// selfTestTimeout bounds a test, which uses it up if a node is down. No notification begins on this node meanwhile.
+	selfTestTimeout = 700 * time.Millisecond
+)
+
+// Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
+func (t *SelfTester) Monitor(ctx context.Context, status pg.Status, all topology.Topology) {
+	if !t.Req.Recurring() || t.Req.Node() == "" || system.Within(t.Host, t.State.Get().SelfTestedAt, selfTestInterval) {
+		return
+	}
+	t.State.Update(func(st *SelfTestState) { st.SelfTestedAt = t.Host.Now() })
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	nodes := all.Successors(t.Req.Node())
+	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
+		nodes = nil
+	}
+	if found, err := t.run(ctx, nodes); !pg.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
+		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
+	}
+}
+
+// AfterFailure publishes why an action has failed, and the disk space, which may be the cause. Perhaps no monitor follows.
+func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
+	if why == nil || t.Req.Node() == "" {
+		return
+	}
+	ctx, cancel := t.Req.FinalContext(ctx)
+	defer cancel()
+	failure := nodereport.Failure{Text: why.Error()}
+	var refusal *ocf.Error
+	if errors.As(why, &refusal) {
+		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
+	}
+	t.Republish()
+	found, _ := t.run(ctx, nil) // the server is probably down
+	t.publish(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
+}
+
+// Republish makes the next monitor run the test and publish it.
+func (t *SelfTester) Republish() { t.State.Update(func(st *SelfTestState) { *st = SelfTestState{} }) }
+
+func (t *SelfTester) run(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
+	ctx, cancel := context.WithTimeout(ctx, selfTestTimeout)
+	defer cancel()
+	found, err := t.DB.SelfTest(ctx, nodes)
+	if err != nil {
+		t.Log.Debugf("the self-test is incomplete: %v", err)
+	}
+	return found, err
+}
+
+func (t *SelfTester) publish(ctx context.Context, found nodereport.SelfTest) {
+	value := found.String()
+	checksum := crc32.ChecksumIEEE([]byte(value))
+	if checksum == t.State.Get().SelfTestChecksum {
+		return
+	}
+	if err := t.CRM.SetPrivate(ctx, t.Req.Node(), nodereport.SelfTestAttribute(t.Req.Instance), value); err != nil {
+		t.Log.Debugf("the result of the self-test is not published: %v", err)
+		checksum = 0 // it may have been
+	}
+	t.State.Update(func(st *SelfTestState) { st.SelfTestChecksum = checksum })
+}

@@ -1,0 +1,57 @@
+package nodestatus_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/readiness"
+)
+
+type instance struct {
+	agenttest.FakeInstance
+	found readiness.SelfTest
+	tests int
+}
+
+func (i *instance) SelfTest(context.Context, []string) (readiness.SelfTest, error) {
+	i.tests++
+	return i.found, nil
+}
+
+const attribute = "b self-test-pgsqld"
+
+func TestOnlyAChangeIsPublished(t *testing.T) {
+	agenttest.InBubble(func(t *testing.T) {
+		a, cluster := agenttest.New(nil)
+		db := &instance{found: readiness.SelfTest{Libraries: []string{"plpgsql"}}}
+		a.DB = db
+		a.UseRequest(agenttest.PromotedMonitor())
+		a.Wire()
+		after := func(d time.Duration) (published string) {
+			time.Sleep(d)
+			delete(cluster.Attributes, attribute)
+			a.SelfTest.Monitor(t.Context(), pg.Status{}, nil)
+			return cluster.Attributes[attribute]
+		}
+		assert.Contains(t, after(0), "plpgsql")
+		assert.Empty(t, after(time.Second))
+		assert.Equal(t, 1, db.tests)
+		assert.Empty(t, after(time.Minute))
+		db.found.LowSpace = []pg.Space{{Path: "/srv"}}
+		assert.Contains(t, after(time.Minute), "/srv")
+		a.SelfTest.Republish()
+		assert.NotEmpty(t, after(0))
+
+		a.UseRequest(agenttest.PromotedMonitor())
+		a.SelfTest.AfterFailure(t.Context(), &ocf.Error{Name: "start", Text: "it has exited", Help: "read its log"})
+		assert.Contains(t, cluster.Attributes[attribute], "read its log")
+		assert.Contains(t, cluster.Attributes[attribute], "/srv")
+		assert.NotEmpty(t, after(0), "the first monitor after a start replaces that")
+	})(t)
+}

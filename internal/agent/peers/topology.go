@@ -1,0 +1,90 @@
+package peers
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/topology"
+)
+
+// TopologyState is this package's part of the state file.
+type TopologyState struct {
+	Topology         topology.Topology `json:"topology,omitempty"`
+	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`
+	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
+	TopologyByRule   bool              `json:"topologyByRule,omitempty"`  // a rule may keep the promoted role off a node
+	TopologyFailedAt time.Time         `json:"topologyFailed,omitzero"`   // when a later read has failed
+}
+
+// TopologyReader reads the cluster's topology for the agent, and remembers it between monitors.
+type TopologyReader struct {
+	action.Env
+	State state.Section[TopologyState]
+}
+
+// Last returns the topology that was read last, which is empty if there is none.
+func (r *TopologyReader) Last() topology.Topology { return r.State.Get().Topology }
+
+// retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a ping resource,
+// ends without a change of the configuration.
+const retryInterval = 10 * time.Second
+
+var errFailedLately = errors.New("the constraints and attributes of the nodes could not be read a moment ago")
+
+// unsavedInterval is how long a change stays unknown if Pacemaker cannot save the CIB, as on a full disk.
+const unsavedInterval = 10 * time.Minute
+
+// validity returns how long the topology holds while the CIB's file is unchanged. A rule may depend on the time, or on an attribute
+// that is not saved.
+func (st TopologyState) validity() time.Duration {
+	switch {
+	case st.TopologyByRule && slices.ContainsFunc(st.Topology, func(n topology.Node) bool { return n.BannedBy != "" }):
+		return retryInterval
+	case st.TopologyByRule || st.TopologyCIBSaved.IsZero():
+		return timing.VerifyInterval
+	}
+	return unsavedInterval
+}
+
+// Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no longer valid.
+func (r *TopologyReader) Recent(ctx context.Context) (topology.Topology, error) {
+	saved, _ := r.Host.CIBSaved() // without that file only the age counts
+	st := r.State.Get()
+	switch {
+	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.Host, st.TopologyReadAt, st.validity()):
+		return st.Topology, nil
+	case system.Within(r.Host, st.TopologyFailedAt, retryInterval):
+		return st.Topology, errFailedLately
+	}
+	return r.Read(ctx)
+}
+
+// Read asks Pacemaker for the topology. With an error it returns Last.
+func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	saved, _ := r.Host.CIBSaved()
+	var s crm.State
+	cib, err := r.CRM.CIB(ctx)
+	byRule := err == nil && topology.NeedsState(cib, r.Req.Instance)
+	if byRule {
+		s, err = r.CRM.State(ctx)
+	}
+	if err != nil {
+		r.State.Update(func(st *TopologyState) { st.TopologyFailedAt = r.Host.Now() })
+		return r.Last(), fmt.Errorf("the constraints and attributes of the nodes cannot be read: %w", err)
+	}
+	t := topology.Read(cib, s, r.Req.Instance)
+	r.State.Update(func(st *TopologyState) {
+		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
+	})
+	return t, nil
+}

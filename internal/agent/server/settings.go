@@ -1,0 +1,85 @@
+package server
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/metadata"
+)
+
+// settingsShare is the part of an action's remaining time that applying the settings may take.
+const settingsShare = 3
+
+// SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration. No failure here fails an
+// action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
+type SettingsKeeper struct {
+	action.Env
+	State state.Section[SettingsState]
+}
+
+// SettingsState is the package's part of the state file. It survives a start and a change of role.
+type SettingsState struct {
+	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to remove.
+	HasSettings bool `json:"hasSettings,omitempty"`
+}
+
+// BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
+func (k *SettingsKeeper) BeforeStart(ctx context.Context) { k.apply(ctx, true) }
+
+// AfterStart writes the values that were too low for the start.
+func (k *SettingsKeeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
+
+// Write writes the settings for a caller that reloads in any case.
+func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
+
+// Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. And
+// Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while nothing is set, and reads
+// one file if all is applied.
+func (k *SettingsKeeper) Monitor(ctx context.Context) {
+	if k.Conf.Settings != "" || k.State.Get().HasSettings {
+		k.applyAndReload(ctx)
+	}
+}
+
+func (k *SettingsKeeper) applyAndReload(ctx context.Context) {
+	if !k.apply(ctx, false) {
+		return
+	}
+	if err := k.DB.Reload(ctx); err != nil {
+		k.Log.Warnf("the cluster's settings are not applied here: %v", err)
+	}
+}
+
+// apply writes the settings, and reports whether the file has changed.
+func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
+	wanted, err := settings.Parse(k.Conf.Settings)
+	if err != nil {
+		k.Log.Warnf("the cluster's settings are not applied here: parameter %s: %v", metadata.Settings, err)
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Until(k.Req.Deadline)/settingsShare)
+	defer cancel()
+	change, err := k.DB.ApplySettings(ctx, wanted, beforeStart)
+	k.State.Update(func(s *SettingsState) {
+		s.HasSettings = len(wanted) > 0 || change.Managed || err != nil && s.HasSettings
+	})
+	if err != nil && !k.State.Get().HasSettings { // probably nothing was ever set
+		k.Log.Infof("it is not known whether settings of the cluster are left here: %v", err)
+	} else if err != nil {
+		k.Log.Warnf("the cluster's settings are not applied here: %v", err)
+	}
+	if len(change.Restored) > 0 {
+		k.Log.Warnf("%s was changed outside the agent on this node: the value for all nodes is restored", strings.Join(change.Restored, ", "))
+	}
+	if len(change.Changed) > 0 {
+		k.Log.Infof("changed in postgresql.auto.conf: %s", strings.Join(change.Changed, ", "))
+	}
+	for _, name := range settings.Names(change.Refused) {
+		k.Log.Warnf("setting %s is left as it is here: %s", name, change.Refused[name])
+	}
+	return change.Written
+}

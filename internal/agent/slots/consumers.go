@@ -1,0 +1,129 @@
+package slots
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/metadata"
+)
+
+// ConsumersState is this package's part of the state file.
+type ConsumersState struct {
+	ConsumersCheckedAt time.Time           `json:"consumersChecked,omitzero"` // on a standby
+	ConsumersBehind    map[string]flush    `json:"consumersBehind,omitempty"` // on a primary: the standbys that lack WAL, by name
+	ConsumersManaged   server.ManagedValue `json:"consumersManaged,omitzero"` // the value that the agent has set
+}
+
+// ConsumerKeeper lets the consumers of logical slots go on after a change of the primary (logical_failover=true). It owns the
+// setting synchronized_standby_slots, and drops a former primary's logical slots that are in the way of their copies. None of its
+// failures fails an action.
+//
+// A consumer gets WAL only when that is as safe as an acknowledged commit. If commits wait for k of some standbys, the setting
+// names at least k of them, so the election's proof covers what consumers have received. The list follows the rule in force, which
+// the record has before it is loosened. The record drops an older rule by an LSN from a later monitor, which has changed this list
+// before.
+type ConsumerKeeper struct {
+	action.Env
+	State state.Section[ConsumersState]
+	Nodes *peers.TopologyReader
+}
+
+// consumerSession is a connection to this node's instance, and what was found there.
+type consumerSession struct {
+	*ConsumerKeeper
+	conn   system.Conn // nil for a closed standby, which is read and changed by its files
+	self   string
+	others []standby // the other nodes that have PostgreSQL
+	found  logical.State
+}
+
+// run does a task, if the parameters ask for it and PostgreSQL can copy slots.
+func (k *ConsumerKeeper) run(ctx context.Context, task func(context.Context, *consumerSession) error) {
+	if !k.Conf.LogicalFailover || !k.Conf.Slots {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
+	defer cancel()
+	if err := k.inSession(ctx, task); err != nil {
+		k.Log.Warnf("the logical slots could not be prepared for a failover: %v", err)
+	}
+}
+
+func (k *ConsumerKeeper) inSession(ctx context.Context, task func(context.Context, *consumerSession) error) (err error) {
+	s := &consumerSession{ConsumerKeeper: k}
+	if s.self, err = k.Req.NodeName(ctx); err != nil {
+		return err
+	}
+	if s.others, err = k.otherNodes(ctx, s.self); err != nil {
+		return err
+	}
+	switch s.conn, err = k.DB.Connect(ctx); {
+	case err == nil:
+		defer s.conn.Close()
+		s.found, err = s.conn.LogicalSlots(ctx)
+	case pg.IsStartingUp(err) && k.Req.Action == metadata.Promote: // the monitors' tasks need SQL
+		s.conn = nil
+		s.found, err = k.DB.ConfiguredSlots(ctx)
+	}
+	if err != nil || !s.found.Supported() {
+		return err
+	}
+	return task(ctx, s)
+}
+
+// otherNodes returns the other nodes that have PostgreSQL. If Pacemaker does not answer, the last topology will do.
+func (k *ConsumerKeeper) otherNodes(ctx context.Context, self string) (others []standby, err error) {
+	all := k.Nodes.Last()
+	if len(all) == 0 || k.Req.Recurring() { // a promotion does not wait for the CIB
+		part, cancel := timing.Part(ctx, pacemakerShare)
+		defer cancel()
+		if all, err = k.Nodes.Recent(part); len(all) == 0 {
+			return nil, err
+		}
+	}
+	for _, n := range all {
+		if n.Name != self && !n.OnlyVotes {
+			others = append(others, standby{name: n.Name, slot: pg.MemberSlot(n.Name), candidate: n.MayBePrimary()})
+		}
+	}
+	return others, nil
+}
+
+// pacemakerShare is the most that one query to Pacemaker gets of a task's remaining time.
+const pacemakerShare = 0.6
+
+// await sets the slots for which consumers wait, unless the administrator has set them in a place that the agent must not fight.
+func (s *consumerSession) await(ctx context.Context, slots []string) error {
+	forAll, _ := settings.Parse(s.Conf.Settings) // a value that cannot be parsed sets nothing
+	if _, set := forAll[logical.Setting]; set || s.found.Fixed {
+		return nil
+	}
+	last := state.Field(s.State, func(st *ConsumersState) *server.ManagedValue { return &st.ConsumersManaged })
+	setting := server.ManagedSetting{Name: logical.Setting, Parameter: metadata.LogicalFailover, Log: s.Log, Last: last}
+	setting.CheckOverwritten(s.found.Setting)
+	if s.found.RefusesMissing() && len(slots) > 0 {
+		slots = slices.DeleteFunc(slots, func(name string) bool { _, exists := s.found.Slot(name); return !exists })
+		if len(slots) == 0 {
+			return nil
+		}
+	}
+	value := settingOf(slots)
+	if value == s.found.Setting {
+		return nil
+	}
+	s.Log.Infof("%s is set to '%s'", logical.Setting, value)
+	if s.conn == nil {
+		return setting.Change(ctx, s.DB, value)
+	}
+	return setting.Change(ctx, s.conn, value)
+}

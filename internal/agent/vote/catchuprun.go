@@ -1,0 +1,131 @@
+package vote
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/internal/agent/vote/hold"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/metadata"
+)
+
+const (
+	// catchUpShare is the share of the remaining time that one attempt may take. The next one goes on where it has ended.
+	catchUpShare = 0.5
+
+	// fetchShare is the share of an attempt that fetching may take.
+	fetchShare = 0.7
+)
+
+// CatchUpState is this package's part of the state file.
+type CatchUpState struct {
+	CatchUpFailedAt time.Time `json:"catchUpFailed,omitzero"`
+}
+
+// CatchUpRunner has the candidate of a promotion fetch WAL that it lacks, and replay it. Package election decides whether it
+// should. Afterwards the candidate votes again, and has to win like any other.
+//
+// A promotion does not reliably replay WAL that was put into pg_wal: the startup process may be about to take the old end for the
+// end, it reads a later timeline only after a failed attempt to stream, and it prefers restore_command's file
+// (WaitForWALToBecomeAvailable in xlogrecovery.c). So the replay comes first, and no node is promoted before it has ended.
+type CatchUpRunner struct {
+	action.Env
+	State    state.Section[CatchUpState]
+	Server   *server.Server
+	Ballots  *ballot.Box
+	Receiver *hold.Holder
+}
+
+// CatchUpJob is one catch-up.
+type CatchUpJob struct {
+	// Fetch puts WAL into pg_wal, by package walcopy. It is nil if that is done.
+	Fetch func(context.Context) error
+
+	// MayRestart allows a restart of the standby if it does not replay that WAL. It is for when no other node can be promoted instead.
+	MayRestart bool
+}
+
+// Before does what the candidate has to do before an election, and reports whether there was anything. Its vote is then out of date,
+// also after an error. A promotion does not repeat a fetch that has just failed in its notification.
+func (r *CatchUpRunner) Before(ctx context.Context, q election.Question) (tried bool, err error) {
+	c := q.CatchUp()
+	repeated := r.Req.Action == metadata.Promote && system.Within(r.Host, r.State.Get().CatchUpFailedAt, hold.Timeout)
+	job := CatchUpJob{MayRestart: !c.Optional}
+	switch {
+	case c.Node != "" && !repeated:
+		r.Log.Infof("the promotion %s", c)
+		job.Fetch = func(ctx context.Context) error { return r.fetch(ctx, c.From) }
+	case !q.Candidate.Unreplayed || election.Decide(q).Winner != q.Candidate.Node:
+		return false, nil
+	}
+	if err = r.Run(ctx, job); err != nil {
+		r.State.Update(func(s *CatchUpState) { s.CatchUpFailedAt = r.Host.Now() })
+		r.Log.Warnf("this node has not caught up: %v", err)
+	}
+	return true, err
+}
+
+// fetch copies the WAL of a vote from its node, with the user and the password of primary_conninfo.
+func (r *CatchUpRunner) fetch(ctx context.Context, from election.Vote) error {
+	conninfo, err := r.DB.ConfiguredConninfo(ctx)
+	if err == nil {
+		err = r.DB.FetchWAL(ctx, conninfo.At(from.Node), from.Position)
+	}
+	if err != nil {
+		return fmt.Errorf("fetching WAL from %s has failed: %w", from.Node, err)
+	}
+	return nil
+}
+
+// Run fetches WAL and has it replayed. What was fetched before an error is replayed,
+// too. The WAL receiver is halted afterwards, unless the replay has to go on.
+func (r *CatchUpRunner) Run(ctx context.Context, job CatchUpJob) error {
+	err := r.attempt(ctx, job)
+	stuck := errors.Is(err, errStuck) && job.MayRestart && r.Req.Action != metadata.Promote // Pacemaker restarts it after that failure
+	if !stuck && !errors.Is(err, errClosed) {
+		return err
+	}
+	r.Log.Warnf("%v: the standby is started again, without restore_command", err)
+	if err := r.Server.RestartStandbyWithoutArchive(ctx); err != nil {
+		return err
+	}
+	if err := r.Receiver.HaltForVote(ctx); err != nil {
+		return err
+	}
+	return r.attempt(ctx, job)
+}
+
+func (r *CatchUpRunner) attempt(ctx context.Context, job CatchUpJob) (fetchErr error) {
+	wait, cancel := timing.Part(ctx, catchUpShare)
+	defer cancel()
+	if job.Fetch != nil {
+		fetching, cancel := timing.Part(wait, fetchShare)
+		defer cancel()
+		fetchErr = job.Fetch(fetching)
+	}
+	held, err := r.Server.WALPosition(wait)
+	if err != nil || !held.Unreplayed {
+		return errors.Join(fetchErr, err)
+	}
+	// The hold may have stopped the startup process. Without it the node may confirm more WAL, so no earlier vote may stand.
+	if !r.Ballots.Withdraw(wait) {
+		return errors.Join(fetchErr, ballot.ErrNoAnswer)
+	}
+	if held.Closed != pg.NotClosed {
+		return errors.Join(fetchErr, errClosed)
+	}
+	r.Receiver.Release()
+	if err := r.awaitReplay(wait, held); err != nil {
+		return errors.Join(fetchErr, err)
+	}
+	return errors.Join(fetchErr, r.Receiver.HaltForVote(ctx))
+}
