@@ -67,7 +67,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	a.KeptRows.DiscardSuperseded(ctx)
 
 	// Halt the WAL receiver, count the votes, write the record, and check that no WAL has arrived since.
-	if err := a.Voter.Prepare(ctx, status); err != nil {
+	if err := a.Voter.Approve(ctx, status); err != nil {
 		a.Crashes.CorrectCount(ctx) // or this failure and one that is counted twice could reach migration-threshold
 		return reason.Refuse(err)
 	}
@@ -121,7 +121,7 @@ func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCod
 	if err != nil {
 		return a.stateUnknown(err)
 	}
-	record, err := a.Records.Read(ctx)
+	record, err := a.Records.Reconcile(ctx)
 	if err != nil {
 		return reason.Refuse(reason.OwnPositionUnknown.Because(err))
 	}
@@ -138,5 +138,5 @@ func (a *agent) refuseInconsistent(ctx context.Context) error {
 		return reason.Inconsistent.With(a.Conf.DataDir)
 	}
 	a.Crashes.CorrectCount(ctx)
-	return reason.Inconsistent.Because(a.Scores.StepBack(ctx, a.Req.Node()), a.Conf.DataDir)
+	return reason.Inconsistent.Because(a.Scores.SuspendSelfAndStopped(ctx, a.Req.Node()), a.Conf.DataDir)
 }

@@ -62,8 +62,8 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.Ballots.ClearOfflineLSN(ctx)
 	a.Records.BoundHeld(ctx)
-	handover := a.Crashes.ShouldHandOver(ctx, control)
-	replaying, err := a.Server.StartAfterCrash(ctx, handover)
+	failover := a.Crashes.ShouldFailOver(ctx, control)
+	replaying, err := a.Server.StartAfterCrash(ctx, failover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {
 		replaying, err = a.Server.StartOnTimeline(ctx, timeline)
 	}
@@ -81,7 +81,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	a.publishDelay(ctx)
-	if handover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
+	if failover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
 		a.Standby.NoteNotStreaming()
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil

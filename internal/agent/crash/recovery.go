@@ -39,9 +39,9 @@ func (h *Handler) killIncident(ctx context.Context, control pg.ControlData, last
 	}}
 }
 
-// ShouldHandOver reports whether a start need not wait for the end of the replay, because another node is to be promoted if
+// ShouldFailOver reports whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it. There is a choice only for a crashed primary that Pacemaker plans to promote while other nodes vote.
-func (h *Handler) ShouldHandOver(ctx context.Context, control pg.ControlData) bool {
+func (h *Handler) ShouldFailOver(ctx context.Context, control pg.ControlData) bool {
 	self := h.Req.Node()
 	crashed := h.Server.WasPrimary(control.State) && control.State != pg.StateShutDown
 	if !crashed || !slices.Contains(h.Req.Notify.Promote, self) || len(action.Without(h.Req.Transition().Voters, self)) == 0 {

@@ -55,7 +55,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	decisions := func(control pg.ControlData) (found []bool) {
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.Conf.AfterCrash = value
-			found = append(found, a.Crashes.ShouldHandOver(t.Context(), control))
+			found = append(found, a.Crashes.ShouldFailOver(t.Context(), control))
 		}
 		return found
 	}

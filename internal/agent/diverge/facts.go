@@ -81,7 +81,7 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 		ctx, cancel = context.WithDeadline(ctx, deadline)
 		defer cancel()
 	}
-	record, err := j.Records.ReadBriefly(ctx)
+	record, err := j.Records.ReconcileBriefly(ctx)
 	if err != nil {
 		j.Log.Warnf("it is not known whether this standby can follow the primary, as the promotion record cannot be read: %v", err)
 	}
@@ -108,7 +108,7 @@ func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
 	defer cancel()
-	record, err := j.Records.Read(wait)
+	record, err := j.Records.Reconcile(wait)
 	if err != nil && o == BeforeStart {
 		j.Log.Warnf("the primary is asked whether this node can follow it, as the promotion record cannot be read: %v", err)
 	}
@@ -117,7 +117,7 @@ func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
 
 // readFiles reads the WAL on the disk, if there is a record to compare it with.
 func (j *Judge) readFiles(ctx context.Context) Local {
-	record, err := j.Records.ReadBriefly(ctx)
+	record, err := j.Records.ReconcileBriefly(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}
@@ -134,7 +134,7 @@ func (j *Judge) readFiles(ctx context.Context) Local {
 func (j *Judge) readReplayed(ctx context.Context) Local {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	record, err := j.Records.Read(ctx)
+	record, err := j.Records.Reconcile(ctx)
 	if err != nil || record == nil {
 		return Local{}
 	}

@@ -40,7 +40,7 @@ func (j *Judge) askFirstServer(ctx context.Context, left func(wal.Timeline) bool
 // recordOrStored returns the record or, if that cannot be read, what this node has stored, with its votes. It is not complete if
 // nothing is stored, or the last write has failed.
 func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
-	if record, err := j.Records.ReadBriefly(ctx); err == nil {
+	if record, err := j.Records.ReconcileBriefly(ctx); err == nil {
 		return election.Stored{Record: record}, true
 	}
 	return j.Records.Stored(), j.Records.StoredIfComplete().Record != nil

@@ -13,7 +13,7 @@ import (
 // Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance. The node cannot be promoted
 // either: an election finds it off the record's lineage, and the score that a new primary leaves to a voter is withdrawn first.
 func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
-	j.Scores.WithdrawOwn(ctx)
+	j.Scores.DisqualifySelf(ctx)
 	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.Conf.DataDir)
 	j.Status.ShowText(ctx, e.Text)
 	j.publish(ctx, d)

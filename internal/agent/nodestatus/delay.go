@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// DelayState is this package's part of the state file.
+// DelayState is the DelayPublisher's part of the state file.
 type DelayState struct {
 	PublishedDelay time.Duration `json:"applyDelay,omitempty"` // what the CIB had when it was last read or written
 }

@@ -18,7 +18,7 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// SelfTestState is this package's part of the state file. It survives a change of role, which a test would only delay.
+// SelfTestState is the SelfTester's part of the state file. It survives a change of role, which a test would only delay.
 type SelfTestState struct {
 	SelfTestedAt     time.Time `json:"selfTested,omitzero"`
 	SelfTestChecksum uint32    `json:"selfTest,omitempty"` // of the published value

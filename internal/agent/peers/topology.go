@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// TopologyState is this package's part of the state file.
+// TopologyState is the TopologyReader's part of the state file.
 type TopologyState struct {
 	Topology         topology.Topology `json:"topology,omitempty"`
 	TopologyReadAt   time.Time         `json:"topologyRead,omitzero"`

@@ -37,12 +37,12 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 // of a move is cleared early. The new scores abort that transition.
 func (pm *Monitor) AnnouncePromotion(ctx context.Context) {
 	promoted := !pm.Server.PromotedAt().IsZero()
-	// Another action may have read the record, and so written it without the scores.
+	// Another action may have reconciled the record, and so written it without the scores.
 	unscored := promoted && pm.Req.Action == metadata.Notify && pm.Scores.Last().Verified.IsZero()
 	if !unscored && !pm.Records.HasUnwrittenPromotion() {
 		return
 	}
-	if _, err := pm.Records.ReadBriefly(ctx); err != nil { // which writes it, or stores a later one
+	if _, err := pm.Records.ReconcileBriefly(ctx); err != nil { // which writes it, or stores a later one
 		pm.Log.Infof("the promotion record cannot be read: %v", err)
 	}
 	self, record := pm.Req.Node(), pm.Records.Stored().Record

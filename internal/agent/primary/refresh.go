@@ -96,7 +96,7 @@ func (pm *Monitor) isRecordedPrimary(ctx context.Context, self string, h wal.His
 	if pm.Req.RolePromoted() {
 		return true
 	}
-	record, readErr := pm.Records.Read(ctx)
+	record, readErr := pm.Records.Reconcile(ctx)
 	if readErr == nil && (record == nil || record.IsPrimary(self, h)) {
 		return true
 	}

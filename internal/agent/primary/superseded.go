@@ -24,7 +24,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeout)
 	defer cancel()
-	record, err := pm.Records.ReadIfChanged(wait)
+	record, err := pm.Records.ReconcileIfChanged(wait)
 	if err != nil {
 		return nil //nolint:nilerr // a record that cannot be read is not overwritten either
 	}
@@ -35,7 +35,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error
 	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.LastSeen().BegunSerial, h) {
 		return nil
 	}
-	err = parallel.Beside(func() { pm.Scores.WithdrawOwn(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
+	err = parallel.Beside(func() { pm.Scores.DisqualifySelf(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 

@@ -32,7 +32,7 @@ func (rk *Keeper) Held() wal.LSN { return max(rk.State.Get().Held, rk.Stored().H
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 	if rk.Stored().IsEmpty() { // only the record can tell whether this node should have stored something
-		if _, err := rk.ReadBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
+		if _, err := rk.ReconcileBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
 			return // the file stays empty, so that the next read of the record decides
 		}
 	}
@@ -76,7 +76,7 @@ func (rk *Keeper) BoundHeld(ctx context.Context) {
 	if rk.Held() != election.HeldUnknown {
 		return
 	}
-	if record, err := rk.ReadBriefly(ctx); err == nil && record != nil && !rk.Req.NoOtherPrimary() {
+	if record, err := rk.ReconcileBriefly(ctx); err == nil && record != nil && !rk.Req.NoOtherPrimary() {
 		rk.boundByPrimary(ctx, record)
 	}
 }
@@ -91,7 +91,7 @@ func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 		return
 	}
 	if !record.IsServedBy(s.System, s.Timeline) { // it may be from before the end of that primary's promotion
-		record, _ = rk.ReadBriefly(ctx)
+		record, _ = rk.ReconcileBriefly(ctx)
 	}
 	if record.IsServedBy(s.System, s.Timeline) {
 		rk.lowerHeld(ctx, s.End)

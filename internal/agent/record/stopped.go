@@ -52,7 +52,7 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 	if rk.Conf.MayPrefer() && rk.Req.Node() != "" {
 		wait, cancel := timing.Patiently(ctx, timing.MonitorShare)
 		defer cancel()
-		if _, err := rk.Read(wait); err != nil {
+		if _, err := rk.Reconcile(wait); err != nil {
 			rk.Log.Infof("the promotion record cannot be read: %v", err)
 		}
 	}

@@ -50,7 +50,7 @@ func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
 			require.True(t, a.Records.StoreBegun(t.Context(), next))
 			require.Equal(t, agenttest.RecordOfA, cluster.Record)
 			a.Next()
-			read, err := a.Records.ReadIfChanged(t.Context())
+			read, err := a.Records.ReconcileIfChanged(t.Context())
 			require.NoError(t, err)
 			assert.Equal(t, next.String(), read.String())
 			assert.Equal(t, next.String(), cluster.Record)

@@ -84,7 +84,7 @@ func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
-	record, err := rk.ReadBriefly(ctx)
+	record, err := rk.ReconcileBriefly(ctx)
 	if err == nil {
 		_, err = rk.StoreVote(ctx, record, candidates...)
 	}

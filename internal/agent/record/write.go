@@ -68,7 +68,7 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	return errors.Join(err, storeErr)
 }
 
-// StoreBegun is WriteBegun without the CIB, and reports whether it has succeeded. The next read of the record on this node writes it
+// StoreBegun is WriteBegun without the CIB, and reports whether it has succeeded. The next Reconcile on this node writes it
 // there; see HasUnwrittenPromotion.
 func (rk *Keeper) StoreBegun(ctx context.Context, next election.Record) bool {
 	_, err := rk.Store(ctx, seeing(next))

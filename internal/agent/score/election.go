@@ -26,15 +26,16 @@ func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[str
 	return renewed, err
 }
 
-// Suspend makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would repeat a
+// SuspendAll makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would repeat a
 // promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and would pass for a
 // candidate. This node stays banned until it streams or is nominated.
-func (k *Keeper) Suspend(ctx context.Context, self string) error {
+func (k *Keeper) SuspendAll(ctx context.Context, self string) error {
 	return k.suspendAllBut(ctx, self, nil)
 }
 
-// StepBack is Suspend for this candidate and the stopped instances. Pacemaker chooses among the others, or else the monitors nominate.
-func (k *Keeper) StepBack(ctx context.Context, self string) error {
+// SuspendSelfAndStopped makes this candidate and the stopped instances unpromotable. Pacemaker chooses among the others, or else the
+// monitors nominate.
+func (k *Keeper) SuspendSelfAndStopped(ctx context.Context, self string) error {
 	return k.suspendAllBut(ctx, self, k.Req.Transition().Voters)
 }
 
@@ -55,13 +56,13 @@ func (k *Keeper) suspendAllBut(ctx context.Context, self string, spared []string
 	return errors.Join(err, k.applyAll(ctx, events, scores))
 }
 
-// SuspendOwn is Suspend for this node alone, so that Pacemaker chooses among the others.
-func (k *Keeper) SuspendOwn(ctx context.Context, self string) error {
+// SuspendSelf makes this node unpromotable until it streams or is nominated, so that Pacemaker chooses among the others.
+func (k *Keeper) SuspendSelf(ctx context.Context, self string) error {
 	_, err := k.apply(ctx, self, CandidateWaits, unread)
 	return err
 }
 
-// AwaitSuspended waits until the CIB has this node's score of Suspend or SuspendOwn.
+// AwaitSuspended waits until the CIB has the score that suspends this node.
 func (k *Keeper) AwaitSuspended(ctx context.Context, self string) error {
 	return k.await(ctx, self, CandidateWaits)
 }
@@ -74,16 +75,16 @@ func (k *Keeper) BanSelf(ctx context.Context, self string, refusal *ocf.Error) e
 	return refusal
 }
 
-// Yield makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB has both scores.
-func (k *Keeper) Yield(ctx context.Context, winner, self string) error {
+// PreferWinnerEarly makes Pacemaker prefer the winner before this node's promotion has begun, and waits until the CIB has both scores.
+func (k *Keeper) PreferWinnerEarly(ctx context.Context, winner, self string) error {
 	if err := k.applyAll(ctx, map[string]Event{winner: ElectionWon, self: Outvoted}, nil); err != nil {
 		return err
 	}
 	return errors.Join(k.await(ctx, winner, ElectionWon), k.await(ctx, self, Outvoted))
 }
 
-// Concede makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
-func (k *Keeper) Concede(ctx context.Context, winner, self string) error {
+// PreferWinner makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
+func (k *Keeper) PreferWinner(ctx context.Context, winner, self string) error {
 	wait, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	scores, err := k.Read(wait, []string{winner, self})
@@ -96,8 +97,8 @@ func (k *Keeper) Concede(ctx context.Context, winner, self string) error {
 	return k.write(ctx, nil, map[string]int{winner: won, self: lost})
 }
 
-// WithdrawOwn makes this node unpromotable, unless it is so already. It works after the action's context has ended, too.
-func (k *Keeper) WithdrawOwn(ctx context.Context) {
+// DisqualifySelf makes this node unpromotable, unless it is so already. It works after the action's context has ended, too.
+func (k *Keeper) DisqualifySelf(ctx context.Context) {
 	ctx, cancel := k.Req.FinalContext(ctx)
 	defer cancel()
 	self, err := k.Req.NodeName(ctx)

@@ -36,7 +36,7 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 	}
 }
 
-// LowerOldPrimary is PreferSelf for a node whose promotion has failed. Its own score stays as that has left it.
+// LowerOldPrimary takes the primary's score from the old primary after this node's promotion has failed. This node's score stays.
 func (k *Keeper) LowerOldPrimary(ctx context.Context, self, old string, running []string) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()

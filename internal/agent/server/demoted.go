@@ -21,7 +21,7 @@ const (
 	UntilMonitor   Deferral = "monitor"   // for a cluster whose virtual IP would wait for that notification
 )
 
-// DemotedState is the package's part of the state file. If it is lost, a monitor finds the instance down, and Pacemaker starts it.
+// DemotedState is the DemotedStarter's part of the state file. If it is lost, a monitor finds the instance down, and Pacemaker starts it.
 type DemotedState struct {
 	StartDeferred Deferral `json:"startDeferred,omitempty"`
 }

@@ -21,7 +21,7 @@ type SettingsKeeper struct {
 	State state.Section[SettingsState]
 }
 
-// SettingsState is the package's part of the state file. It survives a start and a change of role.
+// SettingsState is the SettingsKeeper's part of the state file. It survives a start and a change of role.
 type SettingsState struct {
 	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to remove.
 	HasSettings bool `json:"hasSettings,omitempty"`

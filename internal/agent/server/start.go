@@ -74,7 +74,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 // PrepareStandby creates standby.signal, and turns a failure into an exit reason.
 //
 // It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
-// changed its owner since the last start (see config.Config.StartRefusal). A user that could not be looked up in time does not
+// changed its owner since the last start (see action.Config.StartRefusal). A user that could not be looked up in time does not
 // ban the node.
 func (s *Server) PrepareStandby(ctx context.Context) error {
 	if s.Conf.StartRefusal != nil {

@@ -17,7 +17,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ConsumersState is this package's part of the state file.
+// ConsumersState is the ConsumerKeeper's part of the state file.
 type ConsumersState struct {
 	ConsumersCheckedAt time.Time           `json:"consumersChecked,omitzero"` // on a standby
 	ConsumersBehind    map[string]flush    `json:"consumersBehind,omitempty"` // on a primary: the standbys that lack WAL, by name

@@ -20,7 +20,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
-	record, err := sb.Records.Read(ctx)
+	record, err := sb.Records.Reconcile(ctx)
 	switch {
 	case err != nil:
 	case !streams: // the primary still waits for its confirmation

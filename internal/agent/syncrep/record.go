@@ -48,7 +48,7 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status,
 
 // ownRecord reads the record, and returns an error if that shows a successor of this primary.
 func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
-	present, err := sy.Records.ReadIfChanged(ctx)
+	present, err := sy.Records.ReconcileIfChanged(ctx)
 	if err == nil && present.Replaces(self, h) {
 		err = record.ErrSuperseded
 	}

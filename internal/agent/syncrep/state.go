@@ -10,7 +10,7 @@ import (
 type State struct {
 	// On a standby: its own setting is ready for a promotion, and it has published keeps-list.
 	ListReady    bool   `json:"listReady,omitempty"`
-	ListReadyFor string `json:"listWish,omitempty"` // config.Config.WantedList and the excluded nodes at that time
+	ListReadyFor string `json:"listWish,omitempty"` // action.Config.WantedList and the excluded nodes at that time
 
 	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when each
 	// standby has been stopped.

@@ -42,7 +42,7 @@ type Router struct {
 func (r *Router) Monitor(ctx context.Context, status pg.Status) {
 	switch {
 	case !r.Req.Recurring():
-	case status.Route.Primary != r.Conf.RemotePrimary: // package site is changing the route
+	case status.Route.Primary != r.Conf.RemotePrimary: // SiteFollower is changing the route
 	case status.Route.Upstream != "":
 		if why := r.whyLeave(ctx, status); why != "" {
 			r.leave(ctx, status.Route, why)

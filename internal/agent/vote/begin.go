@@ -50,11 +50,11 @@ func (v *Voter) begin(
 	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
 	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
 	v.Records.NoteBegun(next)
-	return v.announce(ctx, a, rule, record, next, known)
+	return v.recordAndRecheck(ctx, a, rule, record, next, known)
 }
 
-// announce replaces the record by next, checks again that the promotion is safe, and then has the scores written.
-func (v *Voter) announce(
+// recordAndRecheck replaces the record by next, checks again that the promotion is safe, and then has the scores written.
+func (v *Voter) recordAndRecheck(
 	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
 	if !v.storeIfPlanned(ctx, a, record, next, known) {
@@ -118,7 +118,7 @@ func (v *Voter) checkConsent(
 		}
 	}
 	if nodes := record.BlockingNodes(self, known, v.Conf.SyncOutsiders...); len(nodes) > 0 {
-		return reason.VoteNotStored.Because(v.Scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+		return reason.VoteNotStored.Because(v.Scores.SuspendAll(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }

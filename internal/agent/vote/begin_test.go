@@ -68,7 +68,7 @@ func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
 			}
 			me := candidate
 			me.History, me.Serial = record.History, record.Serial
-			require.NoError(t, a.Voter.DecideAndAnnounce(t.Context(), me, record, next, known))
+			require.NoError(t, a.Voter.DecideAndRecord(t.Context(), me, record, next, known))
 			a.Background.Wait()
 			if c.lowered == "" {
 				assert.Equal(t, agenttest.RecordOfA, cluster.Record)
@@ -138,7 +138,7 @@ func TestTheScoresFollowTheLastCheck(t *testing.T) {
 			me, record := candidate, a.Records.Stored().Record
 			me.History, me.Serial = record.History, record.Serial
 
-			err := a.Voter.DecideAndAnnounce(t.Context(), me, record, next, nil)
+			err := a.Voter.DecideAndRecord(t.Context(), me, record, next, nil)
 			a.Background.Wait()
 			if c.refusal == "" {
 				require.NoError(t, err)

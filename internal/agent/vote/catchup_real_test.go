@@ -54,8 +54,8 @@ func position(t *testing.T, a agenttest.RealInstance) pg.WALPosition {
 	return s
 }
 
-// haltedStandby starts a standby, and stops it as a vote does.
-func haltedStandby(t *testing.T, a agenttest.RealInstance) {
+// startHalted starts a standby, and stops it as a vote does.
+func startHalted(t *testing.T, a agenttest.RealInstance) {
 	start(t, a)
 	require.Eventually(t, func() bool { return position(t, a).Complete }, time.Minute, timing.PollInterval)
 	_, err := a.DB.HaltReceiver(t.Context())
@@ -90,8 +90,8 @@ func TestAcrossTimelines(t *testing.T) {
 	write(t, source)
 	require.NoError(t, source.DB.SetStandby(t.Context()))
 	write(t, source)
-	haltedStandby(t, source)
-	haltedStandby(t, behind)
+	startHalted(t, source)
+	startHalted(t, behind)
 	catchesUp(t, behind, source, "100000")
 }
 
@@ -99,7 +99,7 @@ func TestAcrossTimelines(t *testing.T) {
 func TestAClosedStandbyIsRestartedToReplayWhatItHasFetched(t *testing.T) {
 	source, behind := pair(t)
 	write(t, source)
-	haltedStandby(t, source)
+	startHalted(t, source)
 	behind.Configure(t, "hot_standby = off\nwal_retrieve_retry_interval = '1h'\n")
 	start(t, behind)
 	before, _ := behind.Server.StartupProcess()
@@ -125,7 +125,7 @@ func TestFromADelayedStandbyThatWasRestarted(t *testing.T) {
 	delayed.Configure(t, "recovery_min_apply_delay = '1h'\n")
 	start(t, delayed)
 	require.Less(t, position(t, delayed).Replayed.LSN, position(t, delayed).End.LSN)
-	haltedStandby(t, behind)
+	startHalted(t, behind)
 	catchesUp(t, behind, delayed, "50000")
 	assert.Equal(t, "0", delayed.SQL(t, "SELECT count(*) FROM t"))
 }
@@ -149,7 +149,7 @@ func TestUpToTheMiddleOfARecord(t *testing.T) {
 	source.SQL(t, "SELECT pg_logical_emit_message(true, 'long', repeat('x', 100000))")
 	until := position(t, source).End
 	until.LSN = until.LSN/8192*8192 - 3*8192
-	haltedStandby(t, behind)
+	startHalted(t, behind)
 
 	require.NoError(t, fetch(behind, source, until)(t.Context()))
 	assert.Equal(t, until, position(t, behind).End)
@@ -186,8 +186,8 @@ func TestRestoreCommandDeliversAPartialSegment(t *testing.T) {
 	archive := source.Copied(t)
 	behind.Configure(t, "restore_command = 'cp "+archive.Conf.DataDir+"/pg_wal/%f %p'\n")
 	write(t, source)
-	haltedStandby(t, source)
-	haltedStandby(t, behind)
+	startHalted(t, source)
+	startHalted(t, behind)
 	catchesUp(t, behind, source, "50000")
 }
 
@@ -197,8 +197,8 @@ func TestOtherWALOfTheSameTimelineIsRefused(t *testing.T) {
 	other.Run(t, "pg_ctl", "-D", other.Conf.DataDir, "-l", other.Conf.LogPath, "-w", "start")
 	other.SQL(t, "INSERT INTO t VALUES (-1)")
 	other.Down(t, pg.Fast)
-	haltedStandby(t, source)
-	haltedStandby(t, other)
+	startHalted(t, source)
+	startHalted(t, other)
 	before := position(t, other).End
 
 	require.ErrorContains(t, fetch(other, source, position(t, source).End)(t.Context()), "found other WAL")

@@ -26,7 +26,7 @@ const (
 	fetchShare = 0.7
 )
 
-// CatchUpState is this package's part of the state file.
+// CatchUpState is the CatchUpRunner's part of the state file.
 type CatchUpState struct {
 	CatchUpFailedAt time.Time `json:"catchUpFailed,omitzero"`
 }

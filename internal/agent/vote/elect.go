@@ -23,7 +23,7 @@ func (v *Voter) elect(
 		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
 	}
 	if node, runs := v.silentPrimary(ctx, record, t, e.votes); runs {
-		return approval{}, reason.PrimaryRuns.Because(v.Scores.Concede(ctx, node, me.Node), node)
+		return approval{}, reason.PrimaryRuns.Because(v.Scores.PreferWinner(ctx, node, me.Node), node)
 	}
 	q, err := v.question(ctx, me, record, t, e)
 	if err != nil {
@@ -38,7 +38,7 @@ func (v *Voter) elect(
 		if why := errors.Join(failure, err); why != nil {
 			v.Status.ShowText(ctx, election.CatchUpFailed(why.Error()))
 		}
-		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.Scores.StepBack(ctx, v.Req.CachedNodeName())))
+		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.Scores.SuspendSelfAndStopped(ctx, v.Req.CachedNodeName())))
 	}
 	v.Log.Infof("%s", o)
 	v.Journal.NoteOutcome(o)
@@ -48,7 +48,7 @@ func (v *Voter) elect(
 		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
 		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch, question: q, hasAllWAL: hasAllWAL}, nil
 	case o.Winner != "":
-		err := v.Scores.Concede(ctx, o.Winner, me.Node)
+		err := v.Scores.PreferWinner(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
 			return approval{}, reason.PrimaryRuns.Because(err, o.Winner)
 		}
@@ -103,7 +103,7 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 // suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
 func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
 	v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
-	err := v.Scores.Suspend(ctx, v.Req.CachedNodeName())
+	err := v.Scores.SuspendAll(ctx, v.Req.CachedNodeName())
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}

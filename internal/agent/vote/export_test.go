@@ -43,8 +43,8 @@ func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self strin
 	return v.checkConsent(ctx, r, self, nil, known)
 }
 
-// DecideAndAnnounce is a promotion from its decision to its announcement, by the lists of the request.
-func (v *Voter) DecideAndAnnounce(
+// DecideAndRecord is a promotion from its decision to its announcement, by the lists of the request.
+func (v *Voter) DecideAndRecord(
 	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
 	t := v.Req.Transition()
@@ -54,7 +54,7 @@ func (v *Voter) DecideAndAnnounce(
 	if err != nil {
 		return err
 	}
-	return v.announce(ctx, a, next.Next[0].Rule, record, next, known)
+	return v.recordAndRecheck(ctx, a, next.Next[0].Rule, record, next, known)
 }
 
 func (v *Voter) YieldToBetterCandidate(ctx context.Context) error {

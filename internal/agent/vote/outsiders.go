@@ -25,7 +25,7 @@ func (v *Voter) decideAndFetch(
 	})
 	if err != nil {
 		v.Status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
-		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.Scores.Suspend(ctx, first.me.Node)), first.fetch.Subject())
+		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.Scores.SuspendAll(ctx, first.me.Node)), first.fetch.Subject())
 	}
 	second, err := v.decide(ctx, me, record, t, e)
 	if err == nil && second.fetch.Needed() && !second.fetch.Lineage.Same(first.fetch.Lineage) {

@@ -89,7 +89,7 @@ func delaying(t *testing.T, node string) crm.CIB {
 
 func (f *fetcher) prepare(t *testing.T) error {
 	defer f.Background.Wait()
-	return f.Voter.Prepare(t.Context(), pg.Status{InRecovery: true})
+	return f.Voter.Approve(t.Context(), pg.Status{InRecovery: true})
 }
 
 func TestANodeThatMayNotBeThePrimaryGivesUpItsPromotion(t *testing.T) {
@@ -234,6 +234,6 @@ func TestARecoveryNeedsToKnowTheQuorum(t *testing.T) {
 		f.cluster.Failing = context.DeadlineExceeded
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		assert.ErrorContains(t, f.Voter.Prepare(ctx, pg.Status{InRecovery: true}), "whether this partition has a quorum")
+		assert.ErrorContains(t, f.Voter.Approve(ctx, pg.Status{InRecovery: true}), "whether this partition has a quorum")
 	})
 }

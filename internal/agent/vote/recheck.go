@@ -195,7 +195,7 @@ func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
 	v.abandoned = true
 	v.Status.ShowText(ctx, why.Error())
-	if err := v.Scores.Suspend(ctx, v.Req.CachedNodeName()); err != nil {
+	if err := v.Scores.SuspendAll(ctx, v.Req.CachedNodeName()); err != nil {
 		v.Log.Warnf("Pacemaker may try the same promotion again: %v", err)
 	}
 	v.Receiver.Release()

@@ -21,7 +21,7 @@ import (
 //
 // A refused promotion is a failure: Pacemaker restarts the instance, and only then promotes the other node. But if a score
 // changes while notifications run, it aborts the transition and computes another ("Transient attribute change"), and nothing
-// has failed. A vote may still be missing, or be from before this transition. Then the promotion begins, and Prepare decides.
+// has failed. A vote may still be missing, or be from before this transition. Then the promotion begins, and Approve decides.
 func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t election.Transition) error {
 	voters := action.Without(t.Voters, self)
 	if len(voters) == 0 {
@@ -62,7 +62,7 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 	}
 	if len(o.Replaying) > 0 && !slices.Contains(o.Replaying, self) {
 		v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
-		return errors.Join(v.Scores.Suspend(ctx, self), v.Scores.AwaitSuspended(ctx, self))
+		return errors.Join(v.Scores.SuspendAll(ctx, self), v.Scores.AwaitSuspended(ctx, self))
 	}
 	if o.Winner == "" || o.Winner == self {
 		return nil
@@ -74,13 +74,13 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 			o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
 	failpoint.Hit("notify-aside")
-	return v.Scores.Yield(ctx, o.Winner, self)
+	return v.Scores.PreferWinnerEarly(ctx, o.Winner, self)
 }
 
 // stepBack makes Pacemaker choose among the other nodes before this one's promotion begins, and shows why.
 func (v *Voter) stepBack(ctx context.Context, self, why string) error {
 	v.Status.ShowText(ctx, why)
-	return errors.Join(v.Scores.StepBack(ctx, self), v.Scores.AwaitSuspended(ctx, self))
+	return errors.Join(v.Scores.SuspendSelfAndStopped(ctx, self), v.Scores.AwaitSuspended(ctx, self))
 }
 
 // yieldDuration is how long after a crash this node still lets another one win the election.
@@ -112,15 +112,15 @@ func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 	v.Ballots.NoteUnpromptedVote()
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
-	record, unread := v.Records.Read(ctx)
+	record, unread := v.Records.Reconcile(ctx)
 	if err != nil && unread == nil && v.Conf.SyncGuard && record.Synchronous() {
 		v.Log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil
 	}
 	if err != nil || v.Conf.AfterCrash == metadata.AfterCrashRecover {
-		err = errors.Join(err, v.Scores.Suspend(ctx, v.Req.Node()))
+		err = errors.Join(err, v.Scores.SuspendAll(ctx, v.Req.Node()))
 	} else {
-		err = v.Scores.SuspendOwn(ctx, v.Req.Node())
+		err = v.Scores.SuspendSelf(ctx, v.Req.Node())
 	}
 	// Without the score in place Pacemaker would go on to promote this node.
 	if err = errors.Join(err, v.Scores.AwaitSuspended(ctx, v.Req.Node())); err != nil {

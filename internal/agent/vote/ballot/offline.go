@@ -215,7 +215,7 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
 	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare) // a delayed standby may have much WAL to read
 	defer cancel()
-	record, err := b.Records.Read(ctx)
+	record, err := b.Records.Reconcile(ctx)
 	if err != nil {
 		return v, err
 	}

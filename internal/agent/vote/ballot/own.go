@@ -26,7 +26,7 @@ func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *electio
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
-			if record, recordErr = b.Records.Read(wait); recordErr == nil {
+			if record, recordErr = b.Records.Reconcile(wait); recordErr == nil {
 				knowledge, recordErr = b.Records.StoreVote(ctx, record, b.candidates()...)
 			}
 		},

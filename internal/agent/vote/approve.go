@@ -16,14 +16,14 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Prepare refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
+// Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
 // begun.
-func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
+func (v *Voter) Approve(ctx context.Context, status pg.Status) error {
 	ctx = command.WithPatience(ctx, v.Req.Timeout)
 	if !v.Req.Notify.Present() {
 		if v.Req.Node() != "" { // Pacemaker calls without lists: notify is off
 			value, _ := v.Req.Meta("notify")
-			return reason.NotifyDisabled.Because(v.Scores.Suspend(ctx, v.Req.Node()), value)
+			return reason.NotifyDisabled.Because(v.Scores.SuspendAll(ctx, v.Req.Node()), value)
 		}
 		return v.checkManualPromotion(status)
 	}
@@ -48,7 +48,7 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		func() { e = v.gather(ctx, self, t) },
 		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
 	if err != nil {
-		return reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.Suspend(ctx, self)))
+		return reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.SuspendAll(ctx, self)))
 	}
 	e.known = v.Records.KnownAtVote()
 	a, err := v.decideAndFetch(ctx, me, record, t, e)
@@ -56,7 +56,7 @@ func (v *Voter) Prepare(ctx context.Context, status pg.Status) error {
 		return err
 	}
 	if a.me.Unreplayed {
-		return reason.CatchUpFailed.Because(v.Scores.StepBack(ctx, self))
+		return reason.CatchUpFailed.Because(v.Scores.SuspendSelfAndStopped(ctx, self))
 	}
 	return v.begin(ctx, a.me, a, record, e.known, status)
 }

@@ -14,14 +14,15 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Read returns the record, or nil if there is none. With sync_guard, a record that cannot be parsed is an error, because it may
-// be the only evidence against a promotion.
-func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
+// Reconcile compares the CIB's record with this node's, writes the later one over the other, and returns it; nil if there is none. So
+// it may write the record file, the CIB and admin_epoch. Stored only reads. With sync_guard, a record that cannot be parsed is an
+// error, because it may be the only evidence against a promotion.
+func (rk *Keeper) Reconcile(ctx context.Context) (*election.Record, error) {
 	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
 	if err != nil {
 		return nil, err
 	}
-	r, err := rk.inForce(ctx, text)
+	r, err := rk.reconcileWith(ctx, text)
 	if err != nil && rk.Conf.SyncGuard {
 		return nil, fmt.Errorf("the promotion record cannot be read "+
 			"(correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
@@ -30,18 +31,18 @@ func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
 	return r, nil // without sync_guard, a record that cannot be parsed is ignored
 }
 
-// ReadBriefly is Read within the time that a standby's monitor allows for a query.
-func (rk *Keeper) ReadBriefly(ctx context.Context) (*election.Record, error) {
+// ReconcileBriefly is Reconcile within the time that a standby's monitor allows for a query.
+func (rk *Keeper) ReconcileBriefly(ctx context.Context) (*election.Record, error) {
 	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	return rk.Read(ctx)
+	return rk.Reconcile(ctx)
 }
 
-// Refresh reads the record, so that this node will recognize an older one later.
+// Refresh reconciles the record, so that this node will recognize an older one later.
 func (rk *Keeper) Refresh(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
-	_, err := rk.Read(ctx)
+	_, err := rk.Reconcile(ctx)
 	return err
 }
 
@@ -55,9 +56,9 @@ func (rk *Keeper) BeforeStart(ctx context.Context) error {
 	return rk.Refresh(ctx)
 }
 
-// ReadIfChanged returns the record for a primary's monitor, from the cache if that is recent and the CIB has not changed.
+// ReconcileIfChanged returns the record for a primary's monitor, from the cache if that is recent and the CIB has not changed.
 // A record that cannot be parsed gives nil, so that the primary replaces it.
-func (rk *Keeper) ReadIfChanged(ctx context.Context) (*election.Record, error) {
+func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, error) {
 	if rk.CIBChanged() {
 		rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
 	}
@@ -71,7 +72,7 @@ func (rk *Keeper) ReadIfChanged(ctx context.Context) (*election.Record, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := rk.inForce(ctx, text)
+	r, err := rk.reconcileWith(ctx, text)
 	rk.State.Update(func(st *State) {
 		if st.Recorded = rk.Host.Now(); err != nil {
 			st.Record = text
@@ -101,9 +102,9 @@ func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
 	return nil
 }
 
-// inForce returns the record that is valid, given the text in the CIB. It stores a record that is newer than any this node has
+// reconcileWith returns the record that is valid, given the text in the CIB. It stores a record that is newer than any this node has
 // seen, and replaces an older one. A deleted record stays deleted.
-func (rk *Keeper) inForce(ctx context.Context, text string) (*election.Record, error) {
+func (rk *Keeper) reconcileWith(ctx context.Context, text string) (*election.Record, error) {
 	if text == "" {
 		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.Host.Now(), 0 })
 		rk.StoreOrLog(ctx, election.Stored.Deleted)
