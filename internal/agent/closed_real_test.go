@@ -68,8 +68,9 @@ func monitorShows(t *testing.T, a agenttest.RealInstance) election.StatusCode {
 func TestRealClosedStandbyVotesForWhatItHasConfirmedAndIsPromoted(t *testing.T) {
 	primary, standby := closedPair(t)
 	require.Equal(t, election.StatusClosed, monitorShows(t, standby))
-	before, _, err := standby.Ballots.OwnVote(t.Context(), "b")
+	first, err := standby.Ballots.OwnVote(t.Context(), "b")
 	require.NoError(t, err)
+	before := first.Vote
 
 	primary.SQL(t, "CREATE TABLE confirmed AS SELECT generate_series(1, 1000)")
 	awaitReplayed(t, primary)
@@ -79,8 +80,9 @@ func TestRealClosedStandbyVotesForWhatItHasConfirmedAndIsPromoted(t *testing.T) 
 
 	require.NoError(t, standby.Receiver.HaltForVote(t.Context()))
 	require.True(t, standby.Halted(t))
-	vote, _, err := standby.Ballots.OwnVote(t.Context(), "b")
+	own, err := standby.Ballots.OwnVote(t.Context(), "b")
 	require.NoError(t, err)
+	vote := own.Vote
 	require.False(t, vote.Replays)
 	require.Greater(t, vote.Position.LSN, before.Position.LSN)
 	require.Equal(t, "t", primary.SQL(t, "SELECT flush_lsn <= '"+vote.Position.LSN.String()+"' FROM pg_stat_replication"))
@@ -145,8 +147,9 @@ func TestRealInconsistentStandbyRunsAndVotesButIsNotPromoted(t *testing.T) {
 
 	require.NoError(t, copied.Server.StartStandby(t.Context()))
 	require.Equal(t, election.StatusInconsistent, monitorShows(t, copied))
-	vote, _, err := copied.Ballots.OwnVote(t.Context(), "b")
+	own, err := copied.Ballots.OwnVote(t.Context(), "b")
 	require.NoError(t, err)
+	vote := own.Vote
 	require.True(t, vote.Replays && vote.Inconsistent)
 	require.Greater(t, vote.Position.LSN, control.Checkpoint)
 	require.Less(t, vote.Position.LSN, control.Checkpoint+256, "it is the end of the WAL, not of the file")

@@ -84,8 +84,9 @@ func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
 	require.NoError(t, err)
 	for node, want := range map[string]uint64{"a": 1, "b": 2} {
 		a, _, _ := agenttest.MonitoredWith(t, node, "serial=5 timeline=1 node=a revision=1 sync=a:1:b,c majority=3", map[string]string{})
-		k, err := a.Records.StoreVote(t.Context(), &proposed, "a")
+		stored, err := a.Records.StoreVote(t.Context(), &proposed, "a")
 		require.NoError(t, err)
+		k := stored.Knowledge
 		assert.Equal(t, want, k.Version.Revision, node)
 	}
 }

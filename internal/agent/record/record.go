@@ -23,8 +23,7 @@ type Keeper struct {
 	Cause        *CauseFinder
 	NotStreaming func() bool // the last monitor has found a standby that does not stream
 
-	knownAtVote    map[string]election.Knowledge
-	attributesLost bool
+	attributesLost bool // see AttributesLost
 }
 
 // KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes nothing:

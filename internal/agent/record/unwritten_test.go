@@ -96,8 +96,8 @@ func TestNothingIsKnownAtAVoteAfterAFailedRead(t *testing.T) {
 	a, cluster, _ := agenttest.BeforePromotion(t)
 	for _, failure := range []error{nil, errors.New("attrd is away")} {
 		cluster.Failing = failure
-		_, err := a.Records.StoreVote(t.Context(), a.Records.Stored().Record, "b")
+		stored, err := a.Records.StoreVote(t.Context(), a.Records.Stored().Record, "b")
 		require.NoError(t, err)
-		assert.Equal(t, failure != nil, a.Records.KnownAtVote() == nil, "%v", failure)
+		assert.Equal(t, failure != nil, stored.Known == nil, "%v", failure)
 	}
 }

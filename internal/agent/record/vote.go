@@ -8,37 +8,41 @@ import (
 	"pgsqlms/internal/election"
 )
 
+// StoredVote is the result of StoreVote.
+type StoredVote struct {
+	Knowledge *election.Knowledge           // what this node has stored, for its ballot
+	Known     map[string]election.Knowledge // what the nodes had published; nil if the record needs no stored votes, or a query has failed
+}
+
 // StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
-// record. The result belongs in the node's ballot.
-func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
+// record.
+func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
 	if record == nil && len(candidates) > 0 {
 		rk.beginUnbroken(ctx)
 	}
 	if !record.Synchronous() || rk.Req.Node() == "" {
 		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
-			return &k, nil
+			return StoredVote{Knowledge: &k}, nil
 		}
-		return nil, nil
+		return StoredVote{}, nil
 	}
 	known, err := rk.Published(ctx)
-	if rk.knownAtVote = known; err != nil {
-		rk.knownAtVote = nil
-	}
 	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
 		return s.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
 	})
 	if storeErr != nil {
-		return nil, storeErr
+		return StoredVote{}, storeErr
 	}
 	published := known[rk.Req.Node()]
 	k := s.Knowledge(published.Unbroken)
 	switch {
 	case err != nil: // the vote then does not claim to be unbroken
 		rk.Log.Infof("what the nodes have stored is not known: %v", err)
+		known = nil
 	case k.String() != published.String():
 		rk.publishWithVote(ctx, k)
 	}
-	return &k, nil
+	return StoredVote{Knowledge: &k, Known: known}, nil
 }
 
 // publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
@@ -57,10 +61,6 @@ func (rk *Keeper) beginUnbroken(ctx context.Context) {
 		rk.publishWithVote(ctx, s.Knowledge(true))
 	}
 }
-
-// KnownAtVote returns what the nodes had published when this action stored its vote; nil if it has stored none, or could not
-// read all of it.
-func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownAtVote }
 
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
 // with the end of its WAL, for whichever running node Pacemaker finally chooses.

@@ -38,27 +38,26 @@ func (v *Voter) Approve(ctx context.Context, status pg.Status) error {
 		return v.Scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
 	}
 	t := v.Req.Transition()
-	var me election.Vote
-	var record *election.Record
+	var own ballot.Own
 	var e evidence
 	if err := v.refuseFrozenMinority(ctx, t); err != nil {
 		return err
 	}
 	err = parallel.Beside(
 		func() { e = v.gather(ctx, self, t) },
-		func() (err error) { me, record, err = v.awaitOwnVote(ctx, self); return err })
+		func() (err error) { own, err = v.awaitOwnVote(ctx, self); return err })
 	if err != nil {
 		return reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.SuspendAll(ctx, self)))
 	}
-	e.known = v.Records.KnownAtVote()
-	a, err := v.decideAndFetch(ctx, me, record, t, e)
+	e.known = own.Known
+	a, err := v.decideAndFetch(ctx, own.Vote, own.Record, t, e)
 	if err != nil {
 		return err
 	}
 	if a.me.Unreplayed {
 		return reason.CatchUpFailed.Because(v.Scores.SuspendSelfAndStopped(ctx, self))
 	}
-	return v.begin(ctx, a.me, a, record, e.known, status)
+	return v.begin(ctx, a.me, a, own.Record, e.known, status)
 }
 
 // quorumShare is the share of a promotion's time that the CIB gets to tell whether there is a quorum.
@@ -100,23 +99,23 @@ const ownVoteShare = 0.5
 // ownVoteInterval is the pause between two attempts.
 const ownVoteInterval = timing.ConnectInterval
 
-// awaitOwnVote renews the hold, and returns the candidate's vote and the record. It waits for an instance that still replays
+// awaitOwnVote renews the hold, and returns the candidate's vote. It waits for an instance that still replays
 // its local WAL. It also retries errors: a promotion without its own vote suspends the scores of all nodes, and one slow
 // process is no reason for that. After a timeout the next attempt gets more time. A record that cannot be parsed is not retried.
-func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote, r *election.Record, err error) {
+func (v *Voter) awaitOwnVote(ctx context.Context, self string) (own ballot.Own, err error) {
 	if err := v.Receiver.Renew(ctx); err != nil {
-		return me, r, err
+		return own, err
 	}
 	wait, cancel := timing.Part(ctx, ownVoteShare)
 	defer cancel()
 	var last error
 	patience := timing.AttrdTimeout
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
-		if me, r, last = v.Ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && me.Replays {
+		if own, last = v.Ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && own.Vote.Replays {
 			last = ballot.ErrReplaying
 		}
 		switch {
-		case last == nil && (!r.Synchronous() || v.Records.KnownAtVote() != nil):
+		case last == nil && (!own.Record.Synchronous() || own.Known != nil):
 			return true, nil
 		case errors.Is(last, ballot.ErrReplaying):
 			return false, nil
@@ -131,7 +130,7 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (me election.Vote
 	if errors.Is(err, context.DeadlineExceeded) {
 		err = last
 	}
-	return me, r, err
+	return own, err
 }
 
 // decide returns an error unless the promotion is safe.

@@ -91,9 +91,9 @@ func (v *Voter) checkCandidacy(ctx context.Context, self string, t election.Tran
 }
 
 // voteFor returns this node's vote, and whether its WAL receiver may go on streaming meanwhile.
-func (v *Voter) voteFor(ctx context.Context, candidate string) (own election.Vote, mayStream bool, err error) {
-	own, record, err := v.Ballots.OwnVote(ctx, v.Req.Node())
-	mayStream = err == nil && hold.MayStreamOn(record, candidate, own)
-	own.Replays = own.Replays || v.yields(record)
-	return own, mayStream, err
+func (v *Voter) voteFor(ctx context.Context, candidate string) (_ election.Vote, mayStream bool, err error) {
+	own, err := v.Ballots.OwnVote(ctx, v.Req.Node())
+	mayStream = err == nil && hold.MayStreamOn(own.Record, candidate, own.Vote)
+	own.Vote.Replays = own.Vote.Replays || v.yields(own.Record)
+	return own.Vote, mayStream, err
 }

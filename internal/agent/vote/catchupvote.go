@@ -12,12 +12,13 @@ var errRecordChanged = errors.New("another promotion has begun meanwhile")
 // VoteAfter returns the candidate's new vote, or with an error the one before. A failed catch-up may have left the WAL receiver
 // running, and no vote wins like that.
 func (r *CatchUpRunner) VoteAfter(ctx context.Context, before election.Vote, failed bool) (election.Vote, error) {
-	me, _, err := r.Ballots.OwnVote(ctx, before.Node)
-	if err == nil && failed && !me.Unreplayed {
+	own, err := r.Ballots.OwnVote(ctx, before.Node)
+	if err == nil && failed && !own.Vote.Unreplayed {
 		if err = r.Receiver.Renew(ctx); err == nil {
-			me, _, err = r.Ballots.OwnVote(ctx, before.Node)
+			own, err = r.Ballots.OwnVote(ctx, before.Node)
 		}
 	}
+	me := own.Vote
 	if err == nil && me.Serial != before.Serial {
 		err = errRecordChanged
 	}

@@ -59,24 +59,23 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 		return result, nil
 	}
 	var promoted bool
-	var me election.Vote
-	var record *election.Record
+	var own ballot.Own
 	err = parallel.Beside(
 		func() { promoted = !scored && v.Peers.IsOtherNodePromoted(ctx, self) },
-		func() (err error) { me, record, err = v.Ballots.OwnVote(ctx, self); return err })
+		func() (err error) { own, err = v.Ballots.OwnVote(ctx, self); return err })
 	if err != nil || promoted {
 		return result, err
 	}
 	v.Ballots.NoteUnpromptedVote()
-	if err := v.Ballots.VoteOnce(ctx, me); err != nil {
+	if err := v.Ballots.VoteOnce(ctx, own.Vote); err != nil {
 		return result, err
 	}
 	vacancy := election.Vacancy{
-		Members: members, Votes: []election.Vote{me}, Record: v.List.RecordForElection(ctx, self, record),
-		Guard: v.Conf.SyncGuard, Patient: o.Patient, Waiting: v.Conf.ReplayWait(), Known: v.Records.KnownAtVote(),
+		Members: members, Votes: []election.Vote{own.Vote}, Record: v.List.RecordForElection(ctx, self, own.Record),
+		Guard: v.Conf.SyncGuard, Patient: o.Patient, Waiting: v.Conf.ReplayWait(), Known: own.Known,
 	}
 	if v.State.Get().WasPrimary {
-		vacancy.WerePrimary = []string{me.Node}
+		vacancy.WerePrimary = []string{own.Vote.Node}
 	}
 	return v.nominateAmong(ctx, vacancy, scores)
 }

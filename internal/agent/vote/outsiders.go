@@ -17,11 +17,12 @@ func (v *Voter) decideAndFetch(
 	if err != nil || !first.fetch.Needed() {
 		return first, err
 	}
-	me, err = v.Outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
-		if err = v.CatchUp.Run(ctx, CatchUpJob{}); err == nil {
-			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
+	me, err = v.Outsiders.Fetch(ctx, first.fetch, first.me, func() (election.Vote, error) {
+		if err := v.CatchUp.Run(ctx, CatchUpJob{}); err != nil {
+			return election.Vote{}, err
 		}
-		return after, err
+		after, err := v.awaitOwnVote(ctx, first.me.Node)
+		return after.Vote, err
 	})
 	if err != nil {
 		v.Status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/metadata"
@@ -28,12 +29,11 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 		return nil
 	}
 	var e evidence
-	var me election.Vote
-	var record *election.Record
+	var own ballot.Own
 	err := parallel.Beside(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
-		func() (err error) { me, record, err = v.Ballots.OwnVote(ctx, self); return err })
-	if me.Inconsistent {
+		func() (err error) { own, err = v.Ballots.OwnVote(ctx, self); return err })
+	if own.Vote.Inconsistent {
 		return v.stepBack(ctx, self, "") // its monitors show why
 	}
 	// Read the votes only now: the other nodes take as long to vote, and earlier queries would compete with them for the CPU.
@@ -44,8 +44,8 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	if err = cmp.Or(err, e.votesErr); err != nil || len(e.votes) < len(voters) {
 		return err
 	}
-	e.known = v.Records.KnownAtVote()
-	q, err := v.question(ctx, me, record, t, e)
+	e.known = own.Known
+	q, err := v.question(ctx, own.Vote, own.Record, t, e)
 	if err != nil {
 		return err
 	}
@@ -104,10 +104,10 @@ func (v *Voter) yields(record *election.Record) bool {
 // replication it alone may have the last commits. Pacemaker then promotes the best standby, whose election decides whether to
 // wait for this node.
 func (v *Voter) WithdrawCandidacy(ctx context.Context) {
-	own, _, err := v.Ballots.OwnVote(ctx, v.Req.Node())
+	own, err := v.Ballots.OwnVote(ctx, v.Req.Node())
 	if err == nil {
-		own.Replays = true // also if the replay has just ended: the role is about to move
-		err = v.Ballots.VoteOnce(ctx, own)
+		own.Vote.Replays = true // also if the replay has just ended: the role is about to move
+		err = v.Ballots.VoteOnce(ctx, own.Vote)
 	}
 	v.Ballots.NoteUnpromptedVote()
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)

@@ -241,7 +241,8 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 	}
 	b.Records.CheckData(ctx, control)
 	v.Witness = true
-	v.Knowledge, err = b.Records.StoreVote(ctx, record, candidate)
+	stored, err := b.Records.StoreVote(ctx, record, candidate)
+	v.Knowledge = stored.Knowledge
 	return v.Under(record, b.Records.Held(), b.Conf.SyncGuard), err
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
+	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
@@ -16,36 +17,43 @@ import (
 // ErrReplaying means that the instance has not reached the end of its local WAL, and so cannot say how much it has.
 var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its start")
 
-// OwnVote returns this node's vote and the record that it refers to. The vote is stored on the disk, but not published.
-func (b *Box) OwnVote(ctx context.Context, self string) (election.Vote, *election.Record, error) {
-	var record *election.Record
-	var knowledge *election.Knowledge
+// Own is this node's vote, with what was read for it.
+type Own struct {
+	Vote   election.Vote
+	Record *election.Record              // that the vote refers to
+	Known  map[string]election.Knowledge // see record.StoredVote
+}
+
+// OwnVote returns this node's vote. It is stored on the disk, but not published.
+func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
+	var stored record.StoredVote
+	var r *election.Record
 	var recordErr error
 	var s pg.WALPosition
 	err := parallel.Beside(
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
-			if record, recordErr = b.Records.Reconcile(wait); recordErr == nil {
-				knowledge, recordErr = b.Records.StoreVote(ctx, record, b.candidates()...)
+			if r, recordErr = b.Records.Reconcile(wait); recordErr == nil {
+				stored, recordErr = b.Records.StoreVote(ctx, r, b.candidates()...)
 			}
 		},
 		func() (err error) { s, err = b.Server.WALPosition(ctx); return err })
 	var v election.Vote
 	switch {
 	case recordErr != nil:
-		return election.Vote{}, nil, recordErr
+		return Own{}, recordErr
 	case pg.IsStartingUp(err), s.Closed == pg.Inconsistent:
-		v, err = b.replayingVote(ctx, self, record, s.Closed == pg.Inconsistent)
+		v, err = b.replayingVote(ctx, self, r, s.Closed == pg.Inconsistent)
 	case err != nil:
-		return election.Vote{}, nil, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
+		return Own{}, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
 	case !s.EndKnown():
-		return election.Vote{}, nil, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
+		return Own{}, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
 	default:
 		v, err = b.voteOf(self, s)
 	}
-	v.Knowledge = knowledge
-	return v.Under(record, b.Records.Held(), b.Conf.SyncGuard), record, err
+	v.Knowledge = stored.Knowledge
+	return Own{Vote: v.Under(r, b.Records.Held(), b.Conf.SyncGuard), Record: r, Known: stored.Known}, err
 }
 
 // candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.
