@@ -16,48 +16,95 @@ import (
 	"pgsqlms/internal/pg"
 )
 
-// Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has
-// begun.
+// Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has begun, and
+// the caller tells PostgreSQL to promote. The safety of a promotion rests on the order of these steps.
 func (v *Voter) Approve(ctx context.Context, status pg.Status) error {
 	ctx = command.WithPatience(ctx, v.Req.Timeout)
-	if !v.Req.Notify.Present() {
-		if v.Req.Node() != "" { // Pacemaker calls without lists: notify is off
-			value, _ := v.Req.Meta("notify")
-			return reason.NotifyDisabled.Because(v.Scores.SuspendAll(ctx, v.Req.Node()), value)
-		}
+	if !v.Req.Notify.Present() && v.Req.Node() == "" {
 		return v.checkManualPromotion(status)
 	}
-	if err := v.Req.Notify.Problem(); err != nil {
-		return reason.NotifyLists.Because(err)
-	}
-	self, err := v.Req.NodeName(ctx)
+	self, err := v.checkCandidate(ctx)
 	if err != nil {
 		return err
 	}
-	if !v.Nodes.MayBePrimary(ctx, self) {
-		return v.Scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
-	}
+
+	// 1. Halt the WAL receiver, vote, and read the other nodes' votes.
 	t := v.Req.Transition()
-	var own ballot.Own
-	var e evidence
-	if err := v.refuseFrozenMinority(ctx, t); err != nil {
+	own, e, err := v.collectVotes(ctx, self, t)
+	if err != nil {
 		return err
 	}
-	err = parallel.Beside(
-		func() { e = v.gather(ctx, self, t) },
-		func() (err error) { own, err = v.awaitOwnVote(ctx, self); return err })
-	if err != nil {
-		return reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.SuspendAll(ctx, self)))
-	}
-	e.known = own.Known
-	a, err := v.decideAndFetch(ctx, own.Vote, own.Record, t, e)
+	record := own.Record
+
+	// 2. Win the election, or prove in a switchover that this node has all WAL of the old primary.
+	a, err := v.decideAndFetch(ctx, own.Vote, record, t, e)
 	if err != nil {
 		return err
 	}
 	if a.me.Unreplayed {
 		return reason.CatchUpFailed.Because(v.Scores.SuspendSelfAndStopped(ctx, self))
 	}
-	return v.begin(ctx, a.me, a, own.Record, e.known, status)
+
+	// 3. Check that no primary is still at work, before anything is written.
+	if err := v.checkNoNewWAL(ctx, a.me, a.votes, record); err != nil {
+		return err
+	}
+	if err := v.refuseLivePrimary(ctx, a.me, a.votes, record, status); err != nil {
+		return err
+	}
+
+	// 4. Check that a later election can know whom commits wait for, and cannot overlook this promotion.
+	rule, err := v.ownRule(ctx, a.me.Node, status)
+	if err != nil {
+		return err
+	}
+	if err := v.checkConsent(ctx, record, a.me.Node, a.votes, e.known); err != nil {
+		return err
+	}
+
+	// 5. Take a timeline and a term that no other node can have used.
+	term, last, err := v.skipUsedTimelines(ctx, a, record)
+	if err != nil {
+		return err
+	}
+	next, _ := record.Promoting(a.me, rule)
+	entry := v.promotionEntry(a.me, record, a.lost)
+	entry.GivenUp = record.UnrecordedPromotions(a.me, a.votes, e.known)
+	next = next.Skipping(a.me.Position.Timeline, last).InTerm(term).WithPromotion(entry)
+
+	// 6. Write the record. Then check that the votes still hold, and that no WAL has arrived meanwhile.
+	v.Records.NoteBegun(next)
+	return v.recordAndRecheck(ctx, a, rule, record, next, e.known)
+}
+
+// checkCandidate returns this node's name, or refuses a promotion that no votes could allow.
+func (v *Voter) checkCandidate(ctx context.Context) (self string, err error) {
+	if !v.Req.Notify.Present() { // Pacemaker calls without lists: notify is off
+		value, _ := v.Req.Meta("notify")
+		return "", reason.NotifyDisabled.Because(v.Scores.SuspendAll(ctx, v.Req.Node()), value)
+	}
+	if err := v.Req.Notify.Problem(); err != nil {
+		return "", reason.NotifyLists.Because(err)
+	}
+	if self, err = v.Req.NodeName(ctx); err != nil {
+		return "", err
+	}
+	if !v.Nodes.MayBePrimary(ctx, self) {
+		return "", v.Scores.BanSelf(ctx, self, reason.NeverPrimary.With(self))
+	}
+	return self, v.refuseFrozenMinority(ctx, v.Req.Transition())
+}
+
+// collectVotes returns the candidate's vote, and what the other nodes have published.
+func (v *Voter) collectVotes(ctx context.Context, self string, t election.Transition) (own ballot.Own, e evidence, err error) {
+	err = parallel.Beside(
+		func() { e = v.gather(ctx, self, t) },
+		func() (err error) { own, err = v.awaitOwnVote(ctx, self); return err })
+	if err != nil {
+		return own, e, reason.OwnPositionUnknown.Because(errors.Join(err, v.Scores.SuspendAll(ctx, self)))
+	}
+	e.known = own.Known
+	return own, e, nil
 }
 
 // quorumShare is the share of a promotion's time that the CIB gets to tell whether there is a quorum.

@@ -10,47 +10,34 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
-// begin records that this node is about to begin a timeline, and skips the timeline numbers that other nodes may have used.
-// PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
+// ownRule returns whom commits will wait for after this node's promotion.
 //
 // While sync_guard is on, it refuses a synchronous_standby_names that cannot be parsed. Recorded as waiting for nobody, that
 // would let a later election lose acknowledged commits, and an earlier rule may belong to another setting. An empty setting
 // always parses, so asynchronous replication is never refused for this.
-func (v *Voter) begin(
-	ctx context.Context, me election.Vote, a approval, record *election.Record,
-	known map[string]election.Knowledge, status pg.Status,
-) error {
-	votes := a.votes
-	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written
-		return err
-	}
-	if err := v.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
-		return err
-	}
-	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, me.Node, v.Req.Notify.Available, nil)
+func (v *Voter) ownRule(ctx context.Context, self string, status pg.Status) (election.Rule, error) {
+	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, self, v.Req.Notify.Available, nil)
 	if err != nil && v.Conf.SyncGuard {
-		return v.Scores.BanSelf(ctx, me.Node, reason.SyncNames.Because(err, me.Node))
+		return rule, v.Scores.BanSelf(ctx, self, reason.SyncNames.Because(err, self))
 	}
-	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
-		return err
-	}
-	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(a.term, record))
-	term, last := v.allowForUnseen(ctx, me, votes, record, last)
-	for t := me.Position.Timeline + 1; t <= last; t++ {
+	return rule, nil
+}
+
+// skipUsedTimelines makes PostgreSQL skip the timeline numbers that other nodes may have used, and returns the promotion's term and the
+// last of those numbers. PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
+func (v *Voter) skipUsedTimelines(ctx context.Context, a approval, record *election.Record) (election.Term, wal.Timeline, error) {
+	last := max(election.HighestTimeline(a.me, a.votes, record), election.HighestTimelineBefore(a.term, record))
+	term, last := v.allowForUnseen(ctx, a.me, a.votes, record, last)
+	for t := a.me.Position.Timeline + 1; t <= last; t++ {
 		if err := v.DB.SkipTimeline(ctx, t); err != nil {
-			return reason.Promote.Because(err, v.Conf.DataDir)
+			return 0, 0, reason.Promote.Because(err, v.Conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	next, _ := record.Promoting(me, rule)
-	next = next.Skipping(me.Position.Timeline, last)
-	entry := v.promotionEntry(me, record, a.lost)
-	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
-	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
-	v.Records.NoteBegun(next)
-	return v.recordAndRecheck(ctx, a, rule, record, next, known)
+	return max(a.term, term), last, nil
 }
 
 // recordAndRecheck replaces the record by next, checks again that the promotion is safe, and then has the scores written.

@@ -5,4 +5,5 @@
 // candidate that sees a better one yields before its promotion begins (yield.go). The promote action then counts the votes
 // (elect.go), or in a switchover checks the old primary's shutdown LSN (switchover.go), and writes the record (begin.go). Before
 // and after that it checks that the votes still hold (recheck.go). A candidate that is behind may catch up first (catchup.go).
+// Voter.Approve has these steps of the promote action in their order.
 package vote
