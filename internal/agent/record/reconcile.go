@@ -114,14 +114,7 @@ func (rk *Keeper) reconcileWith(ctx context.Context, text string) (*election.Rec
 	if err != nil {
 		return nil, err
 	}
-	seen := rk.Stored()
-	if last, err := election.ParseRecord(rk.State.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
-		seen.Record = &last // an older agent has read it, or the disk has failed
-	}
-	r, outdated := seen.InForce(present)
-	if own := seen.Record; rk.hasOutdatedRules(own, &present) {
-		r, outdated = *own, true
-	}
+	r, outdated := rk.inForce(present)
 	if outdated {
 		rk.restore(ctx, present, r)
 	} else if before := rk.State.Get().Record; before != text {
@@ -133,6 +126,19 @@ func (rk *Keeper) reconcileWith(ctx context.Context, text string) (*election.Rec
 		rk.StoreOrLog(ctx, seeing(r))
 	}
 	return &r, nil
+}
+
+// inForce returns the record that is valid, and whether the one in the CIB is outdated. It writes nothing.
+func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
+	seen := rk.Stored()
+	if last, err := election.ParseRecord(rk.State.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
+		seen.Record = &last // an older agent has read it, or the disk has failed
+	}
+	r, outdated := seen.InForce(present)
+	if own := seen.Record; rk.hasOutdatedRules(own, &present) {
+		r, outdated = *own, true
+	}
+	return r, outdated
 }
 
 // restore replaces an older record in the CIB. A node that is cut off changes its CIB when it elects itself DC, perhaps more
