@@ -31,9 +31,9 @@ func (s *Server) StartStandby(ctx context.Context) error {
 }
 
 // StartAfterCrash is StartStandby for the start action. replaying reports that the server accepts no connections yet, and
-// makes progress. With handover, the start does not wait for the end of a replay at all.
-func (s *Server) StartAfterCrash(ctx context.Context, handover bool) (replaying bool, err error) {
-	if handover {
+// makes progress. With failover, the start does not wait for the end of a replay at all.
+func (s *Server) StartAfterCrash(ctx context.Context, failover bool) (replaying bool, err error) {
+	if failover {
 		return s.startStandby(ctx, 0)
 	}
 	return s.startStandby(ctx, replayWait)
