@@ -3,7 +3,7 @@ package agent
 import (
 	"context"
 
-	"pgsqlms/internal/agent/config"
+	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -19,7 +19,7 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	if err := a.Storage.RefuseHung(); err != nil {
 		return reason.Refuse(err)
 	}
-	config.LogProblems(a.Log, a.Conf.Ignored)
+	action.LogProblems(a.Log, a.Conf.Ignored)
 	if err := a.Validator.CheckNode(ctx); err != nil {
 		return reason.Refuse(err)
 	}
@@ -62,8 +62,8 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.Ballots.ClearOfflineLSN(ctx)
 	a.Records.BoundHeld(ctx)
-	handover := a.Crashes.ShouldHandOver(ctx, control)
-	replaying, err := a.Server.StartAfterCrash(ctx, handover)
+	failover := a.Crashes.ShouldFailOver(ctx, control)
+	replaying, err := a.Server.StartAfterCrash(ctx, failover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {
 		replaying, err = a.Server.StartOnTimeline(ctx, timeline)
 	}
@@ -81,7 +81,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	a.publishDelay(ctx)
-	if handover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
+	if failover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
 		a.Standby.NoteNotStreaming()
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil

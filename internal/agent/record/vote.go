@@ -8,37 +8,41 @@ import (
 	"pgsqlms/internal/election"
 )
 
+// StoredVote is the result of StoreVote.
+type StoredVote struct {
+	Knowledge *election.Knowledge           // what this node has stored, for its ballot
+	Known     map[string]election.Knowledge // what the nodes had published; nil if the record needs no stored votes, or a query has failed
+}
+
 // StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
-// record. The result belongs in the node's ballot.
-func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (*election.Knowledge, error) {
+// record.
+func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
 	if record == nil && len(candidates) > 0 {
 		rk.beginUnbroken(ctx)
 	}
-	if !record.Synchronous() || rk.req.Node() == "" {
+	if !record.Synchronous() || rk.Req.Node() == "" {
 		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
-			return &k, nil
+			return StoredVote{Knowledge: &k}, nil
 		}
-		return nil, nil
+		return StoredVote{}, nil
 	}
 	known, err := rk.Published(ctx)
-	if rk.knownAtVote = known; err != nil {
-		rk.knownAtVote = nil
-	}
 	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
-		return s.AfterSeeingAs(rk.req.Node(), *record).Voting(known, candidates...)
+		return s.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
 	})
 	if storeErr != nil {
-		return nil, storeErr
+		return StoredVote{}, storeErr
 	}
-	published := known[rk.req.Node()]
+	published := known[rk.Req.Node()]
 	k := s.Knowledge(published.Unbroken)
 	switch {
 	case err != nil: // the vote then does not claim to be unbroken
-		rk.log.Infof("what the nodes have stored is not known: %v", err)
+		rk.Log.Infof("what the nodes have stored is not known: %v", err)
+		known = nil
 	case k.String() != published.String():
 		rk.publishWithVote(ctx, k)
 	}
-	return &k, nil
+	return StoredVote{Knowledge: &k, Known: known}, nil
 }
 
 // publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
@@ -46,34 +50,30 @@ func (rk *Keeper) publishWithVote(ctx context.Context, k election.Knowledge) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := rk.publish(ctx, k); err != nil {
-		rk.log.Infof("the other nodes are not told what this one has stored: %v", err)
+		rk.Log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 }
 
 // beginUnbroken makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
 // the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
 func (rk *Keeper) beginUnbroken(ctx context.Context) {
-	if s := rk.Stored(); rk.conf.MayPrefer() && s.LastSerial == 0 && rk.req.Node() != "" {
+	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
 		rk.publishWithVote(ctx, s.Knowledge(true))
 	}
 }
-
-// KnownAtVote returns what the nodes had published when this action stored its vote; nil if it has stored none, or could not
-// read all of it.
-func (rk *Keeper) KnownAtVote() map[string]election.Knowledge { return rk.knownAtVote }
 
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
 // with the end of its WAL, for whichever running node Pacemaker finally chooses.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
 	defer cancel()
-	t, self := rk.req.Transition(), rk.req.Node()
+	t, self := rk.Req.Transition(), rk.Req.Node()
 	var candidates []string
 	switch {
 	case t.Kind == election.Switchover && t.Candidate != "":
 		candidates = []string{t.Candidate}
 	case t.Kind == election.Handover && t.OldPrimary == self:
-		candidates = action.Lists(rk.req.Notify).Candidates()
+		candidates = action.Lists(rk.Req.Notify).Candidates()
 	}
 	return rk.ConsentTo(ctx, candidates)
 }
@@ -84,7 +84,7 @@ func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
 	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
-	record, err := rk.ReadBriefly(ctx)
+	record, err := rk.ReconcileBriefly(ctx)
 	if err == nil {
 		_, err = rk.StoreVote(ctx, record, candidates...)
 	}

@@ -3,14 +3,14 @@ package syncrep
 import (
 	"time"
 
-	"pgsqlms/internal/agent/managed"
+	"pgsqlms/internal/agent/server"
 )
 
 // State is what the last actions found out about the list.
 type State struct {
 	// On a standby: its own setting is ready for a promotion, and it has published keeps-list.
 	ListReady    bool   `json:"listReady,omitempty"`
-	ListReadyFor string `json:"listWish,omitempty"` // config.Config.WantedList and the excluded nodes at that time
+	ListReadyFor string `json:"listWish,omitempty"` // action.Config.WantedList and the excluded nodes at that time
 
 	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when each
 	// standby has been stopped.
@@ -23,7 +23,7 @@ type State struct {
 	// ListChanging means that an action began to change the setting, and may have been interrupted.
 	ListChanging bool `json:"listChanging,omitempty"`
 
-	ListManaged managed.Value `json:"listManaged,omitzero"` // the value that the agent has set
+	ListManaged server.ManagedValue `json:"listManaged,omitzero"` // the value that the agent has set
 
 	ListByDefault bool `json:"listByDefault,omitempty"` // see mayChangeList
 
@@ -57,5 +57,5 @@ func (s State) KeptByStop(noOtherPrimary bool) State {
 
 // Republish makes the next monitor prepare the list again, after Pacemaker has been down on this node.
 func (sy *Keeper) Republish() {
-	sy.state.Update(func(st *State) { st.ListReady, st.ListReadyFor, st.KnowsLastPromotion = false, "", false })
+	sy.State.Update(func(st *State) { st.ListReady, st.ListReadyFor, st.KnowsLastPromotion = false, "", false })
 }

@@ -10,62 +10,49 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
-// begin records that this node is about to begin a timeline, and skips the timeline numbers that other nodes may have used.
-// PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
+// ownRule returns whom commits will wait for after this node's promotion.
 //
 // While sync_guard is on, it refuses a synchronous_standby_names that cannot be parsed. Recorded as waiting for nobody, that
 // would let a later election lose acknowledged commits, and an earlier rule may belong to another setting. An empty setting
 // always parses, so asynchronous replication is never refused for this.
-func (v *Voter) begin(
-	ctx context.Context, me election.Vote, a approval, record *election.Record,
-	known map[string]election.Knowledge, status pg.Status,
-) error {
-	votes := a.votes
-	if err := v.checkNoNewWAL(ctx, me, votes, record); err != nil { // before anything is written
-		return err
+func (v *Voter) ownRule(ctx context.Context, self string, status pg.Status) (election.Rule, error) {
+	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, self, v.Req.Notify.Available, nil)
+	if err != nil && v.Conf.SyncGuard {
+		return rule, v.Scores.BanSelf(ctx, self, reason.SyncNames.Because(err, self))
 	}
-	if err := v.refuseLivePrimary(ctx, me, votes, record, status); err != nil {
-		return err
-	}
-	rule, err := v.list.RuleOf(status.SynchronousStandbyNames, me.Node, v.req.Notify.Available, nil)
-	if err != nil && v.conf.SyncGuard {
-		return v.scores.BanSelf(ctx, me.Node, reason.SyncNames.Because(err, me.Node))
-	}
-	if err := v.checkConsent(ctx, record, me.Node, votes, known); err != nil {
-		return err
-	}
-	last := max(election.HighestTimeline(me, votes, record), election.HighestTimelineBefore(a.term, record))
-	term, last := v.allowForUnseen(ctx, me, votes, record, last)
-	for t := me.Position.Timeline + 1; t <= last; t++ {
-		if err := v.db.SkipTimeline(ctx, t); err != nil {
-			return reason.Promote.Because(err, v.conf.DataDir)
+	return rule, nil
+}
+
+// skipUsedTimelines makes PostgreSQL skip the timeline numbers that other nodes may have used, and returns the promotion's term and the
+// last of those numbers. PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
+func (v *Voter) skipUsedTimelines(ctx context.Context, a approval, record *election.Record) (election.Term, wal.Timeline, error) {
+	last := max(election.HighestTimeline(a.me, a.votes, record), election.HighestTimelineBefore(a.term, record))
+	term, last := v.allowForUnseen(ctx, a.me, a.votes, record, last)
+	for t := a.me.Position.Timeline + 1; t <= last; t++ {
+		if err := v.DB.SkipTimeline(ctx, t); err != nil {
+			return 0, 0, reason.Promote.Because(err, v.Conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	next, _ := record.Promoting(me, rule)
-	next = next.Skipping(me.Position.Timeline, last)
-	entry := v.promotionEntry(me, record, a.lost)
-	entry.GivenUp = record.UnrecordedPromotions(me, votes, known)
-	next = next.InTerm(max(a.term, term)).WithPromotion(entry)
-	v.records.NoteBegun(next)
-	return v.announce(ctx, a, rule, record, next, known)
+	return max(a.term, term), last, nil
 }
 
-// announce replaces the record by next, checks again that the promotion is safe, and then has the scores written.
-func (v *Voter) announce(
+// recordAndRecheck replaces the record by next, checks again that the promotion is safe, and then has the scores written.
+func (v *Voter) recordAndRecheck(
 	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
 	if !v.storeIfPlanned(ctx, a, record, next, known) {
 		defer v.preferSelf(ctx, a.me.Node, record) // also after a refusal: the score of a stopped old primary would hold up the next promotion
 		if record != nil {
-			if err := v.records.WriteBegun(ctx, next); err != nil {
+			if err := v.Records.WriteBegun(ctx, next); err != nil {
 				return reason.RecordNotWritten.Because(err)
 			}
 		}
 	}
-	if err := v.list.PrepareForPromotion(ctx, rule, record); err != nil {
+	if err := v.List.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)
 	}
 	if err := v.checkVotesUnchanged(ctx, a); err != nil {
@@ -82,9 +69,9 @@ func (v *Voter) storeIfPlanned(ctx context.Context, a approval, record *election
 		return false
 	}
 	failpoint.Hit("promote-record")
-	t := v.req.Transition()
-	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.conf.SyncGuard && next.CanCommitWith(t.Voters)
-	return planned && record.Anticipates(next, known, t.Voters...) && v.records.StoreBegun(ctx, next)
+	t := v.Req.Transition()
+	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.Conf.SyncGuard && next.CanCommitWith(t.Voters)
+	return planned && record.Anticipates(next, known, t.Voters...) && v.Records.StoreBegun(ctx, next)
 }
 
 // preferSelf writes the scores while PostgreSQL is promoted, unless abandonPromotion has suspended them. That is soon enough: the DC
@@ -93,12 +80,12 @@ func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Re
 	if v.abandoned {
 		return
 	}
-	t := v.req.Transition()
+	t := v.Req.Transition()
 	old := t.OldPrimary
 	if record != nil {
 		old = cmp.Or(old, record.Node) // if the transition was aborted after the demotion, Pacemaker names no old primary
 	}
-	v.background.Go(func() { v.scores.PreferSelf(ctx, self, old, t.Voters) })
+	v.Background.Go(func() { v.Scores.PreferSelf(ctx, self, old, t.Voters) })
 }
 
 // checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had
@@ -106,7 +93,7 @@ func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Re
 func (v *Voter) checkConsent(
 	ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge,
 ) error {
-	if !v.conf.SyncGuard || !record.Synchronous() {
+	if !v.Conf.SyncGuard || !record.Synchronous() {
 		return nil
 	}
 	if known == nil {
@@ -117,16 +104,16 @@ func (v *Voter) checkConsent(
 			known[other.Node] = *other.Knowledge
 		}
 	}
-	if nodes := record.BlockingNodes(self, known, v.conf.SyncOutsiders...); len(nodes) > 0 {
-		return reason.VoteNotStored.Because(v.scores.Suspend(ctx, self), strings.Join(nodes, ", "))
+	if nodes := record.BlockingNodes(self, known, v.Conf.SyncOutsiders...); len(nodes) > 0 {
+		return reason.VoteNotStored.Because(v.Scores.SuspendAll(ctx, self), strings.Join(nodes, ", "))
 	}
 	return nil
 }
 
 // promotionEntry returns the record's entry for the promotion that begins now.
 func (v *Voter) promotionEntry(me election.Vote, before *election.Record, lost election.Loss) election.Promotion {
-	t := v.req.Transition().ByRecord(before, me)
-	p := election.Promotion{Time: v.host.Now().Unix(), From: v.cause.OldPrimary(t, before), To: me.Node, Lost: lost}
+	t := v.Req.Transition().ByRecord(before, me)
+	p := election.Promotion{Time: v.Host.Now().Unix(), From: v.Cause.OldPrimary(t, before), To: me.Node, Lost: lost}
 	switch {
 	case t.Kind == election.Switchover: // the candidate is proved to have all WAL
 		p.Lost = election.Loss{Known: true, Settled: true}

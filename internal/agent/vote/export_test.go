@@ -43,20 +43,20 @@ func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self strin
 	return v.checkConsent(ctx, r, self, nil, known)
 }
 
-// DecideAndAnnounce is a promotion from its decision to its announcement, by the lists of the request.
-func (v *Voter) DecideAndAnnounce(
+// DecideAndRecord is a promotion from its decision to its announcement, by the lists of the request.
+func (v *Voter) DecideAndRecord(
 	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
-	t := v.req.Transition()
+	t := v.Req.Transition()
 	e := v.gather(ctx, me.Node, t)
 	e.known = known
 	a, err := v.decide(ctx, me, record, t, e)
 	if err != nil {
 		return err
 	}
-	return v.announce(ctx, a, next.Next[0].Rule, record, next, known)
+	return v.recordAndRecheck(ctx, a, next.Next[0].Rule, record, next, known)
 }
 
 func (v *Voter) YieldToBetterCandidate(ctx context.Context) error {
-	return v.yieldToBetterCandidate(ctx, v.req.Node(), v.req.Transition())
+	return v.yieldToBetterCandidate(ctx, v.Req.Node(), v.Req.Transition())
 }

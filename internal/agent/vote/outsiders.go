@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/election"
 )
 
@@ -18,15 +17,16 @@ func (v *Voter) decideAndFetch(
 	if err != nil || !first.fetch.Needed() {
 		return first, err
 	}
-	me, err = v.outsiders.Fetch(ctx, first.fetch, first.me, func() (after election.Vote, err error) {
-		if err = v.catchUp.Run(ctx, catchup.Job{}); err == nil {
-			after, _, err = v.awaitOwnVote(ctx, first.me.Node)
+	me, err = v.Outsiders.Fetch(ctx, first.fetch, first.me, func() (election.Vote, error) {
+		if err := v.CatchUp.Run(ctx, CatchUpJob{}); err != nil {
+			return election.Vote{}, err
 		}
-		return after, err
+		after, err := v.awaitOwnVote(ctx, first.me.Node)
+		return after.Vote, err
 	})
 	if err != nil {
-		v.status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
-		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.scores.Suspend(ctx, first.me.Node)), first.fetch.Subject())
+		v.Status.ShowText(ctx, election.StatusWaits.Text(first.fetch.Subject()+": "+err.Error()))
+		return approval{}, reason.OutsiderUnfetched.Because(errors.Join(err, v.Scores.SuspendAll(ctx, first.me.Node)), first.fetch.Subject())
 	}
 	second, err := v.decide(ctx, me, record, t, e)
 	if err == nil && second.fetch.Needed() && !second.fetch.Lineage.Same(first.fetch.Lineage) {

@@ -5,10 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/cause"
-	"pgsqlms/internal/agent/config"
-	"pgsqlms/internal/agent/journal"
-	"pgsqlms/internal/agent/nodes"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
 	"pgsqlms/internal/agent/peers"
@@ -18,52 +14,30 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/agent/vote/ballot"
-	"pgsqlms/internal/agent/vote/catchup"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/ocf"
 )
 
 // Voter takes part in elections for this node.
 type Voter struct {
-	req        *action.Request
-	conf       *config.Config
-	log        *ocf.Logger
-	crm        Cluster
-	db         Postgres
-	host       Host
-	state      state.Section[State]
-	journal    *journal.Journal
-	background *sync.WaitGroup
-	dir        *state.Dir
-	peers      *peers.View
-	status     *nodestatus.Reporter
-	server     *server.View
-	scores     *score.Keeper
-	cause      *cause.Finder
-	records    *record.Keeper
-	list       *syncrep.Keeper
-	ballots    *ballot.Box
-	receiver   *hold.Holder
-	outsiders  *outsider.Fetcher
-	nodes      *nodes.Reader
-	catchUp    *catchup.Runner
+	action.Env
+	State      state.Section[State]
+	Journal    *action.Journal
+	Background *sync.WaitGroup
+	Dir        *state.Dir
+	Peers      *peers.View
+	Status     *nodestatus.Reporter
+	Server     *server.View
+	Scores     *score.Keeper
+	Cause      *record.CauseFinder
+	Records    *record.Keeper
+	List       *syncrep.Keeper
+	Ballots    *ballot.Box
+	Receiver   *hold.Holder
+	Outsiders  *outsider.Fetcher
+	Nodes      *peers.TopologyReader
+	CatchUp    *CatchUpRunner
 
 	abandoned bool // this action has left the role to the old primary; see abandonPromotion
-}
-
-// New returns the Voter of one action.
-func New(
-	req *action.Request, conf *config.Config, log *ocf.Logger, crm Cluster, db Postgres, host Host,
-	state state.Section[State], journal *journal.Journal, background *sync.WaitGroup, dir *state.Dir, peers *peers.View,
-	status *nodestatus.Reporter, server *server.View, scores *score.Keeper, cause *cause.Finder, records *record.Keeper,
-	list *syncrep.Keeper, ballots *ballot.Box, receiver *hold.Holder, nodes *nodes.Reader, catchUp *catchup.Runner,
-	outsiders *outsider.Fetcher,
-) *Voter {
-	return &Voter{
-		req: req, conf: conf, log: log, crm: crm, db: db, host: host, state: state, journal: journal,
-		background: background, dir: dir, peers: peers, status: status, server: server, scores: scores, cause: cause,
-		records: records, list: list, ballots: ballots, receiver: receiver, nodes: nodes, catchUp: catchUp, outsiders: outsiders,
-	}
 }
 
 // State is this package's part of the state file.
