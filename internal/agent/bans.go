@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // recallConstraints finds this node's own bans in the CIB, in the first start after a boot. The files that recorded them are gone
@@ -47,7 +47,7 @@ func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
 }
 
 // takeUpLeftovers looks after what commands and repairs on other nodes have left behind.
-func (a *agent) takeUpLeftovers(ctx context.Context, status pg.Status) {
+func (a *agent) takeUpLeftovers(ctx context.Context, status query.Status) {
 	switch scores := a.Scores.Last(); {
 	case status.InRecovery:
 		a.Leftovers.MonitorStandby(ctx, status.Streams())

@@ -18,6 +18,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // streamingPair returns a primary, and its standby b, which streams.
@@ -54,7 +56,7 @@ func closedPair(t *testing.T) (primary, standby agenttest.RealInstance) {
 	standby.Down(t, pg.Immediate)
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
 	_, err := standby.DB.Connect(t.Context())
-	require.True(t, pg.IsStartingUp(err), "it is open: %v", err)
+	require.True(t, query.IsStartingUp(err), "it is open: %v", err)
 	return primary, standby
 }
 
@@ -103,11 +105,11 @@ func TestRealClosedStandbyLeavesAMissingSlotAndOpens(t *testing.T) {
 	primary, standby := closedPair(t)
 	standby.NeedsReload(t)
 	standby.Conf.Slots = true
-	require.NoError(t, standby.DB.ChangeSetting(t.Context(), "primary_slot_name", pg.MemberSlot("b")))
+	require.NoError(t, standby.DB.ChangeSetting(t.Context(), "primary_slot_name", query.MemberSlot("b")))
 	require.Eventually(t, func() bool { return primary.SQL(t, "SELECT count(*) FROM pg_stat_replication") == "0" }, time.Minute, timing.ConnectInterval)
 	up, err := standby.Server.AskPrimary(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, pg.CauseSlotMissing, up.Cause)
+	require.Equal(t, query.CauseSlotMissing, up.Cause)
 	require.True(t, standby.Slots.LeaveSlot(t.Context(), up.Cause))
 
 	primary.SQL(t, "COMMIT PREPARED 'job'")
@@ -131,7 +133,7 @@ func TestRealClosedStandbyWhoseReplayHangsIsNoLongerAnsweredFor(t *testing.T) {
 	require.False(t, filepath.IsAbs(file), "it does not sync %s", file)
 	standby.Remember(longAgo)
 	_, err := standby.Server.Status(t.Context())
-	require.True(t, pg.IsStartingUp(err), "%v", err)
+	require.True(t, query.IsStartingUp(err), "%v", err)
 	standby.Down(t, pg.Immediate)
 }
 
@@ -160,7 +162,7 @@ func TestRealInconsistentStandbyRunsAndVotesButIsNotPromoted(t *testing.T) {
 }
 
 // cutWALAfterCheckpoint zeroes the WAL of a base backup from within the record that ends the backup, which follows the checkpoint.
-func cutWALAfterCheckpoint(t *testing.T, a agenttest.RealInstance, c pg.ControlData) {
+func cutWALAfterCheckpoint(t *testing.T, a agenttest.RealInstance, c datadir.ControlData) {
 	const checkpointRecord = 136 // at most, in any version
 	name := fmt.Sprintf("%08X%08X%08X", uint32(c.Timeline), 0, uint64(c.Checkpoint)/c.Segment)
 	path := filepath.Join(a.Conf.DataDir, "pg_wal", name)

@@ -8,12 +8,12 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // monitorAtActualAddress monitors an instance that does not listen at pghost and pgport, and has answered at its actual address.
 // The result is degraded.
-func (a *agent) monitorAtActualAddress(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) monitorAtActualAddress(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	why := reason.WrongAddress.With(action.FormatAddress(status.ActualAddress.Host, status.ActualAddress.Port), a.Conf.Address())
 	why.Help = a.Judge.AddressAdvice(*status.ActualAddress)
 	a.Status.SetWarning(ocf.Explain(why))

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // publishDelay publishes the delay of a standby that was just started, before any election can follow. Without an answer the
@@ -20,7 +20,7 @@ func (a *agent) publishDelay(ctx context.Context) {
 
 // refuseDelayed refuses the promotion of a delayed standby. Pacemaker asks for one if the delay is not published yet, or if a
 // constraint outweighs the promotion score.
-func (a *agent) refuseDelayed(ctx context.Context, status pg.Status) error {
+func (a *agent) refuseDelayed(ctx context.Context, status query.Status) error {
 	refusal := reason.Delayed.With(status.ApplyDelay)
 	if a.Req.Node() == "" {
 		return refusal

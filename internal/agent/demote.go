@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // demote makes the primary a standby, by a clean shutdown and a start as a standby. If the transition stops the instance next, it
@@ -42,7 +43,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 		return a.demoteStopped(ctx)
 	}
 	var deferral server.Deferral
-	var senders map[int]pg.WALSender
+	var senders map[int]query.WALSender
 	var asking sync.WaitGroup
 	asking.Go(func() { senders = a.Server.WALSenders(ctx) })
 	asking.Go(func() { deferral = a.Demoted.Choose(ctx) })
@@ -72,8 +73,8 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 	if err != nil {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
-	if clean := control.State == pg.StateShutDown || control.State == pg.StateShutDownRecovery; !clean {
-		unclean := reason.UncleanShutdown.With(control.State, pg.StateShutDown)
+	if clean := control.State == datadir.StateShutDown || control.State == datadir.StateShutDownRecovery; !clean {
+		unclean := reason.UncleanShutdown.With(control.State, datadir.StateShutDown)
 		if a.Req.StoppedNext() {
 			a.Log.Warnf("%v; the stop that follows goes on from there", unclean)
 			return ocf.Success, nil
@@ -81,7 +82,7 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 		return reason.Refuse(unclean)
 	}
 	if a.Req.StoppedNext() {
-		if control.State == pg.StateShutDown { // else the last checkpoint is not the end of its WAL
+		if control.State == datadir.StateShutDown { // else the last checkpoint is not the end of its WAL
 			a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control))
 		}
 		return ocf.Success, nil

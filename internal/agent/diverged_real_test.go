@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A standby that started while there was no primary has diverged from the new one: it stays halted, and its monitor fails.
@@ -52,7 +53,7 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 
 	require.NoError(t, os.WriteFile(filepath.Join(old.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, old.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err = old.Server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool { _, err = old.Server.Status(t.Context()); return query.IsAuth(err) }, time.Minute, timing.PollInterval)
 	_, err = actionsOn(old.Parts).monitorRefused(t.Context(), old.Judge.Examine(err, pg.Processes{}), ocf.Success)
 	require.ErrorContains(t, err, "diverged: left timeline ")
 

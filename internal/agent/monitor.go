@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -81,9 +82,9 @@ func (a *agent) releaseHold(ctx context.Context) {
 }
 
 // monitorUp monitors an instance that has answered, or a closed standby.
-func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	a.Judge.NoteAnswer()
-	if status.Closed == pg.NotClosed {
+	if status.Closed == datadir.NotClosed {
 		a.Server.Replay.Forget()
 	}
 	if err := a.Storage.CheckByStatus(ctx, status); err != nil {
@@ -124,7 +125,7 @@ func (a *agent) monitorUp(ctx context.Context, status pg.Status) (ocf.ExitCode, 
 }
 
 // monitorRole does the work of the role that PostgreSQL has reported.
-func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	if !status.InRecovery {
 		return a.monitorPrimary(ctx, status)
 	}
@@ -133,7 +134,7 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 	}
 	a.Ballots.AllowPromotion(ctx)
 	code, err := a.Standby.Monitor(ctx, status)
-	if err == nil && status.Closed == pg.NotClosed {
+	if err == nil && status.Closed == datadir.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
 	}
 	if err == nil {
@@ -143,7 +144,7 @@ func (a *agent) monitorRole(ctx context.Context, status pg.Status) (ocf.ExitCode
 }
 
 // monitorPrimary checks that the primary has not been replaced, and then does its upkeep, the most urgent first.
-func (a *agent) monitorPrimary(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	if err := a.Primary.RefuseSuperseded(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}

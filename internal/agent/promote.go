@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // promote makes the standby the primary, if it may become one, and returns as soon as it accepts writes. It does not wait for the
@@ -60,7 +61,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	if status.ApplyDelay > 0 {
 		return reason.Refuse(a.refuseDelayed(ctx, status))
 	}
-	if status.Closed == pg.Inconsistent {
+	if status.Closed == datadir.Inconsistent {
 		return reason.Refuse(a.refuseInconsistent(ctx))
 	}
 	a.Consumers.BeforePromotion(ctx)
@@ -85,7 +86,7 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.RememberPromotion()
-	if status.Closed != pg.NotClosed {
+	if status.Closed != datadir.NotClosed {
 		a.Promoter.SwitchSegmentLate(ctx)
 	}
 	a.Promoter.SwitchSegment(ctx, attempt.Conn)
@@ -109,7 +110,7 @@ func (a *agent) promoteServer(ctx context.Context, p *promotion.Attempt) (err er
 
 // promoteAgain handles an instance that is a primary already: an interrupted promotion has completed meanwhile, or somebody has
 // promoted it by hand. It succeeds unless the record names another primary.
-func (a *agent) promoteAgain(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (a *agent) promoteAgain(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	if !a.Req.Notify.Present() {
 		return ocf.Success, nil
 	}

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -54,7 +55,7 @@ func TestRealPromotionWithoutSQL(t *testing.T) {
 	var asked error
 	require.Eventually(t, func() bool {
 		_, asked = a.Server.Status(t.Context())
-		return pg.IsAuth(asked)
+		return query.IsAuth(asked)
 	}, time.Minute, timing.PollInterval)
 
 	a.Req.Request = agenttest.RecurringMonitor() // for a node's name
@@ -102,7 +103,7 @@ func TestRealConflictsAreFound(t *testing.T) {
 	require.Empty(t, found)
 	w, err := conn.Waits(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, pg.Waits{KeepsFrom: probe.Answered("")}, w)
+	require.Equal(t, query.Waits{KeepsFrom: probe.Answered("")}, w)
 }
 
 // A monitor that cannot connect does not mistake a promotion that has outlasted its action for a standby.
@@ -113,7 +114,7 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 	defer os.Remove(hold)
 	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
-	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return pg.IsAuth(err) }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return query.IsAuth(err) }, time.Minute, timing.PollInterval)
 	require.NoError(t, a.DB.Promote(t.Context()))
 	a.Req.Request = agenttest.PromotedMonitor()
 	a.Remember(func(m *assembly.ActionState) { m.PromotingSince, m.PromotingFrom = time.Now(), 1 })

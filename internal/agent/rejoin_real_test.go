@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // A rejoin runs the crash recovery in single-user mode. If a probe took that for the instance, Pacemaker would demote or stop it.
@@ -23,7 +24,7 @@ func TestRealProbeDuringTheCrashRecoveryOfARejoin(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.Down(t, pg.Kill)
-	work := a.Conf.DataDir + pg.RejoinSuffix
+	work := a.Conf.DataDir + datadir.RejoinSuffix
 	require.NoError(t, os.Mkdir(work, 0o700))
 
 	input, keepsRunning, err := os.Pipe()

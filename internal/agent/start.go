@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -86,7 +86,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.Scores.RetryPromotion(ctx, a.takeRefusal() && control.State != pg.StateArchiveRecovery) // a crash is no lasting cause
+	a.Scores.RetryPromotion(ctx, a.takeRefusal() && control.State != datadir.StateArchiveRecovery) // a crash is no lasting cause
 	a.Voter.NominateAfterStart(ctx, wasPrimary)
 	return ocf.Success, nil
 }

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -58,7 +58,7 @@ func (a *agent) handOver(ctx context.Context) {
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
 	control, err := a.DB.Control(ctx)
-	if err == nil && control.State == pg.StateShutDown {
+	if err == nil && control.State == datadir.StateShutDown {
 		err = parallel.Beside(
 			func() { a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control)) },
 			func() error { return a.Records.ConsentTo(ctx, action.Lists(a.Req.Notify).Candidates()) })

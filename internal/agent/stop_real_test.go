@@ -11,13 +11,13 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // patientControl is an instance whose pg_control is read however slow the machine is.
 type patientControl struct{ system.Postgres }
 
-func (p patientControl) Control(ctx context.Context) (pg.ControlData, error) {
+func (p patientControl) Control(ctx context.Context) (datadir.ControlData, error) {
 	return p.Postgres.Control(context.WithoutCancel(ctx))
 }
 

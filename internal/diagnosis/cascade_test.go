@@ -7,7 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -21,7 +21,7 @@ func (f *cluster) cascade() {
 func TestACascadingStandbyIsHealthy(t *testing.T) {
 	f := healthy(t)
 	f.cascade()
-	f.report("n1", func(r *pg.Report) { r.End.LSN += 100 })
+	f.report("n1", func(r *query.Report) { r.End.LSN += 100 })
 	d := diagnosis.Of(f.Survey)
 	assert.Empty(t, d.Select(func(one diagnosis.Case) bool { return one.Shown != 0 }))
 	require.Equal(t, "n3", d.Nodes[2].Name)
@@ -48,7 +48,7 @@ func TestWhyAnUpstreamIsUnused(t *testing.T) {
 		"was too recent":                 func(*cluster) {},
 		`n2 is in state "not streaming"`: func(f *cluster) { f.Others["n1"], f.Local.Report.Receiver = leads("n3"), nil },
 		"commits need this standby": func(f *cluster) {
-			f.report("n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
+			f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
 		},
 	} {
 		f := healthy(t)

@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/nodereport"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Cause is a finding that status and explain show at the top level, with the findings that end when it is repaired.
@@ -91,10 +91,12 @@ func ofAnotherNode(_ *Diagnosis, result, cause Case) bool { return result.About 
 func isAwaited(_ *Diagnosis, result, cause Case) bool {
 	return slices.Contains(cause.awaits, result.About)
 }
-func blocksFailover(_ *Diagnosis, _, cause Case) bool   { return cause.Blocks&BlocksFailover != 0 }
-func withoutFailure(d *Diagnosis, result, _ Case) bool  { return len(d.failuresOf(result.About)) == 0 }
-func hasFenceDevices(d *Diagnosis, _, _ Case) bool      { return len(d.CIB.FenceDevices) > 0 }
-func refusesThisNode(d *Diagnosis, result, _ Case) bool { return pg.IsAuth(d.Others[result.About].Err) }
+func blocksFailover(_ *Diagnosis, _, cause Case) bool  { return cause.Blocks&BlocksFailover != 0 }
+func withoutFailure(d *Diagnosis, result, _ Case) bool { return len(d.failuresOf(result.About)) == 0 }
+func hasFenceDevices(d *Diagnosis, _, _ Case) bool     { return len(d.CIB.FenceDevices) > 0 }
+func refusesThisNode(d *Diagnosis, result, _ Case) bool {
+	return query.IsAuth(d.Others[result.About].Err)
+}
 
 func isFull(d *Diagnosis, result, cause Case) bool {
 	return result.About == cause.About && d.HasFullVolume(cause.About)

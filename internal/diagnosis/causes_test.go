@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 )
 
@@ -72,8 +72,8 @@ func TestOneCauseIsToldOnce(t *testing.T) {
 			f.hasFree("n3", 0)
 		}, "a volume is full", "df /srv/tables"},
 		"a new password": {func(f *cluster) {
-			f.refused("n1", "n2", pg.LoginPassword)
-			f.refused("n3", "n1", pg.LoginPassword)
+			f.refused("n1", "n2", remote.LoginPassword)
+			f.refused("n3", "n1", remote.LoginPassword)
 		}, "n1, n3 would be unable to log in", "--password-file"},
 	} {
 		f := healthy(t)

@@ -6,7 +6,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/topology"
 )
@@ -141,9 +141,9 @@ type Diagnosis struct {
 	survey.Survey
 	Details Details
 
-	Primary   string     // the primary's node, according to PostgreSQL or Pacemaker; empty if none
-	upstream  *pg.Report // the primary's own report; nil if none
-	primaries []string   // the nodes whose instance says that it is a primary
+	Primary   string        // the primary's node, according to PostgreSQL or Pacemaker; empty if none
+	upstream  *query.Report // the primary's own report; nil if none
+	primaries []string      // the nodes whose instance says that it is a primary
 
 	Topology topology.Topology // what each node is for
 

@@ -20,7 +20,10 @@ import (
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -64,22 +67,22 @@ func (f *cluster) write(old, text string) {
 const end wal.LSN = 0x1742228
 
 func leads(standbys ...string) survey.Answer {
-	r := pg.Report{System: "7", End: wal.Position{Timeline: 2, LSN: end}, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)"}
+	r := query.Report{System: "7", End: wal.Position{Timeline: 2, LSN: end}, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)"}
 	for _, name := range standbys {
 		at := end
-		r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at}})
+		r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Flush: &at, Replay: &at}})
 	}
 	return survey.Answer{Report: r}
 }
 
 func follows() survey.Answer {
-	return survey.Answer{Report: pg.Report{
+	return survey.Answer{Report: query.Report{
 		System: "7", InRecovery: true, End: wal.Position{Timeline: 2, LSN: end}, Replay: end,
-		Receiver: &pg.ReceiverReport{Status: "streaming", Timeline: 2, Host: "10.77.0.100", Port: "5432"},
+		Receiver: &query.ReceiverReport{Status: "streaming", Timeline: 2, Host: "10.77.0.100", Port: "5432"},
 	}}
 }
 
-func (f *cluster) report(node string, change func(*pg.Report)) {
+func (f *cluster) report(node string, change func(*query.Report)) {
 	other := f.Others[node]
 	change(&other.Report)
 	f.Others[node] = other
@@ -104,7 +107,7 @@ func (f *cluster) gone(change func(*crm.Node)) {
 // idle makes n3 run without streaming.
 func (f *cluster) idle() {
 	f.Others["n1"] = leads("n2")
-	f.report("n3", func(r *pg.Report) { r.Receiver = nil })
+	f.report("n3", func(r *query.Report) { r.Receiver = nil })
 }
 
 func (f *cluster) stopped() {
@@ -134,7 +137,7 @@ var errSilent = errors.New("no answer")
 
 // examples make each condition true, except for those of check, which package operator tests.
 var examples = map[diagnosis.Code]func(*cluster){
-	"login-refused":              func(f *cluster) { f.refused("n1", "n3", pg.LoginRule) },
+	"login-refused":              func(f *cluster) { f.refused("n1", "n3", remote.LoginRule) },
 	"locale-missing":             func(f *cluster) { f.lacksLocale("n3") },
 	"library-missing":            func(f *cluster) { f.lacksHstore("hstore") },
 	"nodes-differ-in-sort-order": func(f *cluster) { f.differsInICU(readiness.ICU) },
@@ -142,8 +145,8 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"readiness-unknown":          func(f *cluster) { f.Readiness.OwnErr = errSilent },
 	"libraries-unknown":          func(f *cluster) { f.lacksHstore(""); f.Readiness.Needs = probe.Failed[readiness.Needs](errSilent) },
 	"login-unanswered": func(f *cluster) {
-		f.refused("n2", "n3", pg.LoginUnanswered)
-		f.report("n3", func(r *pg.Report) { r.Started = f.Taken.Add(-time.Hour) })
+		f.refused("n2", "n3", remote.LoginUnanswered)
+		f.report("n3", func(r *query.Report) { r.Started = f.Taken.Add(-time.Hour) })
 	},
 	"locales-unknown": func(f *cluster) {
 		f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{"n3": probe.Failed[readiness.Locales](errSilent)}
@@ -154,7 +157,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"setting-not-applied": func(f *cluster) { f.Resource.Params["settings"] = "work_mem=8MB" },
 	"setting-refused": func(f *cluster) {
 		f.Resource.Params["settings"] = "ssl=on"
-		f.report("n3", func(r *pg.Report) { r.SettingsRefused = "ssl='on: no certificate'" })
+		f.report("n3", func(r *query.Report) { r.SettingsRefused = "ssl='on: no certificate'" })
 	},
 	"outsider-is-node":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "n3" },
 	"outsider-unready":     func(f *cluster) { f.Resource.Params["sync_outsiders"] = "barman_receive_wal" },
@@ -162,7 +165,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"no-target":            func(f *cluster) { f.Others["n1"] = leads() },
 	"unknown-target":       func(f *cluster) { f.target = "n9" },
 	"shrinks": func(f *cluster) {
-		f.report("n1", func(r *pg.Report) {
+		f.report("n1", func(r *query.Report) {
 			r.Sizes, r.PendingRestart = map[string]int{"max_connections": 100}, []string{"max_connections"}
 		})
 		f.Next = probe.Answered(map[string]pg.NextStart{"n1": {Sizes: map[string]int{"max_connections": 50}}})
@@ -221,9 +224,9 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"stopped-in-maintenance":  func(f *cluster) { f.stopped(); f.State.Maintenance = true },
 	"not-started":             func(f *cluster) { f.stopped(); f.CIB.Properties["stop-all-resources"] = "true" },
 	"crashed": func(f *cluster) {
-		f.Others["n1"], f.Local.Err, f.Control.State = leads("n3"), errSilent, pg.StateInProduction
+		f.Others["n1"], f.Local.Err, f.Control.State = leads("n3"), errSilent, datadir.StateInProduction
 	},
-	"just-started":          func(f *cluster) { f.idle(); f.report("n3", func(r *pg.Report) { r.Started = f.Taken }) },
+	"just-started":          func(f *cluster) { f.idle(); f.report("n3", func(r *query.Report) { r.Started = f.Taken }) },
 	"nobody-to-stream-from": func(f *cluster) { f.idle(); f.demoted() },
 	"receiver-hangs": func(f *cluster) {
 		hours := time.Hour
@@ -258,10 +261,10 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.write(`<nvpair id="status-3-master-pgsqld"`, `<nvpair id="x" name="fail-count-pgsqld#start_0" value="INFINITY"/>`)
 	},
 	"not-asked":       func(f *cluster) { f.Others["n3"] = survey.Answer{Err: errSilent} },
-	"no-right-to-see": func(f *cluster) { f.report("n3", func(r *pg.Report) { r.UnprivilegedRole = "replicator" }) },
-	"restart-pending": func(f *cluster) { f.report("n3", func(r *pg.Report) { r.PendingRestart = []string{"port"} }) },
+	"no-right-to-see": func(f *cluster) { f.report("n3", func(r *query.Report) { r.UnprivilegedRole = "replicator" }) },
+	"restart-pending": func(f *cluster) { f.report("n3", func(r *query.Report) { r.PendingRestart = []string{"port"} }) },
 	"target-replays":  (*cluster).behind,
-	"replay-paused":   func(f *cluster) { f.report("n3", func(r *pg.Report) { r.ReplayPaused = true }) },
+	"replay-paused":   func(f *cluster) { f.report("n3", func(r *query.Report) { r.ReplayPaused = true }) },
 	"much-to-replay":  (*cluster).behind,
 
 	"no-score":               func(f *cluster) { f.scored("") },
@@ -284,36 +287,38 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"target-without-score": func(f *cluster) { f.scored("0") },
 
 	diagnosis.ArchivingStuck: func(f *cluster) {
-		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Answered(pg.Backlog{Files: 3, Since: time.Minute}) })
+		f.report("n1", func(r *query.Report) { r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Minute}) })
 	},
 	diagnosis.ArchivingFails: func(f *cluster) {
-		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Answered(pg.Backlog{Files: 3, Since: time.Hour, Fails: true}) })
+		f.report("n1", func(r *query.Report) {
+			r.Backlog = probe.Answered(query.Backlog{Files: 3, Since: time.Hour, Fails: true})
+		})
 	},
 	diagnosis.UnarchivedNotKept: func(f *cluster) {
-		f.report("n1", func(r *pg.Report) {
-			r.Backlog = probe.Answered(pg.Backlog{Files: 9, Fails: true, Oldest: "000000020000000000000017"})
+		f.report("n1", func(r *query.Report) {
+			r.Backlog = probe.Answered(query.Backlog{Files: 9, Fails: true, Oldest: "000000020000000000000017"})
 		})
-		f.waits("n3", pg.Waits{KeepsFrom: probe.Answered("00000002000000000000001A")})
+		f.waits("n3", query.Waits{KeepsFrom: probe.Answered("00000002000000000000001A")})
 	},
 	"archive-gap": func(f *cluster) {
 		f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
 	},
-	"receiver-silent":    func(f *cluster) { f.waits("n1", pg.Waits{Silent: []pg.WALSender{{PID: 7}}}) },
-	"restore-slow":       func(f *cluster) { f.waits(f.Node, pg.Waits{SlowRestore: probe.Answered(true)}) },
-	"query-holds-replay": func(f *cluster) { f.waits("n3", pg.Waits{Queries: []pg.Session{{PID: 7}}}) },
+	"receiver-silent":    func(f *cluster) { f.waits("n1", query.Waits{Silent: []query.WALSender{{PID: 7}}}) },
+	"restore-slow":       func(f *cluster) { f.waits(f.Node, query.Waits{SlowRestore: probe.Answered(true)}) },
+	"query-holds-replay": func(f *cluster) { f.waits("n3", query.Waits{Queries: []query.Session{{PID: 7}}}) },
 
 	"node-name-unknown":   func(f *cluster) { f.NodeErr = errSilent },
 	"cib-unknown":         func(f *cluster) { f.LiveCIBErr = errSilent },
 	"corosync-unknown":    func(f *cluster) { f.Corosync = probe.Failed[crm.Quorum](errSilent) },
 	"archive-gap-unknown": func(f *cluster) { f.ArchiveGaps = probe.Failed[map[string]string](errSilent) },
 	"diverged-unknown":    func(f *cluster) { f.DivergedErr = errSilent },
-	"synchronous-unknown": func(f *cluster) { f.report("n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY (" }) },
+	"synchronous-unknown": func(f *cluster) { f.report("n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY (" }) },
 	"votes-unknown":       func(f *cluster) { f.Votes = probe.Failed[map[string]string](errSilent) },
 	"next-start-unknown":  func(f *cluster) { f.Next = probe.Failed[map[string]pg.NextStart](errSilent) },
 	diagnosis.BacklogUnknown: func(f *cluster) {
-		f.report("n1", func(r *pg.Report) { r.Backlog = probe.Failed[pg.Backlog](errSilent) })
+		f.report("n1", func(r *query.Report) { r.Backlog = probe.Failed[query.Backlog](errSilent) })
 	},
-	"waits-unknown": func(f *cluster) { f.waits("n3", pg.Waits{KeepsFrom: probe.Failed[string](errSilent)}) },
+	"waits-unknown": func(f *cluster) { f.waits("n3", query.Waits{KeepsFrom: probe.Failed[string](errSilent)}) },
 
 	"remote-node": func(f *cluster) {
 		f.State.Nodes = append(f.State.Nodes, crm.Node{Name: "far", Online: true, Remote: true})
@@ -357,8 +362,8 @@ var examples = map[diagnosis.Code]func(*cluster){
 		f.CIB.Locations = []crm.Location{{ID: "x", Resource: "pgsql-vip", Node: "n3", Score: crm.Infinity}}
 	},
 	"unlogged-will-be-emptied":  func(f *cluster) { f.Unlogged = probe.Answered(unlogged.List{Count: 1}) },
-	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", pg.Slot{Name: "cdc", Logical: true}) },
-	diagnosis.SlotLeftBehind:    func(f *cluster) { f.hasSlots("n3", pg.Slot{Name: "cdc", Logical: true}) },
+	"logical-slot-will-be-lost": func(f *cluster) { f.hasSlots("n1", query.Slot{Name: "cdc", Logical: true}) },
+	diagnosis.SlotLeftBehind:    func(f *cluster) { f.hasSlots("n3", query.Slot{Name: "cdc", Logical: true}) },
 	"logical-failover-unused":   func(f *cluster) { f.Resource.Params["logical_failover"] = "true" },
 	"slots-refused":             func(f *cluster) { f.Resource.Params["slots"] = "true" },
 	diagnosis.ListFixed: func(f *cluster) {
@@ -367,7 +372,7 @@ var examples = map[diagnosis.Code]func(*cluster){
 	diagnosis.BadSyncStandbys: func(f *cluster) { f.Resource.Params["sync"], f.Resource.Params["sync_standbys"] = "strict", "ANY two" },
 	"never-primary":           func(f *cluster) { f.attribute("n3", "apply-delay", "1h0m0s") },
 	"awaits-delay":            (*cluster).awaitsDelay,
-	"delay-on-primary":        func(f *cluster) { f.report("n1", func(r *pg.Report) { r.ApplyDelay = time.Hour }) },
+	"delay-on-primary":        func(f *cluster) { f.report("n1", func(r *query.Report) { r.ApplyDelay = time.Hour }) },
 	"wrong-node-attribute":    func(f *cluster) { f.attribute("n3", "nosync", "ture") },
 	"unknown-node-attribute":  func(f *cluster) { f.attribute("n3", "priorty", "1") },
 	"no-successor":            func(f *cluster) { f.neverPrimary("n2"); f.onlyVotes("n3") },
@@ -391,8 +396,8 @@ func (f *cluster) behind() {
 	f.Others["n1"].Report.Standbys[1].Flush, f.Others["n1"].Report.Standbys[1].Replay = &received, &replayed
 }
 
-func (f *cluster) waits(node string, w pg.Waits) {
-	f.Waits = map[string]probe.Result[pg.Waits]{node: probe.Answered(w)}
+func (f *cluster) waits(node string, w query.Waits) {
+	f.Waits = map[string]probe.Result[query.Waits]{node: probe.Answered(w)}
 }
 
 func (f *cluster) keepsOff(resource string, score int) {
@@ -428,10 +433,10 @@ func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {
 func TestInstanceBeingStarted(t *testing.T) {
 	for name, c := range map[string]struct {
 		processes pg.Processes
-		control   pg.State
+		control   datadir.State
 	}{
-		"no process yet":     {pg.Processes{}, pg.StateShutDownRecovery},
-		"after a crash":      {pg.Processes{}, pg.StateInProduction},
+		"no process yet":     {pg.Processes{}, datadir.StateShutDownRecovery},
+		"after a crash":      {pg.Processes{}, datadir.StateInProduction},
 		"a postmaster is up": {pg.Processes{Postmaster: 7}, ""},
 	} {
 		problems := func(pending string) []diagnosis.Case {
@@ -497,7 +502,7 @@ func TestEachCondition(t *testing.T) {
 // Whoever looks for one of the settings in which the nodes differ finds it by its code.
 func TestEachDifferenceHasItsCode(t *testing.T) {
 	has := func(value string) survey.Checkup {
-		c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{}}}
+		c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{}}}
 		for _, one := range check.SharedSettings {
 			c.Settings[one.Name] = value
 		}

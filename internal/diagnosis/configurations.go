@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/secret"
 	"pgsqlms/internal/shell"
@@ -138,8 +138,8 @@ func (d *Diagnosis) NotCompared(node string) []Case {
 	level := LevelUnknown
 	if r := d.ReportOf(node); errors.Is(err, settings.ErrHidden) && r != nil {
 		level, todo = LevelWarning, GrantMonitor(d.Resource, d.Primary, r.UnprivilegedRole)
-	} else if pg.IsNoPrivilege(err) {
-		role := pg.RoleInSQL(snapshot.Role)
+	} else if query.IsNoPrivilege(err) {
+		role := query.RoleInSQL(snapshot.Role)
 		level, todo = LevelWarning, Psql(d.Resource, d.Primary, grantFiles+role+"; "+grantCalls+role)
 	}
 	return []Case{{Code: "not-compared", About: node, Finding: Finding{

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -135,7 +136,7 @@ var instanceConditions = []Condition{
 			if !v.present || !v.Here || probe.Failure(d.Local.Err) == nil || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
 				return nil
 			}
-			if pg.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
+			if query.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
 				return nil
 			}
 			found := Report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
@@ -562,13 +563,13 @@ func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
 	found, resume := "replay is paused", Psql(d.Resource, v.Name, "select pg_wal_replay_resume()")
 	standby, primary := v.report, d.upstream
 	switch {
-	case pg.Major(standby.Version) < pg.SizesMajor:
+	case datadir.Major(standby.Version) < query.SizesMajor:
 		return found, resume
 	case primary == nil:
 		return found, "if max_connections and similar settings are at least the primary's (pgsqlms check, on " + v.Name + "): " + resume
 	}
 	var low, raise []string
-	for _, name := range pg.SmallerSettings(standby.Sizes, primary.Sizes) {
+	for _, name := range query.SmallerSettings(standby.Sizes, primary.Sizes) {
 		low = append(low, fmt.Sprintf("%s=%d is lower than the primary's %d", name, standby.Sizes[name], primary.Sizes[name]))
 		raise = append(raise, fmt.Sprintf("%s = %d", name, primary.Sizes[name]))
 	}

@@ -6,8 +6,9 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/history"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -37,7 +38,7 @@ func (d *Diagnosis) whyNoLogicalFailover() (why, todo string) {
 	forAll, _ := settings.Parse(p.Settings) // another condition reports a value that cannot be parsed
 	_, isSet := forAll[logical.Setting]
 	switch {
-	case d.upstream != nil && pg.Major(d.upstream.Version) < pg.SlotSyncMajor:
+	case d.upstream != nil && datadir.Major(d.upstream.Version) < query.SlotSyncMajor:
 		return "this version of PostgreSQL copies no logical slots", "upgrade to PostgreSQL 17 or newer, or " + SetParameter(d.Resource, metadata.LogicalFailover, "false")
 	case !p.Slots:
 		return "the parameter " + metadata.Slots + " is not true", SetParameter(d.Resource, metadata.Slots, "true")
@@ -113,7 +114,7 @@ func (d *Diagnosis) SlotsLostBy(from, target string) (lost LostSlots) {
 		if !slot.Logical || slot.Temporary || slot.Lost() {
 			continue
 		}
-		if why := lossOf(slot, pg.Major(primary.Version), d.ReportOf(target)); why != "" {
+		if why := lossOf(slot, datadir.Major(primary.Version), d.ReportOf(target)); why != "" {
 			lost = append(lost, LostSlot{Slot: slot.Name, Target: target, Reason: why})
 		}
 	}
@@ -122,16 +123,16 @@ func (d *Diagnosis) SlotsLostBy(from, target string) (lost LostSlots) {
 
 // lossOf returns why a standby lacks a slot of the primary, or "" if it has a copy that is ready (PostgreSQL, "Logical
 // Replication Failover").
-func lossOf(slot pg.Slot, major int, standby *pg.Report) SlotLoss {
+func lossOf(slot query.Slot, major int, standby *query.Report) SlotLoss {
 	switch {
-	case major < pg.SlotSyncMajor:
+	case major < query.SlotSyncMajor:
 		return LossVersion
 	case !slot.Failover:
 		return LossNoFailover
 	case standby == nil:
 		return LossUnknown
 	}
-	switch n := slices.IndexFunc(standby.Slots, func(s pg.Slot) bool { return s.Name == slot.Name && s.Synced && !s.Lost() }); {
+	switch n := slices.IndexFunc(standby.Slots, func(s query.Slot) bool { return s.Name == slot.Name && s.Synced && !s.Lost() }); {
 	case n < 0:
 		return LossNoCopy
 	case standby.Slots[n].Temporary:
@@ -160,11 +161,11 @@ func (d *Diagnosis) slotsLeftBehind(v *Node) (found []Case) {
 
 // isLeftBehind tells such a slot from a synchronized copy, and from one that was made on the standby. The latter cannot have
 // failover=true (ReplicationSlotCreate in slot.c), and is past the place where the node gave up the role.
-func (d *Diagnosis) isLeftBehind(v *Node, slot pg.Slot) bool {
+func (d *Diagnosis) isLeftBehind(v *Node, slot query.Slot) bool {
 	switch {
 	case !slot.Logical || slot.Synced || slot.Active || slot.Temporary:
 		return false
-	case slot.Failover || pg.Major(v.report.Version) < standbyDecodingMajor:
+	case slot.Failover || datadir.Major(v.report.Version) < standbyDecodingMajor:
 		return true
 	}
 	return slices.ContainsFunc(d.ClusterSources().Promotions(), func(p history.Promotion) bool {
@@ -173,15 +174,15 @@ func (d *Diagnosis) isLeftBehind(v *Node, slot pg.Slot) bool {
 }
 
 // costOf describes the harm of a slot that was left behind. limit is the node's max_slot_wal_keep_size.
-func (d *Diagnosis) costOf(slot pg.Slot, limit string) string {
+func (d *Diagnosis) costOf(slot query.Slot, limit string) string {
 	cost := "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more until the disk is full"
 	switch {
 	case slot.Lost():
 		cost = "it is invalid, and takes up one of max_replication_slots"
-	case pg.SlotsBounded(limit):
+	case query.SlotsBounded(limit):
 		cost = "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more up to " + limit
 	}
-	if d.upstream != nil && slices.ContainsFunc(d.upstream.Slots, func(s pg.Slot) bool { return s.Name == slot.Name && s.Failover }) {
+	if d.upstream != nil && slices.ContainsFunc(d.upstream.Slots, func(s query.Slot) bool { return s.Name == slot.Name && s.Failover }) {
 		cost += "; this node cannot copy the primary's slot of that name"
 	}
 	return cost

@@ -8,13 +8,13 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
 
 // hasSlots gives the instance of n1 or n3 these slots.
-func (f *cluster) hasSlots(node string, slots ...pg.Slot) {
+func (f *cluster) hasSlots(node string, slots ...query.Slot) {
 	answer := f.Others[node]
 	answer.Report.Slots = slots
 	f.Others[node] = answer
@@ -29,22 +29,22 @@ func (f *cluster) runs(version string) {
 }
 
 func TestSlotsLostByASwitchover(t *testing.T) {
-	slot := pg.Slot{Name: "cdc", Logical: true, Failover: true}
+	slot := query.Slot{Name: "cdc", Logical: true, Failover: true}
 	for name, c := range map[string]struct {
 		version          string
-		primary, standby pg.Slot
+		primary, standby query.Slot
 		want             diagnosis.SlotLoss
 	}{
-		"before 17":           {"16.4", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, diagnosis.LossVersion},
-		"without failover":    {"17.2", pg.Slot{Name: "cdc", Logical: true}, pg.Slot{}, diagnosis.LossNoFailover},
-		"another slot's copy": {"17.2", slot, pg.Slot{Name: "other", Synced: true}, diagnosis.LossNoCopy},
+		"before 17":           {"16.4", query.Slot{Name: "cdc", Logical: true}, query.Slot{}, diagnosis.LossVersion},
+		"without failover":    {"17.2", query.Slot{Name: "cdc", Logical: true}, query.Slot{}, diagnosis.LossNoFailover},
+		"another slot's copy": {"17.2", slot, query.Slot{Name: "other", Synced: true}, diagnosis.LossNoCopy},
 		"a slot in the way":   {"17.2", slot, slot, diagnosis.LossNoCopy},
-		"an invalid copy":     {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Status: pg.SlotLost}, diagnosis.LossNoCopy},
-		"a temporary copy":    {"17.2", slot, pg.Slot{Name: "cdc", Synced: true, Temporary: true}, diagnosis.LossNotReady},
-		"a copy":              {"17.2", slot, pg.Slot{Name: "cdc", Synced: true}, ""},
-		"a physical slot":     {"15.6", pg.Slot{Name: "cdc"}, pg.Slot{}, ""},
-		"a temporary slot":    {"15.6", pg.Slot{Name: "cdc", Logical: true, Temporary: true}, pg.Slot{}, ""},
-		"an invalid slot":     {"15.6", pg.Slot{Name: "cdc", Logical: true, Status: pg.SlotLost}, pg.Slot{}, ""},
+		"an invalid copy":     {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Status: query.SlotLost}, diagnosis.LossNoCopy},
+		"a temporary copy":    {"17.2", slot, query.Slot{Name: "cdc", Synced: true, Temporary: true}, diagnosis.LossNotReady},
+		"a copy":              {"17.2", slot, query.Slot{Name: "cdc", Synced: true}, ""},
+		"a physical slot":     {"15.6", query.Slot{Name: "cdc"}, query.Slot{}, ""},
+		"a temporary slot":    {"15.6", query.Slot{Name: "cdc", Logical: true, Temporary: true}, query.Slot{}, ""},
+		"an invalid slot":     {"15.6", query.Slot{Name: "cdc", Logical: true, Status: query.SlotLost}, query.Slot{}, ""},
 	} {
 		f := healthy(t)
 		f.runs(c.version)
@@ -68,17 +68,17 @@ func TestSlotLeftBehind(t *testing.T) {
 	const fork = 0x1000000
 	for name, c := range map[string]struct {
 		version, former string
-		slot            pg.Slot
+		slot            query.Slot
 		want            bool
 	}{
-		"before 16":                 {"15.6", "n2", pg.Slot{Logical: true, Confirmed: fork}, true},
-		"a physical slot":           {"15.6", "n3", pg.Slot{}, false},
-		"on the former primary":     {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork}, true},
-		"made or read there since":  {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork + 1}, false},
-		"in use":                    {"16.4", "n3", pg.Slot{Logical: true, Confirmed: fork, Active: true}, false},
-		"on another standby":        {"16.4", "n2", pg.Slot{Logical: true, Confirmed: fork}, false},
-		"only a primary makes such": {"17.2", "n2", pg.Slot{Logical: true, Failover: true}, true},
-		"a copy":                    {"17.2", "n3", pg.Slot{Logical: true, Failover: true, Synced: true}, false},
+		"before 16":                 {"15.6", "n2", query.Slot{Logical: true, Confirmed: fork}, true},
+		"a physical slot":           {"15.6", "n3", query.Slot{}, false},
+		"on the former primary":     {"16.4", "n3", query.Slot{Logical: true, Confirmed: fork}, true},
+		"made or read there since":  {"16.4", "n3", query.Slot{Logical: true, Confirmed: fork + 1}, false},
+		"in use":                    {"16.4", "n3", query.Slot{Logical: true, Confirmed: fork, Active: true}, false},
+		"on another standby":        {"16.4", "n2", query.Slot{Logical: true, Confirmed: fork}, false},
+		"only a primary makes such": {"17.2", "n2", query.Slot{Logical: true, Failover: true}, true},
+		"a copy":                    {"17.2", "n3", query.Slot{Logical: true, Failover: true, Synced: true}, false},
 	} {
 		f := healthy(t)
 		record := election.Record{

@@ -2,7 +2,7 @@ package diagnosis
 
 import (
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -29,13 +29,13 @@ type Node struct {
 
 	Description Description `json:"description"` // what the node is for
 
-	member      crm.Node          // zero without Pacemaker
-	instance    crm.Instance      // likewise
-	runs        bool              // according to Pacemaker; instance has the role
-	present     bool              // the node is in the cluster, as far as is known
-	status      string            // the status that its agent publishes
-	report      *pg.Report        // the instance's own report; nil if none
-	replication *pg.StandbyReport // its row in its upstream's pg_stat_replication; nil if none
+	member      crm.Node             // zero without Pacemaker
+	instance    crm.Instance         // likewise
+	runs        bool                 // according to Pacemaker; instance has the role
+	present     bool                 // the node is in the cluster, as far as is known
+	status      string               // the status that its agent publishes
+	report      *query.Report        // the instance's own report; nil if none
+	replication *query.StandbyReport // its row in its upstream's pg_stat_replication; nil if none
 
 	wantedUpstream string // see Diagnosis.wantedUpstream
 }

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
@@ -126,7 +127,7 @@ func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
 	if err != nil {
 		return Report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)
 	}
-	return ReportIf(pg.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
+	return ReportIf(query.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
 }
 
 func (d *Diagnosis) keepsFrom(node string) (string, error) {

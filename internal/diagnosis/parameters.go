@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -64,7 +64,7 @@ func wrongValues(r crm.Resource) (found []Case) {
 				parameters.Expected(w.Name), SetParameter(r, w.Name, "VALUE")+", where VALUE is "+parameters.Expected(w.Name))...)
 		}
 	}
-	if _, err := pg.SplitOptions(p.StartOpts); err != nil { // the value may hold a password
+	if _, err := datadir.SplitOptions(p.StartOpts); err != nil { // the value may hold a password
 		found = append(found, Report(fmt.Sprintf("parameter %s cannot be read (%v): until it is corrected, %s", metadata.StartOpts, err, noStart),
 			"options of postgres, quoted as for a shell", SetParameter(r, metadata.StartOpts, "VALUE"))...)
 	}
@@ -74,7 +74,7 @@ func wrongValues(r crm.Resource) (found []Case) {
 // wrongBinDir reports a bindir without PostgreSQL's programs, as after a typo. The running instance does not need them.
 func (d *Diagnosis) wrongBinDir() []Case {
 	const expected = "the directory of postgres and pg_ctl"
-	if !errors.Is(d.BinariesErr, pg.ErrBinary) {
+	if !errors.Is(d.BinariesErr, datadir.ErrBinary) {
 		return nil
 	}
 	return ReportOn(d.Node, Report(fmt.Sprintf("parameter %s is %s: until it is corrected, the instance cannot be started again", metadata.BinDir, console.FirstLine(d.BinariesErr)),

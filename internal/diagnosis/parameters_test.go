@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/probe"
 )
 
@@ -52,7 +53,7 @@ func TestAWrongValueIsAnErrorAndRefusesARestart(t *testing.T) {
 
 func TestABinDirWithoutProgramsRefusesARestart(t *testing.T) {
 	f := healthy(t)
-	f.BinariesErr = fmt.Errorf("%w: /usr/lib/postgresql/51/bin is not a directory postgres can reach", pg.ErrBinary)
+	f.BinariesErr = fmt.Errorf("%w: /usr/lib/postgresql/51/bin is not a directory postgres can reach", datadir.ErrBinary)
 	found := refusals(f)
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].Found, "parameter bindir is not usable as PostgreSQL's programs: /usr/lib/postgresql/51/bin")

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 )
 
 const (
@@ -65,7 +66,7 @@ func (v *Node) serves() bool {
 
 // RefusedLogin is a refusal, with the nodes that get it.
 type RefusedLogin struct {
-	pg.LoginRefusal
+	remote.LoginRefusal
 	at   string // the node that refuses; empty for all
 	From []string
 }
@@ -95,7 +96,7 @@ func (d *Diagnosis) groupedRefusals() (all []RefusedLogin) {
 				r.at = at.Name
 			}
 			switch n := slices.IndexFunc(all, func(known RefusedLogin) bool { return known.at == r.at && known.Cause == r.Cause }); {
-			case r.Cause == "", r.Cause == pg.LoginUnanswered:
+			case r.Cause == "", r.Cause == remote.LoginUnanswered:
 			case n < 0:
 				all = append(all, r)
 			default:
@@ -113,17 +114,17 @@ const testedWithin = time.Minute
 func (d *Diagnosis) unansweredLogins(at *Node) (found []Case) {
 	age, _ := d.startedAgo(at)
 	for _, from := range d.Nodes {
-		found = append(found, ReportIf(age > testedWithin && d.refusalOf(&from, at).Cause == pg.LoginUnanswered,
+		found = append(found, ReportIf(age > testedWithin && d.refusalOf(&from, at).Cause == remote.LoginUnanswered,
 			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer", "pgsqlms check, on "+from.Name)...)
 	}
 	return found
 }
 
 // refusalOf returns why one node could not follow another, if it may have to.
-func (d *Diagnosis) refusalOf(from, at *Node) pg.LoginRefusal {
+func (d *Diagnosis) refusalOf(from, at *Node) remote.LoginRefusal {
 	toldByCheck := from.Here && d.Details.Replication[at.Name].Err != nil
 	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary {
-		return pg.LoginRefusal{}
+		return remote.LoginRefusal{}
 	}
 	return d.SelfTestOf(from.Name).Refusals[at.Name]
 }
@@ -133,14 +134,14 @@ func (v *Node) isDisconnected() bool { return !v.serves() && (v.State != StateUn
 
 func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 	switch r.Cause {
-	case pg.LoginPassword:
-		if r.Role == pg.ReplicationRole {
+	case remote.LoginPassword:
+		if r.Role == query.ReplicationRole {
 			return "put the role's password into FILE; pgsqlms init --password-file FILE, on the primary; pgsqlms join --password-file FILE, on each standby"
 		}
 		return "store the role's password in .pgpass or primary_conninfo, on " + strings.Join(r.From, ", ") + "; check its VALID UNTIL"
-	case pg.LoginRole:
-		return Psql(d.Resource, d.Primary, "alter role "+pg.RoleInSQL(r.Role)+" login replication")
-	case pg.LoginCertificate:
+	case remote.LoginRole:
+		return Psql(d.Resource, d.Primary, "alter role "+query.RoleInSQL(r.Role)+" login replication")
+	case remote.LoginCertificate:
 		return "check the certificate of " + r.at + ", and sslrootcert, sslcert and sslkey in primary_conninfo on " + strings.Join(r.From, ", ")
 	}
 	return "correct pg_hba.conf on " + r.at + "; then " + Psql(d.Resource, r.at, "select pg_reload_conf()")

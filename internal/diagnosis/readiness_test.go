@@ -9,8 +9,10 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 )
 
@@ -27,9 +29,9 @@ func (f *cluster) tested(node string, change func(*nodereport.SelfTest)) {
 	f.Readiness.Published = probe.Answered(all)
 }
 
-func (f *cluster) refused(from, at string, cause pg.LoginCause) {
+func (f *cluster) refused(from, at string, cause remote.LoginCause) {
 	f.tested(from, func(t *nodereport.SelfTest) {
-		t.Refusals = map[string]pg.LoginRefusal{at: {Cause: cause, Role: pg.ReplicationRole, Message: "refused"}}
+		t.Refusals = map[string]remote.LoginRefusal{at: {Cause: cause, Role: query.ReplicationRole, Message: "refused"}}
 	})
 }
 
@@ -52,7 +54,7 @@ func (f *cluster) differsInICU(used readiness.Provider) {
 
 func (f *cluster) hasFree(node string, free uint64) {
 	f.tested(node, func(t *nodereport.SelfTest) {
-		t.LowSpace = []pg.Space{{Path: "/srv/tables", Free: free, Total: 100 << 30}}
+		t.LowSpace = []datadir.Space{{Path: "/srv/tables", Free: free, Total: 100 << 30}}
 	})
 }
 
@@ -62,10 +64,10 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 		refused  []string // the targets of a switchover; "" is a restart without one
 		failover bool     // it is in doubt
 	}{
-		"a new password":                 {func(f *cluster) { f.refused("n1", "n2", pg.LoginPassword) }, []string{"", "n2", "n3"}, true},
-		"a standby's pg_hba.conf":        {func(f *cluster) { f.refused("n2", "n3", pg.LoginRule) }, []string{"n3"}, true},
-		"the primary's pg_hba.conf":      {func(f *cluster) { f.refused("n3", "n1", pg.LoginRule) }, []string{"", "n2", "n3"}, false},
-		"the report of a stopped node":   {func(f *cluster) { f.refused("n3", "n1", pg.LoginPassword); f.hasFree("n3", 0); f.stopped() }, []string{"n3"}, false},
+		"a new password":                 {func(f *cluster) { f.refused("n1", "n2", remote.LoginPassword) }, []string{"", "n2", "n3"}, true},
+		"a standby's pg_hba.conf":        {func(f *cluster) { f.refused("n2", "n3", remote.LoginRule) }, []string{"n3"}, true},
+		"the primary's pg_hba.conf":      {func(f *cluster) { f.refused("n3", "n1", remote.LoginRule) }, []string{"", "n2", "n3"}, false},
+		"the report of a stopped node":   {func(f *cluster) { f.refused("n3", "n1", remote.LoginPassword); f.hasFree("n3", 0); f.stopped() }, []string{"n3"}, false},
 		"a locale":                       {func(f *cluster) { f.lacksLocale("n3") }, []string{"n3"}, true},
 		"a library":                      {func(f *cluster) { f.lacksHstore("hstore") }, []string{"n3"}, true},
 		"a library that is not used":     {func(f *cluster) { f.lacksHstore("plpgsql") }, nil, false},
@@ -76,11 +78,11 @@ func TestWhetherTheNextPrimaryCouldServe(t *testing.T) {
 			f.tested("n3", func(t *nodereport.SelfTest) { t.Locales.Missing = map[string][]string{"de_DE": {"shop"}} })
 		}, []string{"n3"}, true},
 		"the report of an unmanaged instance": {func(f *cluster) {
-			f.refused("n3", "n1", pg.LoginPassword)
+			f.refused("n3", "n1", remote.LoginPassword)
 			f.instance("pgsqld", "n3", func(i *crm.Instance) { i.Managed = false })
 		}, []string{"n3"}, false},
 		"this node's own, later test": {func(f *cluster) {
-			f.refused("n2", "n1", pg.LoginPassword)
+			f.refused("n2", "n1", remote.LoginPassword)
 			f.Readiness.Own = &readiness.SelfTest{}
 		}, nil, false},
 	} {

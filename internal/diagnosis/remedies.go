@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 )
@@ -70,12 +70,12 @@ const KeepFromNow = ", true"
 
 // MakeSlot returns the command that creates a slot on a node. more is empty, or KeepFromNow.
 func MakeSlot(r crm.Resource, node, slot, more string) string {
-	return Psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", pg.Literal(slot), more))
+	return Psql(r, node, fmt.Sprintf("select pg_create_physical_replication_slot(%s%s)", query.Literal(slot), more))
 }
 
 // RecreateSlot returns the command that drops and recreates a slot, to release its WAL or to replace one that has lost it.
 func RecreateSlot(r crm.Resource, node, slot, more string) string {
-	return Psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", pg.Literal(slot), more))
+	return Psql(r, node, fmt.Sprintf("select pg_drop_replication_slot(%s); select pg_create_physical_replication_slot(%[1]s%s)", query.Literal(slot), more))
 }
 
 // fencingOn returns the command that switches fencing on.
@@ -85,7 +85,7 @@ func fencingOn(c crm.CIB) string {
 
 // GrantMonitor returns the command that lets a role see which standbys stream.
 func GrantMonitor(r crm.Resource, primary, role string) string {
-	text := Psql(r, primary, "grant pg_monitor to "+pg.RoleInSQL(role))
+	text := Psql(r, primary, "grant pg_monitor to "+query.RoleInSQL(role))
 	if primary == "" {
 		text += ", on the primary's node"
 	}
@@ -106,7 +106,7 @@ func keepOff(r crm.Resource, node string) string {
 }
 
 func DropSlot(r crm.Resource, node, slot string) string {
-	return Psql(r, node, "select pg_drop_replication_slot("+pg.Literal(slot)+")")
+	return Psql(r, node, "select pg_drop_replication_slot("+query.Literal(slot)+")")
 }
 
 // Removal returns the remedy for a constraint. crm_resource can clear those that it created. A ban by a rule, as for an

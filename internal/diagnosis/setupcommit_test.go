@@ -8,14 +8,14 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
 func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	f := healthy(t)
-	c := survey.Checkup{Checkup: pg.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"}, CommitDefaults: []pg.SessionDefault{
+	c := survey.Checkup{Checkup: query.Checkup{Settings: map[string]string{check.CommitSetting: "remote_write"}, CommitDefaults: []query.SessionDefault{
 		{Role: "app", Value: "FALSE"}, {Database: "shop", Value: "local"}, {Role: "bank", Value: "remote_apply"},
 	}}}
 	f.Checkups = map[string]survey.Checkup{"n1": c, "n2": c}
@@ -31,7 +31,7 @@ func TestCommitsOutsideTheGuarantee(t *testing.T) {
 
 func TestAlterSystemMustBeAllowed(t *testing.T) {
 	f := healthy(t)
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: pg.Checkup{Settings: map[string]string{"allow_alter_system": "off"}}}}
+	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Settings: map[string]string{"allow_alter_system": "off"}}}}
 	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
 	found := f.checked("setting-allow_alter_system")
 	require.Len(t, found, 1)

@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -68,16 +68,16 @@ func TestTroubleOfAStandbySite(t *testing.T) {
 	f := healthy(t)
 	f.standbySite()
 	f.Site.Report.Standbys = f.Site.Report.Standbys[:2]
-	f.report("n3", func(r *pg.Report) { r.Receiver = nil })
+	f.report("n3", func(r *query.Report) { r.Receiver = nil })
 	assert.Equal(t, map[diagnosis.Code]diagnosis.Level{"not-streaming": diagnosis.LevelError}, f.shownCodes())
 
-	f.report("n3", func(r *pg.Report) { r.End.LSN += 101 })
+	f.report("n3", func(r *query.Report) { r.End.LSN += 101 })
 	assert.Contains(t, f.shownCodes(), diagnosis.Code("site-behind"))
 	assert.Nil(t, diagnosis.Of(f.Survey).Nodes[2].LagBytes)
 
 	f.Site.Err = syscall.ETIMEDOUT
 	assert.Equal(t, diagnosis.LevelUnknown, f.shownCodes()[diagnosis.SiteUnreachable], "two nodes still stream")
-	f.report("n1", func(r *pg.Report) { r.Receiver = nil })
+	f.report("n1", func(r *query.Report) { r.Receiver = nil })
 	f.Local.Report.Receiver = nil
 	assert.Equal(t, diagnosis.LevelError, f.shownCodes()[diagnosis.SiteUnreachable])
 

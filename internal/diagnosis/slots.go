@@ -1,7 +1,7 @@
 package diagnosis
 
 import (
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -13,7 +13,7 @@ const SlotLimit = "max_slot_wal_keep_size"
 var slotConditions = []Condition{
 	{Code: "slots-refused", Check: "kept WAL", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.ManagesSlots() || !v.hasAnswered() || pg.SlotsBounded(v.report.SlotLimit) {
+			if !d.ManagesSlots() || !v.hasAnswered() || query.SlotsBounded(v.report.SlotLimit) {
 				return nil
 			}
 			const expected = "a limit: without one, a standby that stays away fills the disk"
@@ -30,10 +30,12 @@ var slotConditions = []Condition{
 func (d *Diagnosis) ManagesSlots() bool { return survey.Parameters(d.Resource).Slots }
 
 // IsManagedSlot reports whether the agent manages the slot.
-func (d *Diagnosis) IsManagedSlot(slot string) bool { return d.ManagesSlots() && pg.IsMemberSlot(slot) }
+func (d *Diagnosis) IsManagedSlot(slot string) bool {
+	return d.ManagesSlots() && query.IsMemberSlot(slot)
+}
 
 // ReasonOfSlot returns PostgreSQL's reason for invalidating a slot, in parentheses, or "" if it gives none.
-func ReasonOfSlot(slot pg.Slot) string {
+func ReasonOfSlot(slot query.Slot) string {
 	if slot.Reason == "" {
 		return ""
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/shell"
 )
 
@@ -32,15 +32,15 @@ var spaceConditions = []Condition{
 
 // HasFullVolume reports whether writes to one of a node's volumes fail.
 func (d *Diagnosis) HasFullVolume(node string) bool {
-	return slices.ContainsFunc(d.SelfTestOf(node).LowSpace, pg.Space.IsFull)
+	return slices.ContainsFunc(d.SelfTestOf(node).LowSpace, datadir.Space.IsFull)
 }
 
-func SpaceText(s pg.Space) string {
+func SpaceText(s datadir.Space) string {
 	return fmt.Sprintf("%s of %s free at %s", console.Bytes(s.Free), console.Bytes(s.Total), s.Path)
 }
 
 // Shortages returns the findings about one volume; none if it has enough space and inodes.
-func Shortages(s pg.Space) (found []Case) {
+func Shortages(s datadir.Space) (found []Case) {
 	state, blocks := "a volume is nearly full: ", Blocks(0)
 	if s.IsFull() {
 		state, blocks = "a volume is full: ", BlocksService
@@ -52,13 +52,13 @@ func Shortages(s pg.Space) (found []Case) {
 	}
 	todo := "free disk space, or enlarge the file system: df " + shell.Word(s.Path) + "; in pg_wal remove nothing by hand"
 	switch {
-	case s.HasLessThan(pg.NearlyFullPercent):
-		add(diskSpace, LevelError, state+SpaceText(s), pg.LowPercent, todo)
-	case s.HasLessThan(pg.LowPercent):
-		add(diskSpace, LevelWarning, "disk space is low: "+SpaceText(s), pg.LowPercent, todo)
+	case s.HasLessThan(datadir.NearlyFullPercent):
+		add(diskSpace, LevelError, state+SpaceText(s), datadir.LowPercent, todo)
+	case s.HasLessThan(datadir.LowPercent):
+		add(diskSpace, LevelWarning, "disk space is low: "+SpaceText(s), datadir.LowPercent, todo)
 	}
 	if s.LacksInodes() {
-		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path), pg.NearlyFullPercent, "df -i "+shell.Word(s.Path))
+		add(inodes, LevelError, fmt.Sprintf("%s%d of %d inodes free at %s", state, s.FreeFiles, s.Files, s.Path), datadir.NearlyFullPercent, "df -i "+shell.Word(s.Path))
 	}
 	return found
 }

@@ -8,7 +8,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -93,13 +94,13 @@ const longSilence = 30 * time.Second
 
 // receiverHangs reports whether a standby's WAL receiver has stopped receiving, whatever status it shows: it hangs, or its
 // connection is dead.
-func receiverHangs(r *pg.Report) bool {
+func receiverHangs(r *query.Report) bool {
 	return r.Receiver != nil && r.Receiver.Silent != nil && *r.Receiver.Silent > longSilence+survey.LookWait
 }
 
 // streamingState returns a standby's state from its own report. Only its upstream's row shows whether it is still catching
 // up.
-func streamingState(r *pg.Report, row *pg.StandbyReport) State {
+func streamingState(r *query.Report, row *query.StandbyReport) State {
 	switch {
 	case r.UnprivilegedRole != "" && row == nil:
 		return StateUnknown
@@ -124,13 +125,13 @@ func connectionState(s string) State {
 // localState returns the state of this node's instance when it did not answer, from its processes and pg_control.
 func (d *Diagnosis) localState(v *Node) State {
 	switch {
-	case pg.IsStartingUp(d.Local.Err), v.isBeingStarted() && pg.IsRefused(d.Local.Err):
+	case query.IsStartingUp(d.Local.Err), v.isBeingStarted() && query.IsRefused(d.Local.Err):
 		return StateStarting
 	case d.ProcessesErr != nil || errors.Is(d.Local.Err, survey.ErrNotAsked) || d.isUnopened():
 		return StateUnknown
 	case d.Processes.Running():
 		return StateSilent
-	case d.ControlErr == nil && (d.Control.State == pg.StateShutDown || d.Control.State == pg.StateShutDownRecovery):
+	case d.ControlErr == nil && (d.Control.State == datadir.StateShutDown || d.Control.State == datadir.StateShutDownRecovery):
 		return StateStopped
 	case d.ControlErr == nil:
 		return StateCrashed
@@ -318,7 +319,7 @@ func (d *Diagnosis) promotedAmong(primaries []string) string {
 
 // replicationOf returns a node's row in its upstream's pg_stat_replication, and the upstream's name. It searches the
 // primary first, then the standbys.
-func (d *Diagnosis) replicationOf(node string) (*pg.StandbyReport, string) {
+func (d *Diagnosis) replicationOf(node string) (*query.StandbyReport, string) {
 	if d.upstream != nil {
 		if row := survey.RowOf(d.upstream, node); row != nil {
 			return row, d.Primary

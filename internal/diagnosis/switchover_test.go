@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -27,13 +28,13 @@ func TestASwitchoverLeavesAStandbyThatCanStart(t *testing.T) {
 		"bigger here":                             {from: 200, target: 100},
 	} {
 		f := healthy(t)
-		f.report("n1", func(r *pg.Report) {
+		f.report("n1", func(r *query.Report) {
 			r.Sizes = map[string]int{"max_connections": c.from}
 			if c.pending {
 				r.PendingRestart = []string{"max_connections"}
 			}
 		})
-		f.report("n3", func(r *pg.Report) { r.Sizes = map[string]int{"max_connections": c.target} })
+		f.report("n3", func(r *query.Report) { r.Sizes = map[string]int{"max_connections": c.target} })
 		if c.next > 0 {
 			f.Next = probe.Answered(map[string]pg.NextStart{"n1": {Sizes: map[string]int{"max_connections": c.next}}})
 		}

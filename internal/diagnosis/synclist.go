@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/secret"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -75,7 +75,7 @@ func NonNodeNames(names, nodes []string) []string {
 
 // withoutOption returns the words of start_opts without those that set the given setting, and whether there were any.
 func withoutOption(startOpts, name string) (rest []string, set bool) {
-	words, err := pg.SplitOptions(startOpts)
+	words, err := datadir.SplitOptions(startOpts)
 	if err != nil {
 		return nil, false // a start reports that
 	}

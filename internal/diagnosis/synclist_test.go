@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -41,7 +41,7 @@ func TestAFixedListIsReportedWithItsRemedy(t *testing.T) {
 func TestAListIsFixedUntilTheRestart(t *testing.T) {
 	f := healthy(t)
 	f.Resource.Params["sync"] = "strict"
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: pg.Checkup{Places: map[string]string{"synchronous_standby_names": "start_opts"}}}}
+	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Places: map[string]string{"synchronous_standby_names": "start_opts"}}}}
 	said := 0
 	for _, one := range check.Diagnose(f.Facts).Found {
 		if one.Check == "synchronous" {

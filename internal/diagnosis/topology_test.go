@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -42,11 +42,11 @@ func (f *cluster) onVoter() {
 
 func (f *cluster) awaitsDelay() {
 	f.idle()
-	f.report("n3", func(r *pg.Report) { r.ApplyDelay = time.Hour })
+	f.report("n3", func(r *query.Report) { r.ApplyDelay = time.Hour })
 }
 
 func (f *cluster) lists(setting string) {
-	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: pg.Checkup{Settings: map[string]string{"synchronous_standby_names": setting}}}}
+	f.Checkups = map[string]survey.Checkup{"n1": {Checkup: query.Checkup{Settings: map[string]string{"synchronous_standby_names": setting}}}}
 }
 
 // shown returns the codes that status and check list, without those of the setup.
@@ -73,7 +73,7 @@ func TestWhatIsShownOfUnequalNodes(t *testing.T) {
 		"delayed, restarted":  {func(f *cluster) { f.awaitsDelay(); f.scored("-1000") }, []diagnosis.Code{"awaits-delay"}},
 		"delayed, has replayed all": {func(f *cluster) {
 			f.awaitsDelay()
-			f.report("n3", func(r *pg.Report) { r.Receive = r.Replay })
+			f.report("n3", func(r *query.Report) { r.Receive = r.Replay })
 		}, []diagnosis.Code{"not-streaming"}},
 		"delayed, refused": {func(f *cluster) { f.awaitsDelay(); f.tells("does not stream: refused") }, []diagnosis.Code{diagnosis.AgentStatus}},
 		"others have joined": {func(f *cluster) {

@@ -6,7 +6,8 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -54,7 +55,7 @@ var unansweredConditions = []Condition{
 		}},
 	{Code: "bindir-unknown", Check: ParametersCheck, Level: LevelUnknown, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
-			if errors.Is(d.BinariesErr, pg.ErrBinary) { // that is an answer, not a failed probe
+			if errors.Is(d.BinariesErr, datadir.ErrBinary) { // that is an answer, not a failed probe
 				return nil
 			}
 			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr, "check for storage that hangs, in the kernel's log"))
@@ -94,7 +95,7 @@ func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 		todo = "run the command on " + v.Name + "; or " + GrantMonitor(d.Resource, d.Primary, v.report.UnprivilegedRole)
 	}
 	found := Unanswered("how much WAL is not archived", err, todo)
-	if errors.Is(err, pg.ErrArchiveFails) && pg.IsTimeout(err) {
+	if errors.Is(err, query.ErrArchiveFails) && query.IsTimeout(err) {
 		found[0].Level = LevelError
 	}
 	return found

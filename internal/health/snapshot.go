@@ -11,6 +11,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -211,9 +213,9 @@ func clusterOf(f survey.Survey, named time.Time) Cluster {
 func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
 	s, err := i.Status(ctx)
 	switch {
-	case pg.IsTooManyConnections(err): // its clients are served, so it must not lose them for that
+	case query.IsTooManyConnections(err): // its clients are served, so it must not lose them for that
 		return databaseFromControl(ctx, i, c)
-	case pg.IsTimeout(err), errors.Is(err, survey.ErrHangs):
+	case query.IsTimeout(err), errors.Is(err, survey.ErrHangs):
 		return Database{}, err
 	case err != nil && refusesOnlyUs(ctx, i, err):
 		return databaseFromControl(ctx, i, c)
@@ -250,7 +252,7 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 // pg_hba.conf requires a password.
 func refusesOnlyUs(ctx context.Context, i survey.Instance, refused error) bool {
 	status, err := i.PostmasterStatus(ctx)
-	return err == nil && status == pg.StatusReady && !pg.IsStartingUp(refused)
+	return err == nil && status == pg.StatusReady && !query.IsStartingUp(refused)
 }
 
 // databaseFromControl reads the role from pg_control, for an instance that refuses this program's connection.
@@ -259,7 +261,7 @@ func databaseFromControl(ctx context.Context, i survey.Instance, c Cluster) (Dat
 	if err != nil {
 		return Database{}, err
 	}
-	d := Database{Running: true, Standby: control.State != pg.StateInProduction, End: wal.Position{Timeline: control.Timeline}}
+	d := Database{Running: true, Standby: control.State != datadir.StateInProduction, End: wal.Position{Timeline: control.Timeline}}
 	d.RecordedPrimary = !d.Standby && isRecordedPrimary(ctx, i, c, control.Timeline)
 	return d, nil
 }

@@ -23,8 +23,8 @@ const sourceWait = 10 * time.Second
 // maxQuery limits the size of a query, in bytes.
 const maxQuery = 1 << 10
 
-// query is the only message that an unprivileged process can send to the source.
-type query struct {
+// sourceQuery is the only message that an unprivileged process can send to the source.
+type sourceQuery struct {
 	Resource string `json:"resource"` // empty for the only one
 	Metrics  bool   `json:"metrics"`  // false for a snapshot
 }
@@ -44,17 +44,17 @@ type Remote struct {
 
 // Snapshot asks the source for its snapshot. Each part carries its own time.
 func (s Remote) Snapshot(ctx context.Context) (Snapshot, error) {
-	r, err := s.ask(ctx, query{Resource: s.Resource})
+	r, err := s.ask(ctx, sourceQuery{Resource: s.Resource})
 	return r.Snapshot, err
 }
 
 // Metrics asks the source for its metrics.
 func (s Remote) Metrics(ctx context.Context) (string, error) {
-	r, err := s.ask(ctx, query{Resource: s.Resource, Metrics: true})
+	r, err := s.ask(ctx, sourceQuery{Resource: s.Resource, Metrics: true})
 	return r.Metrics, err
 }
 
-func (s Remote) ask(ctx context.Context, q query) (reply, error) {
+func (s Remote) ask(ctx context.Context, q sourceQuery) (reply, error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), sourceWait)
 	defer cancel()
 	r, err := s.exchange(ctx, q)
@@ -70,7 +70,7 @@ func (s Remote) ask(ctx context.Context, q query) (reply, error) {
 	return r, nil
 }
 
-func (s Remote) exchange(ctx context.Context, q query) (r reply, err error) {
+func (s Remote) exchange(ctx context.Context, q sourceQuery) (r reply, err error) {
 	var dialer net.Dialer
 	conn, err := dialer.DialContext(ctx, "unix", s.Socket)
 	if err != nil {
@@ -98,7 +98,7 @@ func SupplyForSystemd(ctx context.Context, environment []string, sources Sources
 func (find Sources) serveConn(ctx context.Context, conn net.Conn) {
 	_ = conn.SetReadDeadline(time.Now().Add(requestWait))
 	_ = conn.SetWriteDeadline(time.Now().Add(requestWait + answerWait))
-	var q query
+	var q sourceQuery
 	if json.NewDecoder(io.LimitReader(conn, maxQuery)).Decode(&q) != nil {
 		return
 	}
@@ -111,7 +111,7 @@ func (find Sources) serveConn(ctx context.Context, conn net.Conn) {
 	}
 }
 
-func (find Sources) answer(ctx context.Context, q query) (r reply, err error) {
+func (find Sources) answer(ctx context.Context, q sourceQuery) (r reply, err error) {
 	source, err := find(ctx, q.Resource)
 	if err != nil {
 		return r, err

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -43,24 +43,24 @@ func belongings(s Sources) (signs string) {
 // The record names 16 ancestors. Of an older promotion a node says what it can prove, and otherwise that it cannot tell.
 func TestPromotionsBeyondTheRecord(t *testing.T) {
 	const named = "++++++++++++++++"
-	file := func(h wal.History) pg.HistoryFile { return pg.HistoryFile{History: h} }
+	file := func(h wal.History) datadir.HistoryFile { return datadir.HistoryFile{History: h} }
 	kept := func(t wal.Timeline) past.Entry {
 		return past.Entry{Time: noon, Action: "monitor", Record: recordOf(t).String()}
 	}
 	fork := wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: 5}}}
 	for name, c := range map[string]struct {
 		last    wal.Timeline
-		files   []pg.HistoryFile
+		files   []datadir.HistoryFile
 		journal []past.Entry
 		want    string
 	}{
-		"by the newest file":             {20, []pg.HistoryFile{file(straight(20))}, nil, "+++" + named},
-		"by the file of a node behind":   {20, []pg.HistoryFile{file(straight(5))}, nil, "+++" + named},
+		"by the newest file":             {20, []datadir.HistoryFile{file(straight(20))}, nil, "+++" + named},
+		"by the file of a node behind":   {20, []datadir.HistoryFile{file(straight(5))}, nil, "+++" + named},
 		"by the journal":                 {36, nil, []past.Entry{kept(10), kept(22)}, "+++" + named + named},
-		"a fork among the older ones":    {20, []pg.HistoryFile{file(fork), file(straight(20))}, nil, "+-++" + named},
-		"a node that was away too long":  {20, []pg.HistoryFile{file(straight(4))}, nil, "???" + named},
+		"a fork among the older ones":    {20, []datadir.HistoryFile{file(fork), file(straight(20))}, nil, "+-++" + named},
+		"a node that was away too long":  {20, []datadir.HistoryFile{file(straight(4))}, nil, "???" + named},
 		"a journal with a gap":           {40, nil, []past.Entry{kept(3)}, "??" + named},
-		"a fork beside the whole record": {17, []pg.HistoryFile{file(fork)}, nil, "+-" + named[1:]},
+		"a fork beside the whole record": {17, []datadir.HistoryFile{file(fork)}, nil, "+-" + named[1:]},
 	} {
 		s := clusterWith(recordOf(c.last))
 		s.Files, s.Journal = c.files, c.journal
@@ -78,7 +78,7 @@ func TestPromotionAfterTheRecord(t *testing.T) {
 		Sources
 		want string
 	}{"by hand": {clusterWith(r), "+-"}, "under way": {clusterWith(begun), "+?"}, "without Pacemaker": {fromDisk, "+?"}} {
-		c.Files = []pg.HistoryFile{{History: straight(3)}}
+		c.Files = []datadir.HistoryFile{{History: straight(3)}}
 		assert.Equal(t, c.want, belongings(c.Sources), name)
 	}
 }

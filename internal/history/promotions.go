@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,7 +19,7 @@ type Sources struct {
 	Resource crm.Resource
 	State    crm.State
 	CIB      crm.CIB
-	Files    []pg.HistoryFile           // this node's timeline history files
+	Files    []datadir.HistoryFile      // this node's timeline history files
 	Journal  []past.Entry               // this node's journal, the oldest entry first
 	Diverged map[string]past.Divergence // by node, as each reports now
 	Servers  []string                   // the nodes that run PostgreSQL

@@ -5,7 +5,8 @@ import (
 	"errors"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // Status is what is wrong with a node's instance.
@@ -32,11 +33,11 @@ const (
 )
 
 // CodeOfAnswer returns why a standby does not stream, from the result of pg.Instance.AskPrimary. It is empty for any other cause.
-func CodeOfAnswer(up pg.Upstream, err error) Code {
+func CodeOfAnswer(up remote.Upstream, err error) Code {
 	switch {
-	case pg.IsUnknownHost(err):
+	case query.IsUnknownHost(err):
 		return UnknownHost
-	case pg.IsTransient(err):
+	case query.IsTransient(err):
 		return Unreachable
 	case up.Cause.Removed():
 		return WALRemoved

@@ -12,7 +12,8 @@ import (
 	"pgregory.net/rapid"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 type attributes struct{ private, shown string }
@@ -51,10 +52,10 @@ func TestALongStatusIsCutBetweenWordsAndHasNoSecret(t *testing.T) {
 }
 
 func TestWhyAStandbyDoesNotStream(t *testing.T) {
-	assert.Equal(t, UnknownHost, CodeOfAnswer(pg.Upstream{}, &net.DNSError{}))
-	assert.Equal(t, Unreachable, CodeOfAnswer(pg.Upstream{}, syscall.EHOSTUNREACH))
-	assert.Equal(t, LoginRefused, CodeOfAnswer(pg.Upstream{Refusal: "no"}, nil))
-	assert.Equal(t, WALRemoved, CodeOfAnswer(pg.Upstream{Refusal: "no", Timeline: 2, Cause: pg.CauseSlotRemoved}, nil))
-	assert.Equal(t, SlotRefused, CodeOfAnswer(pg.Upstream{Refusal: "no", Timeline: 2, Cause: pg.CauseSlotMissing}, nil))
-	assert.Empty(t, CodeOfAnswer(pg.Upstream{Refusal: "no", Foreign: true}, nil))
+	assert.Equal(t, UnknownHost, CodeOfAnswer(remote.Upstream{}, &net.DNSError{}))
+	assert.Equal(t, Unreachable, CodeOfAnswer(remote.Upstream{}, syscall.EHOSTUNREACH))
+	assert.Equal(t, LoginRefused, CodeOfAnswer(remote.Upstream{Refusal: "no"}, nil))
+	assert.Equal(t, WALRemoved, CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotRemoved}, nil))
+	assert.Equal(t, SlotRefused, CodeOfAnswer(remote.Upstream{Refusal: "no", Timeline: 2, Cause: query.CauseSlotMissing}, nil))
+	assert.Empty(t, CodeOfAnswer(remote.Upstream{Refusal: "no", Foreign: true}, nil))
 }

@@ -13,29 +13,21 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"pgsqlms/internal/pg/process"
+	"pgsqlms/internal/pg/query"
 )
-
-// ActualAddress is the address, from postmaster.pid, of an instance that does not listen at the configured Host and Port.
-type ActualAddress struct {
-	Host string // directory of the Unix socket, or a host for TCP
-	Port int
-}
-
-// String returns the path of the socket, or host and port.
-func (d ActualAddress) String() string { return addressOf(d.Host, d.Port) }
 
 // connectActualAddress tries the addresses in postmaster.pid after the configured one led to no server or to another one. If
 // none works it returns first, the original error, unless the server was reached and is only temporarily unavailable.
-func (i *Instance) connectActualAddress(ctx context.Context, more map[string]string, first error) (*Conn, error) {
+func (i *Instance) connectActualAddress(ctx context.Context, more map[string]string, first error) (*query.Conn, error) {
 	for _, d := range i.listenAddresses() {
 		other := i.cfg
 		other.Host, other.Port = d.Host, d.Port
 		c, err := New(other).connectTo(ctx, more)
 		switch {
 		case err == nil:
-			c.actualAddress = &d
+			c.ActualAddress = &d
 			return c, nil
-		case IsStartingUp(err), IsTooManyConnections(err), IsTimeout(err):
+		case query.IsStartingUp(err), query.IsTooManyConnections(err), query.IsTimeout(err):
 			return nil, err
 		}
 	}
@@ -43,7 +35,7 @@ func (i *Instance) connectActualAddress(ctx context.Context, more map[string]str
 }
 
 // listenAddresses returns the running server's addresses other than the configured one, its socket first.
-func (i *Instance) listenAddresses() (ways []ActualAddress) {
+func (i *Instance) listenAddresses() (ways []query.ActualAddress) {
 	file, err := i.ReadPidFile()
 	if err != nil || file.PID == 0 || file.Port == 0 {
 		return nil
@@ -53,7 +45,7 @@ func (i *Instance) listenAddresses() (ways []ActualAddress) {
 	}
 	for _, host := range []string{i.socketDir(file), localHost(file.Listen)} {
 		if host != "" && (file.Port != i.cfg.Port || !sameHost(host, i.cfg.Host)) {
-			ways = append(ways, ActualAddress{Host: host, Port: file.Port})
+			ways = append(ways, query.ActualAddress{Host: host, Port: file.Port})
 		}
 	}
 	return ways
@@ -67,7 +59,7 @@ func (i *Instance) socketDir(file process.PidFile) string {
 	case filepath.IsAbs(dir):
 		return dir
 	default:
-		return i.path(dir)
+		return i.Path(dir)
 	}
 }
 
@@ -92,9 +84,6 @@ func localHost(listen string) string {
 	return listen
 }
 
-// errNoResponse means that a host that should be local did not answer.
-var errNoResponse = errors.New("nothing answers there")
-
 // localDialTimeout limits a local TCP connect and a name lookup. The kernel itself answers for a local server, so an address
 // that leads nowhere would otherwise use up all the time and make the server appear hung.
 const localDialTimeout = 500 * time.Millisecond
@@ -111,10 +100,10 @@ func lookUpLocal(ctx context.Context, host string) ([]string, error) {
 	return found, markNoResponse(ctx, err)
 }
 
-// markNoResponse turns the expiry of localDialTimeout into errNoResponse, to distinguish it from the end of ctx.
+// markNoResponse turns the expiry of localDialTimeout into ErrNoResponse, to distinguish it from the end of ctx.
 func markNoResponse(ctx context.Context, err error) error {
-	if err != nil && IsTimeout(err) && ctx.Err() == nil {
-		return fmt.Errorf("%w within %s", errNoResponse, localDialTimeout)
+	if err != nil && query.IsTimeout(err) && ctx.Err() == nil {
+		return fmt.Errorf("%w within %s", query.ErrNoResponse, localDialTimeout)
 	}
 	return err
 }
@@ -122,5 +111,5 @@ func markNoResponse(ctx context.Context, err error) error {
 // wasReached reports whether err is a server's answer or a timeout.
 func wasReached(err error) bool {
 	var server *pgconn.PgError
-	return errors.As(err, &server) || IsTimeout(err)
+	return errors.As(err, &server) || query.IsTimeout(err)
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
 )
 
 func TestRealApplyDelayInEveryUnit(t *testing.T) {
@@ -46,6 +48,6 @@ func TestRealDelayedStandbyIsNotRefused(t *testing.T) {
 	standby.configure("recovery_min_apply_delay = '1ms'", "primary_conninfo = ''")
 	standby.again()
 	standby.wait("it has run out of WAL", func() bool {
-		return standby.sql("SELECT "+delayedSQL) == "f"
+		return standby.sql("SELECT "+query.DelayedSQL) == "f"
 	})
 }

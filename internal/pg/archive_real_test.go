@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 // Archive runs archive_command for a crashed primary's unarchived files without a server, in the data directory and through a
@@ -24,7 +26,7 @@ func TestRealArchiveWithoutAServer(t *testing.T) {
 		names = append(names, s.sql("SELECT pg_walfile_name(pg_switch_wal())"))
 	}
 	s.stop(Immediate)
-	require.Equal(t, names, Unarchived(s.data("")))
+	require.Equal(t, names, datadir.Unarchived(s.data("")))
 
 	refused, err := s.Archive(t.Context(), names)
 	require.NoError(t, err)
@@ -35,10 +37,10 @@ func TestRealArchiveWithoutAServer(t *testing.T) {
 	refused, err = s.Archive(t.Context(), names)
 	require.NoError(t, err)
 	require.Equal(t, names[:1], refused)
-	require.Equal(t, names[:1], Unarchived(s.data("")), "what was taken is marked")
+	require.Equal(t, names[:1], datadir.Unarchived(s.data("")), "what was taken is marked")
 	require.FileExists(t, archive+"/"+names[2])
 
 	s.configure("archive_command = ''")
 	_, err = s.Archive(t.Context(), names)
-	require.ErrorIs(t, err, ErrNoArchiveCommand)
+	require.ErrorIs(t, err, datadir.ErrNoArchiveCommand)
 }

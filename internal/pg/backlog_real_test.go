@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
 )
 
 // A count that takes too long, or is refused, is an error and no empty backlog. The function is replaced, as very many files
@@ -27,7 +29,7 @@ func TestRealBacklogThatCannotBeCounted(t *testing.T) {
 	}
 	s.sql("ALTER FUNCTION pg_catalog.pg_ls_archive_statusdir() RENAME TO replaced")
 	err := counts("PERFORM pg_catalog.pg_sleep(5)")
-	require.ErrorIs(t, err, ErrArchiveFails)
-	require.True(t, IsTimeout(err), err)
+	require.ErrorIs(t, err, query.ErrArchiveFails)
+	require.True(t, query.IsTimeout(err), err)
 	require.ErrorContains(t, counts("RAISE insufficient_privilege"), "42501")
 }

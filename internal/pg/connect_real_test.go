@@ -18,7 +18,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -52,7 +54,7 @@ func TestRealIgnoresTheEnvironment(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	require.Equal(t, "0", s.sql("SHOW statement_timeout"))
-	require.Equal(t, StateInProduction, s.state())
+	require.Equal(t, datadir.StateInProduction, s.state())
 	values, err := s.Settings(t.Context(), "port", "data_directory")
 	require.NoError(t, err)
 	require.Equal(t, map[string]string{"port": "5432", "data_directory": s.file("data")}, values)
@@ -77,7 +79,7 @@ func TestRealOverridesTheRolesSettings(t *testing.T) {
 	}
 	_, err := standby.plain(nil) // the behaviour without the override
 	if err == nil {
-		c := &Conn{conn: must(standby.plain(nil))}
+		c := &query.Conn{PgConn: must(standby.plain(nil))}
 		_, err = ask(t.Context(), c, "SELECT pg_catalog.pg_sleep(0.02)")
 	}
 	require.Error(t, err)
@@ -97,13 +99,13 @@ func TestRealTooManyConnections(t *testing.T) {
 	for {
 		_, err := s.plain(nil)
 		if err != nil {
-			require.True(t, IsTooManyConnections(err), err)
+			require.True(t, query.IsTooManyConnections(err), err)
 			break
 		}
 	}
 	_, err := s.Connect(t.Context())
-	require.True(t, IsTooManyConnections(err), err)
-	require.False(t, IsStartingUp(err) || IsRefused(err) || IsTimeout(err) || IsAuth(err) || IsOtherInstance(err))
+	require.True(t, query.IsTooManyConnections(err), err)
+	require.False(t, query.IsStartingUp(err) || query.IsRefused(err) || query.IsTimeout(err) || query.IsAuth(err) || query.IsOtherInstance(err))
 	require.NotContains(t, err.Error(), "\n")
 	t.Log(err)
 }
@@ -111,14 +113,14 @@ func TestRealTooManyConnections(t *testing.T) {
 func TestRealRefusedWhereNobodyListens(t *testing.T) {
 	s := newPrimary(t)
 	_, err := s.Connect(t.Context())
-	require.True(t, IsRefused(err), err)
-	require.False(t, IsTimeout(err))
+	require.True(t, query.IsRefused(err), err)
+	require.False(t, query.IsTimeout(err))
 
 	s.start()
 	s.stop(Kill) // leaves the socket behind
 	require.FileExists(t, s.address())
 	_, err = s.Connect(t.Context())
-	require.True(t, IsRefused(err), err)
+	require.True(t, query.IsRefused(err), err)
 	t.Log(err)
 }
 
@@ -127,7 +129,7 @@ func TestRealAuthenticationRefused(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.data("pg_hba.conf"), []byte("local all all reject\n"), 0o600))
 	s.start()
 	_, err := s.Connect(t.Context())
-	require.True(t, IsAuth(err), err)
+	require.True(t, query.IsAuth(err), err)
 	t.Log(err)
 }
 
@@ -158,14 +160,14 @@ func TestRealPhasesWithoutConnections(t *testing.T) {
 		signal(t, s.processes().Postmaster, syscall.SIGTERM)
 		var err error
 		s.wait("no new connections", func() bool { c, e := s.Connect(t.Context()); closeIf(c); err = e; return e != nil })
-		require.True(t, IsStartingUp(err), err)
+		require.True(t, query.IsStartingUp(err), err)
 		require.Equal(t, StatusStopping, s.PostmasterStatus())
 		busy.Close()
 		s.waitGone()
 	})
 }
 
-func closeIf(c *Conn) {
+func closeIf(c *query.Conn) {
 	if c != nil {
 		c.Close()
 	}
@@ -187,8 +189,8 @@ func (s *server) takesNobody() {
 		c, err := s.Connect(s.t.Context())
 		closeIf(c)
 		require.Error(s.t, err)
-		require.True(s.t, IsRefused(err) || IsStartingUp(err), err)
-		return IsStartingUp(err)
+		require.True(s.t, query.IsRefused(err) || query.IsStartingUp(err), err)
+		return query.IsStartingUp(err)
 	})
 }
 
@@ -226,8 +228,8 @@ func TestRealStoppedPostmasterTimesOut(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 			_, err := s.Connect(ctx)
 			cancel()
-			require.True(t, IsTimeout(err), err)
-			require.False(t, IsRefused(err), err)
+			require.True(t, query.IsTimeout(err), err)
+			require.False(t, query.IsRefused(err), err)
 		}
 		full = syscall.Connect(fd, &syscall.SockaddrUnix{Name: s.address()}) == syscall.EAGAIN
 	}
@@ -235,7 +237,7 @@ func TestRealStoppedPostmasterTimesOut(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	_, err := s.Connect(ctx)
-	require.True(t, IsTimeout(err), err)
+	require.True(t, query.IsTimeout(err), err)
 	require.ErrorIs(t, ctx.Err(), context.DeadlineExceeded, "a full queue may empty at any moment: it is tried until the end")
 
 	for _, fd := range queued { // the server would wait for their first message
@@ -243,7 +245,7 @@ func TestRealStoppedPostmasterTimesOut(t *testing.T) {
 	}
 	require.NoError(t, s.Shutdown(t.Context(), Fast)) // and wakes it
 	s.waitGone()
-	require.Equal(t, StateShutDown, s.state())
+	require.Equal(t, datadir.StateShutDown, s.state())
 }
 
 // With a wrong port or directory another instance answers. It is rejected, and ours is reached at the address in its
@@ -260,16 +262,16 @@ func TestRealRefusesAnotherInstance(t *testing.T) {
 func (i *Instance) refusesAndFinds(t *testing.T, right *server) {
 	t.Helper()
 	_, err := i.connectTo(t.Context(), nil)
-	require.True(t, IsOtherInstance(err), err)
+	require.True(t, query.IsOtherInstance(err), err)
 	_, err = i.connectTo(t.Context(), map[string]string{"replication": "database"})
-	require.True(t, IsOtherInstance(err), err)
+	require.True(t, query.IsOtherInstance(err), err)
 	t.Log(err)
 	conn, err := i.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
 	status, err := conn.Status(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, &ActualAddress{Host: right.cfg.Host, Port: right.cfg.Port}, status.ActualAddress)
+	require.Equal(t, &query.ActualAddress{Host: right.cfg.Host, Port: right.cfg.Port}, status.ActualAddress)
 }
 
 // Over TCP, too.
@@ -315,8 +317,8 @@ func TestRealRefusesAStrangersSocket(t *testing.T) {
 	require.NoError(t, os.Chmod(s.address(), 0o777))
 	s.plant("postmaster.pid", strconv.Itoa(os.Getpid()))
 	_, err = s.Connect(t.Context())
-	require.True(t, IsOtherInstance(err), err)
-	require.False(t, IsRefused(err) || IsTimeout(err))
+	require.True(t, query.IsOtherInstance(err), err)
+	require.False(t, query.IsRefused(err) || query.IsTimeout(err))
 }
 
 func TestRealPasswordOverTCP(t *testing.T) {
@@ -345,7 +347,7 @@ func TestRealPasswordOverTCP(t *testing.T) {
 	require.NoError(t, os.Chmod(passfile, 0o640)) // which libpq ignores
 	_, err = s.Connect(t.Context())
 	require.Error(t, err)
-	require.True(t, IsAuth(err) || strings.Contains(err.Error(), "password"), err)
+	require.True(t, query.IsAuth(err) || strings.Contains(err.Error(), "password"), err)
 
 	require.NoError(t, os.Remove(passfile))
 	require.NoError(t, os.Symlink("/etc/shadow", passfile))
@@ -366,7 +368,7 @@ func TestRealQueryTimesOut(t *testing.T) {
 	c := s.open()
 	children := s.processes().Children
 	require.NotEmpty(t, children)
-	pid := int(c.conn.PID())
+	pid := int(c.PgConn.PID())
 	require.Contains(t, children, pid)
 	signal(t, pid, syscall.SIGSTOP)
 	defer signal(t, pid, syscall.SIGCONT)
@@ -374,6 +376,6 @@ func TestRealQueryTimesOut(t *testing.T) {
 	defer cancel()
 	began := time.Now()
 	_, err := c.Status(ctx)
-	require.True(t, IsTimeout(err), err)
+	require.True(t, query.IsTimeout(err), err)
 	require.Less(t, time.Since(began), 5*time.Second)
 }

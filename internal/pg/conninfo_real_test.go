@@ -15,7 +15,7 @@ func TestRealMisplacedPasswordIsWithheld(t *testing.T) {
 	s := newPrimary(t)
 	c, err := s.ReadConninfo(t.Context(), "host="+s.file("socket")+" options= password=sesame")
 	require.NoError(t, err)
-	_, _, err = s.Client().ForProgram(t.Context(), c, "", here.Major)
+	_, _, err = s.Libpq().ForProgram(t.Context(), c, "", here.Major)
 	require.ErrorIs(t, err, conninfo.ErrWithheld)
 	require.NotContains(t, err.Error(), "sesame")
 }

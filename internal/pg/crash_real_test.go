@@ -15,6 +15,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -38,12 +40,12 @@ func (s *server) freeze(pids ...int) {
 // Shutdown continues stopped processes. Otherwise the postmaster would wait for them, forever in a fast shutdown. An immediate
 // shutdown instead would cost a crash recovery, and a demotion must be clean.
 func TestRealShutdownWithFrozenProcesses(t *testing.T) {
-	for mode, want := range map[ShutdownMode]State{Fast: StateShutDown, Immediate: StateInProduction, Kill: StateInProduction} {
+	for mode, want := range map[ShutdownMode]datadir.State{Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction} {
 		t.Run(string(mode), func(t *testing.T) {
 			s := newPrimary(t).start()
 			newStandby(t, s, "b").start()
 			s.waitStreaming("b")
-			session := int(s.open().conn.PID())
+			session := int(s.open().PgConn.PID())
 			frozen := []int{session, s.process("walsender"), s.process("checkpointer"), s.process("walwriter")}
 			s.freeze(frozen...)
 			require.ElementsMatch(t, frozen, s.processes().Frozen)
@@ -70,7 +72,7 @@ func TestRealShutdownOfAFrozenStandby(t *testing.T) {
 	primary.waitStreaming("b")
 	standby.freeze(standby.process("startup"), standby.process("walreceiver"))
 	standby.stop(Fast)
-	require.Equal(t, StateShutDownRecovery, standby.state())
+	require.Equal(t, datadir.StateShutDownRecovery, standby.state())
 }
 
 // A server that is shutting down can be signalled again, with a stronger mode.
@@ -80,10 +82,10 @@ func TestRealShutdownWhileShuttingDown(t *testing.T) {
 	signal(t, s.processes().Postmaster, syscall.SIGTERM)
 	s.wait("it is stopping", func() bool { return s.PostmasterStatus() == StatusStopping })
 	s.stop(Fast)
-	require.Equal(t, StateShutDown, s.state())
+	require.Equal(t, datadir.StateShutDown, s.state())
 
 	s.start()
-	backend := int(s.open().conn.PID())
+	backend := int(s.open().PgConn.PID())
 	require.NoError(t, s.Shutdown(t.Context(), Fast))
 	require.NoError(t, s.Shutdown(t.Context(), Fast))
 	_ = syscall.Kill(backend, syscall.SIGSTOP) // frozen as the shutdown goes on, if it is still there
@@ -106,7 +108,7 @@ func TestRealShutdownWhileStarting(t *testing.T) {
 				require.NoError(t, s.Shutdown(t.Context(), mode))
 				return !s.processes().Running()
 			})
-			require.NotEqual(t, StateShutDown, s.state(), "nothing of the crash is forgotten")
+			require.NotEqual(t, datadir.StateShutDown, s.state(), "nothing of the crash is forgotten")
 		}
 		s.start()
 		require.True(t, s.status().InRecovery)
@@ -121,14 +123,14 @@ func TestRealOneProcessDies(t *testing.T) {
 	master := s.processes().Postmaster
 	held := s.process("checkpointer") // frozen, it makes the restart take its five seconds
 	s.freeze(held)
-	signal(t, int(s.open().conn.PID()), syscall.SIGKILL)
+	signal(t, int(s.open().PgConn.PID()), syscall.SIGKILL)
 	s.wait("it says that it recovers", func() bool {
 		c, err := s.Connect(t.Context())
 		closeIf(c)
 		if err == nil {
 			return false
 		}
-		return IsStartingUp(err)
+		return query.IsStartingUp(err)
 	})
 	require.Equal(t, master, s.processes().Postmaster)
 	s.wait("it answers again", func() bool { c, err := s.Connect(t.Context()); closeIf(c); return err == nil })
@@ -157,7 +159,7 @@ func TestRealHalfPromoted(t *testing.T) {
 		})
 		s.wait("standby.signal is gone", func() bool { there, err := s.StandbySignal(); require.NoError(t, err); return !there })
 		require.True(t, s.status().InRecovery)
-		require.Equal(t, StateArchiveRecovery, s.state())
+		require.Equal(t, datadir.StateArchiveRecovery, s.state())
 		require.True(t, must(s.Promoting(t.Context())))
 		return s, want
 	}
@@ -178,9 +180,9 @@ func TestRealHalfPromoted(t *testing.T) {
 		t.Run(string(mode), func(t *testing.T) {
 			s, want := half(t)
 			s.stop(mode)
-			require.NotEqual(t, StateInProduction, s.state())
+			require.NotEqual(t, datadir.StateInProduction, s.state())
 			if mode == Fast {
-				require.Equal(t, StateShutDownRecovery, s.state(), "a demotion takes that for a clean end")
+				require.Equal(t, datadir.StateShutDownRecovery, s.state(), "a demotion takes that for a clean end")
 			}
 			require.NoError(t, os.Remove(s.file("hold")))
 			require.NoError(t, s.SetStandby(t.Context()))
@@ -237,9 +239,9 @@ func TestRealPromotionNotYetNoticed(t *testing.T) {
 	signal(t, s.processes().Postmaster, syscall.SIGINT)
 	s.wait("the WAL receiver has ended", func() bool { return !slices.Contains(s.processes().Children, receiver) })
 	s.stop(Fast)
-	require.Equal(t, StateShutDownRecovery, s.state())
+	require.Equal(t, datadir.StateShutDownRecovery, s.state())
 	s.start()
-	require.False(t, must(s.fileExists(promoteFile)))
+	require.False(t, must(s.FileExists(datadir.PromoteFile)))
 	require.False(t, must(s.Promoting(t.Context())))
 	primary.write()
 	primary.waitStreaming("b")
@@ -293,9 +295,9 @@ func TestRealWALDiskFull(t *testing.T) {
 		found := s.processes()
 		c, err := s.Connect(t.Context())
 		closeIf(c)
-		return !found.Running() && IsRefused(err)
+		return !found.Running() && query.IsRefused(err)
 	})
-	require.NotEqual(t, StateShutDown, s.state())
+	require.NotEqual(t, datadir.StateShutDown, s.state())
 	require.NoError(t, s.Shutdown(t.Context(), Fast))
 	require.Contains(t, s.logText(), "No space left on device")
 
@@ -359,7 +361,7 @@ func (s *server) fill(name string) {
 // Measures how long it takes to end a server that does not cooperate.
 func TestRealImmediateShutdownIsBounded(t *testing.T) {
 	s := newPrimary(t).start()
-	session := int(s.open().conn.PID())
+	session := int(s.open().PgConn.PID())
 	began := time.Now()
 	require.NoError(t, s.Shutdown(t.Context(), Immediate))
 	_ = syscall.Kill(session, syscall.SIGSTOP)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -68,9 +69,9 @@ func TestRealPlantedVersion(t *testing.T) {
 func TestRealVersionFile(t *testing.T) {
 	s := newPrimary(t)
 	for text, want := range map[string]error{
-		"": ErrVersionGarbage, "\n": ErrVersionGarbage, "abc\n": ErrVersionGarbage, "-1\n": ErrVersionGarbage,
-		"15 \n": ErrVersionGarbage, "99999\n": ErrVersionGarbage, "9.6\n": ErrVersionUnsupported, "9\n": ErrVersionUnsupported,
-		"11\n": ErrVersionUnsupported, "12\n": nil, "18\n": nil,
+		"": datadir.ErrVersionGarbage, "\n": datadir.ErrVersionGarbage, "abc\n": datadir.ErrVersionGarbage, "-1\n": datadir.ErrVersionGarbage,
+		"15 \n": datadir.ErrVersionGarbage, "99999\n": datadir.ErrVersionGarbage, "9.6\n": datadir.ErrVersionUnsupported, "9\n": datadir.ErrVersionUnsupported,
+		"11\n": datadir.ErrVersionUnsupported, "12\n": nil, "18\n": nil,
 	} {
 		s.plant("PG_VERSION", text)
 		_, err := s.Version()
@@ -78,13 +79,13 @@ func TestRealVersionFile(t *testing.T) {
 	}
 	require.NoError(t, os.Remove(s.data("PG_VERSION")))
 	_, err := s.Version()
-	require.ErrorIs(t, err, ErrVersionMissing)
+	require.ErrorIs(t, err, datadir.ErrVersionMissing)
 	require.NoError(t, os.RemoveAll(s.file("data")))
 	_, err = s.Version()
-	require.ErrorIs(t, err, ErrDataDirMissing)
+	require.ErrorIs(t, err, datadir.ErrDataDirMissing)
 	require.NoError(t, os.WriteFile(s.file("data"), nil, 0o600))
 	_, err = s.Version()
-	require.ErrorIs(t, err, ErrNotDirectory)
+	require.ErrorIs(t, err, datadir.ErrNotDirectory)
 }
 
 func TestRealCheckVersionAndBinaries(t *testing.T) {
@@ -92,10 +93,10 @@ func TestRealCheckVersionAndBinaries(t *testing.T) {
 	require.NoError(t, s.CheckBinaries())
 	require.NoError(t, s.CheckVersion(t.Context()))
 	s.plant("PG_VERSION", strconv.Itoa(here.Major+1)+"\n")
-	require.ErrorIs(t, s.CheckVersion(t.Context()), ErrVersionMismatch)
+	require.ErrorIs(t, s.CheckVersion(t.Context()), datadir.ErrVersionMismatch)
 
 	s.cfg.BinDir = "/nowhere"
-	require.ErrorIs(t, s.CheckBinaries(), ErrBinary)
+	require.ErrorIs(t, s.CheckBinaries(), datadir.ErrBinary)
 	s.cfg.BinDir = s.file("bin")
 	require.NoError(t, os.Mkdir(s.cfg.BinDir, 0o755))
 	require.ErrorContains(t, s.CheckBinaries(), "postgres does not exist")
@@ -109,21 +110,21 @@ func TestRealCheckVersionAndBinaries(t *testing.T) {
 	require.NoError(t, os.Mkdir(s.cfg.Program("pg_ctl"), 0o755))
 	require.ErrorContains(t, s.CheckBinaries(), "pg_ctl is a directory")
 	require.NoError(t, os.Chmod(s.cfg.BinDir, 0o700))
-	require.ErrorIs(t, s.CheckBinaries(), ErrBinary)
+	require.ErrorIs(t, s.CheckBinaries(), datadir.ErrBinary)
 }
 
 func TestRealCheckDataDir(t *testing.T) {
 	s := newPrimary(t)
 	require.NoError(t, s.CheckDataDir())
 	for mode, want := range map[fs.FileMode]error{
-		0o700: nil, 0o750: nil, 0o500: nil, 0o755: ErrDataDirAccess, 0o770: ErrDataDirAccess, 0o701: ErrDataDirAccess,
+		0o700: nil, 0o750: nil, 0o500: nil, 0o755: datadir.ErrDataDirAccess, 0o770: datadir.ErrDataDirAccess, 0o701: datadir.ErrDataDirAccess,
 	} {
 		require.NoError(t, os.Chmod(s.file("data"), mode))
 		require.ErrorIs(t, s.CheckDataDir(), want, "%o", mode)
 	}
 	require.NoError(t, os.Chmod(s.file("data"), 0o700))
 	require.NoError(t, os.Chown(s.file("data"), 0, 0))
-	require.ErrorIs(t, s.CheckDataDir(), ErrDataDirAccess)
+	require.ErrorIs(t, s.CheckDataDir(), datadir.ErrDataDirAccess)
 	s.own(s.file("data"))
 
 	link := s.file("link")
@@ -132,9 +133,9 @@ func TestRealCheckDataDir(t *testing.T) {
 	s.Instance = New(s.cfg)
 	require.NoError(t, s.CheckDataDir())
 	for path, want := range map[string]error{
-		s.file("none"): ErrDataDirMissing, s.file("log"): ErrNotDirectory, s.file("loop"): ErrNotDirectory,
-		s.file("log") + "/x": ErrNotDirectory, "relative": ErrNotDirectory, "": ErrNotDirectory,
-		s.file("$(touch x)'\";"): ErrDataDirMissing,
+		s.file("none"): datadir.ErrDataDirMissing, s.file("log"): datadir.ErrNotDirectory, s.file("loop"): datadir.ErrNotDirectory,
+		s.file("log") + "/x": datadir.ErrNotDirectory, "relative": datadir.ErrNotDirectory, "": datadir.ErrNotDirectory,
+		s.file("$(touch x)'\";"): datadir.ErrDataDirMissing,
 	} {
 		require.NoError(t, os.WriteFile(s.file("log"), nil, 0o600))
 		os.Symlink(s.file("loop"), s.file("loop"))
@@ -143,7 +144,7 @@ func TestRealCheckDataDir(t *testing.T) {
 		require.ErrorIs(t, s.CheckDataDir(), want, path)
 	}
 	s.cfg.DataDir, s.cfg.PGData = s.file("data"), s.file("conf")
-	require.ErrorIs(t, s.CheckDataDir(), ErrDataDirMissing)
+	require.ErrorIs(t, s.CheckDataDir(), datadir.ErrDataDirMissing)
 }
 
 func TestRealSetStandby(t *testing.T) {
@@ -188,7 +189,7 @@ func TestRealSetStandby(t *testing.T) {
 func TestRealSetStandbyOfAnOldVersion(t *testing.T) {
 	s := newPrimary(t)
 	s.plant("PG_VERSION", "11\n")
-	require.ErrorIs(t, s.SetStandby(t.Context()), ErrVersionUnsupported)
+	require.ErrorIs(t, s.SetStandby(t.Context()), datadir.ErrVersionUnsupported)
 	require.NoFileExists(t, s.data("standby.signal"))
 }
 
@@ -223,10 +224,10 @@ func TestRealControlDamage(t *testing.T) {
 		content []byte
 		want    error
 	}{
-		"one bit":    {damaged, ErrControlCRC},
-		"empty":      {nil, ErrControlUnreadable},
-		"short":      {whole[:100], ErrControlUnreadable},
-		"all zeroes": {make([]byte, len(whole)), ErrControlCRC},
+		"one bit":    {damaged, datadir.ErrControlCRC},
+		"empty":      {nil, datadir.ErrControlUnreadable},
+		"short":      {whole[:100], datadir.ErrControlUnreadable},
+		"all zeroes": {make([]byte, len(whole)), datadir.ErrControlCRC},
 		"whole":      {whole, nil},
 	} {
 		require.NoError(t, os.WriteFile(path, c.content, 0o600))
@@ -235,8 +236,8 @@ func TestRealControlDamage(t *testing.T) {
 	}
 	require.NoError(t, os.Remove(path))
 	_, err = s.Control(t.Context())
-	require.ErrorIs(t, err, ErrControlUnreadable)
+	require.ErrorIs(t, err, datadir.ErrControlUnreadable)
 	require.NoError(t, os.Symlink(secret(t), path))
 	_, err = s.Control(t.Context())
-	require.ErrorIs(t, err, ErrControlUnreadable)
+	require.ErrorIs(t, err, datadir.ErrControlUnreadable)
 }

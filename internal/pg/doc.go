@@ -1,9 +1,14 @@
-// Package pg operates one PostgreSQL instance: it inspects the data directory, queries the server, and starts, stops and
-// promotes it. It makes no decisions: what a state means for the cluster is up to the caller.
+// Package pg operates one PostgreSQL instance: it connects to the server, and starts, stops and promotes it. It makes no
+// decisions: what a state means for the cluster is up to the caller.
 //
-// Everything below the data directory belongs to the system user, who may have put a link, a FIFO or a huge file there. It is
-// opened as that user, never as root, and read only if it is a regular file of a sensible size.
+// A method belongs to the type that has what it needs:
 //
-// The subpackages conninfo, process, walfile, safefile, serverlog, shellwords and textparse do not import pg. Package rejoin
-// builds on it.
+//   - [Instance]: the running server
+//   - [remote.Client]: other servers
+//   - [query.Conn]: a connection
+//   - [datadir.Dir]: the data directory and PostgreSQL's programs
+//   - [process.Table]: the processes
+//
+// Instance embeds a Client, a Dir and a Table, and opens a Conn. Imports go down this list only. Packages such as rejoin and
+// settings build on pg.
 package pg

@@ -47,13 +47,13 @@ func (l *Launched) awaitCollector() bool {
 
 // collectorFile returns the path of the logging collector's file in plain text, or "".
 func (l *Launched) collectorFile() string {
-	current, _ := l.instance.readFile("current_logfiles", safefile.MaxSmall)
+	current, _ := l.instance.ReadFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
 			if filepath.IsAbs(path) {
 				return path
 			}
-			return l.instance.path(path)
+			return l.instance.Path(path)
 		}
 	}
 	return ""
@@ -61,7 +61,7 @@ func (l *Launched) collectorFile() string {
 
 // wroteTo reports whether a file was modified since the launch. It asks as the system user.
 func (l *Launched) wroteTo(path string) (modified bool) {
-	_ = l.instance.asUser(func() error {
+	_ = l.instance.AsUser(func() error {
 		info, err := os.Stat(path)
 		modified = err == nil && info.ModTime().After(l.began)
 		return err
@@ -73,7 +73,7 @@ func (l *Launched) wroteTo(path string) (modified bool) {
 // read.
 func (l *Launched) logEnd(path string, offset int64) string {
 	var text []byte
-	_ = l.instance.asUser(func() error {
+	_ = l.instance.AsUser(func() error {
 		f, err := safefile.Open(path, os.O_RDONLY, 0)
 		if err != nil {
 			return err

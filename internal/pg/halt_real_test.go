@@ -41,7 +41,7 @@ func (s *server) commits(within time.Duration) bool {
 	defer c.Close()
 	ctx, cancel := context.WithTimeout(s.t.Context(), within)
 	defer cancel()
-	_, err := c.query(ctx, "INSERT INTO public.t VALUES (1)")
+	_, err := c.Query(ctx, "INSERT INTO public.t VALUES (1)")
 	return err == nil
 }
 
@@ -110,7 +110,7 @@ func TestRealHaltUnderLoad(t *testing.T) {
 		go func() {
 			defer func() { writers <- struct{}{} }()
 			for ctx.Err() == nil {
-				_, _ = c.query(ctx, "INSERT INTO public.t SELECT generate_series(1, 20000)")
+				_, _ = c.Query(ctx, "INSERT INTO public.t SELECT generate_series(1, 20000)")
 			}
 		}()
 	}

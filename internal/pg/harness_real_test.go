@@ -18,7 +18,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
@@ -208,7 +210,7 @@ func (s *server) wait(what string, condition func() bool) {
 }
 
 // open connects, and closes at the end of the test.
-func (s *server) open() *Conn {
+func (s *server) open() *query.Conn {
 	s.t.Helper()
 	c, err := s.Connect(s.t.Context())
 	require.NoError(s.t, err)
@@ -226,15 +228,15 @@ func (s *server) sql(statements string) string {
 	return value
 }
 
-func ask(ctx context.Context, c *Conn, statements string) (string, error) {
-	tables, err := c.query(ctx, statements)
+func ask(ctx context.Context, c *query.Conn, statements string) (string, error) {
+	tables, err := c.Query(ctx, statements)
 	if err != nil || len(tables) == 0 || len(tables[len(tables)-1]) == 0 {
 		return "", err
 	}
-	return tables[len(tables)-1][0].text(0), nil
+	return tables[len(tables)-1][0].Text(0), nil
 }
 
-func (s *server) status() Status {
+func (s *server) status() query.Status {
 	s.t.Helper()
 	c := s.open()
 	defer c.Close()
@@ -270,7 +272,7 @@ func (s *server) processes() Processes {
 	return found
 }
 
-func (s *server) state() State {
+func (s *server) state() datadir.State {
 	s.t.Helper()
 	control, err := s.Control(s.t.Context())
 	require.NoError(s.t, err)

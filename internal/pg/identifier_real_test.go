@@ -9,6 +9,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"pgregory.net/rapid"
+
+	"pgsqlms/internal/pg/query"
 )
 
 func TestRealRoleInSQL(t *testing.T) {
@@ -18,7 +20,7 @@ func TestRealRoleInSQL(t *testing.T) {
 	names = append(names, "repl$prod", "Repl", "repl-1", "1st", `a"b`, "two words", "é")
 	var statements []string
 	for _, name := range names {
-		statements = append(statements, "CREATE ROLE "+RoleInSQL(name)+"; GRANT pg_monitor TO "+RoleInSQL(name))
+		statements = append(statements, "CREATE ROLE "+query.RoleInSQL(name)+"; GRANT pg_monitor TO "+query.RoleInSQL(name))
 	}
 	s.sql(strings.Join(statements, "; "))
 	granted := s.sql(`SELECT string_agg(rolname, ',') FROM pg_auth_members JOIN pg_roles r ON r.oid = member WHERE roleid = 'pg_monitor'::regrole`)
@@ -35,10 +37,10 @@ func TestRealTheServerReadsALiteralAsItsText(t *testing.T) {
 	}
 	rapid.Check(t, func(r *rapid.T) {
 		text := rapid.StringOf(rapid.SampledFrom([]rune("an0'\"\\;-$ \n\rä"))).Draw(r, "text")
-		_, err := conn.query(t.Context(), "SET standard_conforming_strings = "+rapid.SampledFrom(standard).Draw(r, "standard"))
+		_, err := conn.Query(t.Context(), "SET standard_conforming_strings = "+rapid.SampledFrom(standard).Draw(r, "standard"))
 		require.NoError(r, err)
-		row, err := conn.single(t.Context(), "SELECT encode(convert_to("+Literal(text)+", 'UTF8'), 'hex')", 1)
+		row, err := conn.Single(t.Context(), "SELECT encode(convert_to("+query.Literal(text)+", 'UTF8'), 'hex')", 1)
 		require.NoError(r, err)
-		require.Equal(r, hex.EncodeToString([]byte(text)), row.text(0))
+		require.Equal(r, hex.EncodeToString([]byte(text)), row.Text(0))
 	})
 }

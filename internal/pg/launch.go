@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/limits"
 	"pgsqlms/internal/pg/safefile"
 )
@@ -26,16 +27,6 @@ type Launched struct {
 	unapplied []error
 }
 
-// StartupError is the exit of a server, with the reason from its log.
-type StartupError struct {
-	Message string
-	Exit    error
-}
-
-func (e *StartupError) Error() string { return e.Message }
-
-func (e *StartupError) Unwrap() error { return e.Exit }
-
 // Pid returns the postmaster's process ID.
 func (l *Launched) Pid() int { return l.process.Pid }
 
@@ -50,7 +41,7 @@ func (l *Launched) Exited() (bool, error) {
 		return ended, how
 	}
 	if said := l.exitReason(); said != "" {
-		return ended, &StartupError{Message: said, Exit: how}
+		return ended, &datadir.StartupError{Message: said, Exit: how}
 	}
 	return ended, how
 }
@@ -73,10 +64,10 @@ func (l *Launched) Done() <-chan struct{} { return l.process.Done() }
 // it early, and for sure once it has a PostmasterStatus. Placeholders left by SkipTimeline are removed first.
 // It gets the OOM score and the limits of PostgreSQL's own service, see package limits.
 func (i *Instance) Launch(ctx context.Context) (*Launched, error) {
-	if err := i.removeSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // the server itself reports a missing pg_wal
+	if err := i.RemoveSkippedTimelines(); err != nil && !errors.Is(err, fs.ErrNotExist) { // the server itself reports a missing pg_wal
 		return nil, err
 	}
-	args, err := i.serverArgs()
+	args, err := i.ServerArgs()
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +115,7 @@ func (i *Instance) openLog() (log *os.File, err error) {
 	if i.cfg.LogPath == "" {
 		return nil, nil
 	}
-	err = i.asUser(func() error {
+	err = i.AsUser(func() error {
 		log, err = safefile.Open(i.cfg.LogPath, os.O_WRONLY|os.O_APPEND|os.O_CREATE, 0o600)
 		return err
 	})

@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
@@ -212,26 +213,26 @@ func TestRealPlantedLog(t *testing.T) {
 // A crashed primary starts as a standby after replaying its own WAL, and pg_control shows each state.
 func TestRealStatesOfALife(t *testing.T) {
 	s := newPrimary(t)
-	require.Equal(t, StateShutDown, s.state())
+	require.Equal(t, datadir.StateShutDown, s.state())
 	s.start()
-	require.Equal(t, StateInProduction, s.state())
+	require.Equal(t, datadir.StateInProduction, s.state())
 	s.write()
 	s.stop(Immediate)
-	require.Equal(t, StateInProduction, s.state(), "crashed")
+	require.Equal(t, datadir.StateInProduction, s.state(), "crashed")
 	require.NoError(t, s.SetStandby(t.Context()))
 	s.start()
 	require.True(t, s.status().InRecovery)
-	require.Equal(t, StateArchiveRecovery, s.state())
+	require.Equal(t, datadir.StateArchiveRecovery, s.state())
 	p := s.position()
 	require.Greater(t, p.LSN, must(s.Control(t.Context())).Checkpoint)
 	s.stop(Fast)
-	require.Equal(t, StateShutDownRecovery, s.state())
+	require.Equal(t, datadir.StateShutDownRecovery, s.state())
 	s.start()
 	require.NoError(t, s.Promote(t.Context()))
 	s.wait("promoted", func() bool { return !s.status().InRecovery })
-	s.wait("pg_control says so", func() bool { return s.state() == StateInProduction })
+	s.wait("pg_control says so", func() bool { return s.state() == datadir.StateInProduction })
 	s.stop(Fast)
-	require.Equal(t, StateShutDown, s.state())
+	require.Equal(t, datadir.StateShutDown, s.state())
 	control := must(s.Control(t.Context()))
 	require.Equal(t, wal.Timeline(2), control.Timeline)
 	require.Error(t, s.Promote(t.Context()), "nothing runs")
@@ -249,7 +250,7 @@ func TestRealPromoteAPrimary(t *testing.T) {
 }
 
 func TestRealShutdownModes(t *testing.T) {
-	for mode, want := range map[ShutdownMode]State{Fast: StateShutDown, Immediate: StateInProduction, Kill: StateInProduction} {
+	for mode, want := range map[ShutdownMode]datadir.State{Fast: datadir.StateShutDown, Immediate: datadir.StateInProduction, Kill: datadir.StateInProduction} {
 		s := newPrimary(t).start()
 		s.open() // a session does not hold it up
 		s.stop(mode)

@@ -23,6 +23,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 )
 
 // These tests give the same connection string to psql and to this package. Both connect to a mirror, which asks for a password
@@ -46,7 +47,7 @@ func newMirror(t *testing.T) *mirror {
 	m.put(".pgpass", "127.0.0.1:*:*:*:by address\nlocalhost:*:replication:rep:by name\n*:*:*:*:of home\n", 0o600)
 	tcp := must(net.Listen("tcp", "127.0.0.1:0"))
 	m.port = tcp.Addr().(*net.TCPAddr).Port
-	socket := addressOf(m.file("socket"), m.port)
+	socket := query.AddressOf(m.file("socket"), m.port)
 	for _, l := range []net.Listener{tcp, must(net.Listen("unix", socket))} {
 		t.Cleanup(func() { l.Close() })
 		go func() {
@@ -152,10 +153,10 @@ func (m *mirror) byUs(conninfo string) (outcome string, err error) {
 		assert.True(m.t, IsConninfoRefused(err), "%s: %v", conninfo, err)
 		return notTried, err
 	}
-	configs, err := m.configs(ctx, c)
+	configs, err := m.Configs(ctx, c)
 	for _, config := range configs {
 		config.RuntimeParams["application_name"] = c.ApplicationName()
-		if _, err = pgconn.ConnectConfig(ctx, config); !IsRefused(err) {
+		if _, err = pgconn.ConnectConfig(ctx, config); !query.IsRefused(err) {
 			break
 		}
 	}
@@ -297,7 +298,7 @@ func TestRealServiceOfTheSystem(t *testing.T) {
 		t.Skip("the directory for configuration of that installation is outside of the sandbox")
 	}
 	m := newMirror(t)
-	path := filepath.Join(m.Client().SystemDirs(t.Context())[0], "pg_service.conf")
+	path := filepath.Join(m.Libpq().SystemDirs(t.Context())[0], "pg_service.conf")
 	require.NoFileExists(t, path)
 	t.Cleanup(func() { os.Remove(path) })
 	require.NoError(t, os.WriteFile(path, []byte("[ha]\nuser=of the system\n[both]\nuser=of the system\npassword=not added\n"), 0o644))

@@ -20,6 +20,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
 )
 
 // issue makes a certificate with a Common Name alone, unless change adds to it. Without an issuer it is its own.
@@ -56,8 +58,8 @@ func (m *mirror) compareTLS(more string) (loggedIn bool) {
 	m.t.Helper()
 	got, err := m.compare(fmt.Sprintf("hostaddr=127.0.0.1 port=%d %s", m.port, more))
 	if got == notLetIn {
-		assert.True(m.t, IsCertificate(err), "%s: %v", more, err)
-		assert.Contains(m.t, NotConnected(err), "certificate", more)
+		assert.True(m.t, query.IsCertificate(err), "%s: %v", more, err)
+		assert.Contains(m.t, query.NotConnected(err), "certificate", more)
 	}
 	return strings.HasPrefix(got, "TLS")
 }

@@ -6,18 +6,20 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 func TestRealLifeCycle(t *testing.T) {
 	primary := newPrimary(t)
-	require.Equal(t, StateShutDown, primary.state())
+	require.Equal(t, datadir.StateShutDown, primary.state())
 	require.Equal(t, Processes{}, primary.processes())
 	primary.start()
-	require.Equal(t, StateInProduction, primary.state())
+	require.Equal(t, datadir.StateInProduction, primary.state())
 	primary.write()
 
 	standby := newStandby(t, primary, "b").start()
-	require.Equal(t, StateArchiveRecovery, standby.state())
+	require.Equal(t, datadir.StateArchiveRecovery, standby.state())
 	primary.waitStreaming("b")
 	s := primary.status()
 	require.False(t, s.InRecovery)
@@ -29,7 +31,7 @@ func TestRealLifeCycle(t *testing.T) {
 	require.NoError(t, err)
 	t.Log(p)
 	standby.stop(Fast)
-	require.Equal(t, StateShutDownRecovery, standby.state())
+	require.Equal(t, datadir.StateShutDownRecovery, standby.state())
 	standby.start()
 	primary.stop(Fast)
 	require.NoError(t, standby.Promote(t.Context()))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -27,7 +28,7 @@ func TestRealDivergenceOfWALThatIsTooLongToRead(t *testing.T) {
 	a.stop(Immediate)
 	a.follow(b, "a")
 
-	unread := WALPosition{End: early, Replayed: early}
+	unread := datadir.WALPosition{End: early, Replayed: early}
 	u, err := a.AskPrimaryOffline(t.Context(), unread)
 	require.NoError(t, err)
 	require.NotNil(t, u.Divergence)
@@ -39,7 +40,7 @@ func TestRealDivergenceOfWALThatIsTooLongToRead(t *testing.T) {
 	early = must(c.WALPosition(t.Context())).End
 	b.write()
 	c.stop(Immediate)
-	u, err = c.AskPrimaryOffline(t.Context(), WALPosition{End: early, Replayed: early})
+	u, err = c.AskPrimaryOffline(t.Context(), datadir.WALPosition{End: early, Replayed: early})
 	require.NoError(t, err)
 	require.Nil(t, u.Divergence)
 }

@@ -8,23 +8,25 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
 )
 
 // The rows are what pg_replication_slots shows in each version, so any version can judge them.
 func TestRealInvalidatedSlotIsLostWhileItIsUsed(t *testing.T) {
 	s := newPrimary(t).start()
 	for columns, want := range map[string]string{
-		"'unreserved' AS wal_status, 33554432 AS safe_wal_size, 'wal_removed' AS invalidation_reason": SlotLost,
-		"'unreserved' AS wal_status, -1024 AS safe_wal_size, 'wal_removed' AS invalidation_reason":    SlotLost,
+		"'unreserved' AS wal_status, 33554432 AS safe_wal_size, 'wal_removed' AS invalidation_reason": query.SlotLost,
+		"'unreserved' AS wal_status, -1024 AS safe_wal_size, 'wal_removed' AS invalidation_reason":    query.SlotLost,
 		"'unreserved' AS wal_status, -1024 AS safe_wal_size, NULL AS invalidation_reason":             "unreserved",
-		"'unreserved' AS wal_status, 33554432 AS safe_wal_size":                                       SlotLost,
-		"'unreserved' AS wal_status, NULL AS safe_wal_size":                                           SlotLost,
+		"'unreserved' AS wal_status, 33554432 AS safe_wal_size":                                       query.SlotLost,
+		"'unreserved' AS wal_status, NULL AS safe_wal_size":                                           query.SlotLost,
 		"'unreserved' AS wal_status, -1024 AS safe_wal_size":                                          "unreserved",
 		"'reserved' AS wal_status, 33554432 AS safe_wal_size":                                         "reserved",
-		"'lost' AS wal_status, NULL AS safe_wal_size":                                                 SlotLost,
+		"'lost' AS wal_status, NULL AS safe_wal_size":                                                 query.SlotLost,
 		"'of PostgreSQL 12' AS slot_name":                                                             "",
 	} {
-		assert.Equal(t, want, s.sql("SELECT "+slotStatusSQL+" FROM (SELECT "+columns+") s"), columns)
+		assert.Equal(t, want, s.sql("SELECT "+query.SlotStatusSQL+" FROM (SELECT "+columns+") s"), columns)
 	}
 }
 
@@ -41,6 +43,6 @@ func TestRealCatalogXminHasItsEpoch(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, slots.ByName["pgsqlms_b"].CatalogXmin)
 	}
-	assert.Equal(t, uint64(6<<32|0xFFFFFFF0), withEpoch(0xFFFFFFF0, 7<<32|10))
-	assert.Equal(t, uint64(7<<32|10), withEpoch(10, 6<<32|0xFFFFFFF0))
+	assert.Equal(t, uint64(6<<32|0xFFFFFFF0), query.WithEpoch(0xFFFFFFF0, 7<<32|10))
+	assert.Equal(t, uint64(7<<32|10), query.WithEpoch(10, 6<<32|0xFFFFFFF0))
 }

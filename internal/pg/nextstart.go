@@ -10,7 +10,7 @@ import (
 	"strings"
 	"syscall"
 
-	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/query"
 )
 
 // NextStart is what will change at a server's next start and cannot be queried by other nodes: SQL shows which settings wait
@@ -45,11 +45,11 @@ func ParseNextStart(text string) (n NextStart) {
 		}
 		rest = append(rest, field)
 	}
-	n.Sizes = sizes(strings.Join(rest, ","))
+	n.Sizes = query.ParseSizes(strings.Join(rest, ","))
 	return n
 }
 
-const changedSizesSQL = `SELECT pg_catalog.string_agg(name, ',' ORDER BY name) FROM pg_catalog.pg_settings WHERE pending_restart AND name IN (` + sizeNames + `)`
+const changedSizesSQL = `SELECT pg_catalog.string_agg(name, ',' ORDER BY name) FROM pg_catalog.pg_settings WHERE pending_restart AND name IN (` + query.SizeNames + `)`
 
 // NextSizes returns the new values of those Sizes that wait for a restart. It gets the names from the running server and the
 // values from postgres -C.
@@ -58,9 +58,9 @@ func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	r, err := c.single(ctx, changedSizesSQL, 1)
+	r, err := c.Single(ctx, changedSizesSQL, 1)
 	c.Close()
-	names := list(r.text(0))
+	names := query.SplitList(r.Text(0))
 	if err != nil || len(names) == 0 {
 		return nil, err
 	}
@@ -72,7 +72,7 @@ func (i *Instance) NextSizes(ctx context.Context) (map[string]int, error) {
 	for name, value := range values {
 		text = append(text, name+"="+value)
 	}
-	return sizes(strings.Join(text, ",")), nil
+	return query.ParseSizes(strings.Join(text, ",")), nil
 }
 
 // Replaced returns an identifier of the installed executable if the postmaster runs a different one, as after a package
@@ -92,17 +92,4 @@ func (i *Instance) Replaced() (file string, err error) {
 	}
 	stat, _ := installed.Sys().(*syscall.Stat_t)
 	return fmt.Sprintf("%d/%d/%d", stat.Dev, stat.Ino, stat.Ctim.Nano()), nil
-}
-
-// InstalledVersion returns the version of the installed executable, formatted as in Report.
-func (d *Dir) InstalledVersion(ctx context.Context) (string, error) {
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("postgres"), Args: []string{"--version"}, User: &d.cfg.User})
-	if err != nil {
-		return "", err
-	}
-	if _, err := parseVersionOutput(out.Stdout); err != nil {
-		return "", fmt.Errorf("%s --version: %w", d.cfg.Program("postgres"), err)
-	}
-	_, version, _ := strings.Cut(command.FirstLine(out.Stdout), ") ")
-	return version, nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/walfile"
 )
 
@@ -38,7 +39,7 @@ func TestRealFilesAreReadPastATornRecord(t *testing.T) {
 	committed := s.held().End
 	s.stop(Immediate)
 
-	held, err := s.walPositionOf(t.Context(), before)
+	held, err := s.WALPositionOf(t.Context(), before)
 	require.NoError(t, err)
 	assert.True(t, held.Read)
 	assert.GreaterOrEqual(t, held.End.LSN, committed.LSN)
@@ -71,6 +72,6 @@ func TestRealFilesOfANewerVersionProveNothing(t *testing.T) {
 		assert.Equal(t, certain, err == nil, err)
 	}
 	proves(true)
-	require.NoError(t, os.WriteFile(standby.data("PG_VERSION"), []byte(strconv.Itoa(NewestMajor+1)+"\n"), 0o600))
+	require.NoError(t, os.WriteFile(standby.data("PG_VERSION"), []byte(strconv.Itoa(datadir.NewestMajor+1)+"\n"), 0o600))
 	proves(false)
 }

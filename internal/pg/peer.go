@@ -5,23 +5,22 @@ import (
 	"fmt"
 	"io/fs"
 	"syscall"
-)
 
-// errOtherInstance is the error that IsOtherInstance looks for.
-var errOtherInstance = errors.New("another server listens there")
+	"pgsqlms/internal/pg/query"
+)
 
 // checkPeer verifies that a Unix socket's listener is our postmaster. The kernel reports who called listen(2), which for
 // PostgreSQL is the postmaster. In a directory such as /tmp anybody may have created the socket, and with a wrong port or
 // directory it belongs to another instance, whose role must not be taken for ours. A postmaster always has a postmaster.pid and
 // exits when that is gone; if the file is unreadable, the working directory decides.
 func (i *Instance) checkPeer(peer *syscall.Ucred) error {
-	if user := i.cfg.runner(); peer.Uid != user.UID {
+	if user := i.cfg.Runner(); peer.Uid != user.UID {
 		return fmt.Errorf("%w: process %d of uid %d, expected one of %s (uid %d)",
-			errOtherInstance, peer.Pid, peer.Uid, user.Name, user.UID)
+			query.ErrOtherInstance, peer.Pid, peer.Uid, user.Name, user.UID)
 	}
 	file, err := i.ReadPidFile()
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("%w: process %d, while %s has no postmaster.pid", errOtherInstance, peer.Pid, i.cfg.DataDir)
+		return fmt.Errorf("%w: process %d, while %s has no postmaster.pid", query.ErrOtherInstance, peer.Pid, i.cfg.DataDir)
 	}
 	switch {
 	case peer.Pid == 0 || int(peer.Pid) == file.PID:
@@ -30,7 +29,7 @@ func (i *Instance) checkPeer(peer *syscall.Ucred) error {
 		return i.checkBackend(int(peer.Pid))
 	}
 	return fmt.Errorf("%w: process %d, expected the postmaster of %s, which is process %d; check the port and the socket directory",
-		errOtherInstance, peer.Pid, i.cfg.DataDir, file.PID)
+		query.ErrOtherInstance, peer.Pid, i.cfg.DataDir, file.PID)
 }
 
 // checkBackend is checkPeer for TCP, where the kernel reports nothing about the peer. The server names its backend process
@@ -44,5 +43,5 @@ func (i *Instance) checkBackend(pid int) error {
 	case ours:
 		return nil
 	}
-	return fmt.Errorf("%w: process %d, which is none of %s on this node; check pghost and pgport", errOtherInstance, pid, i.cfg.DataDir)
+	return fmt.Errorf("%w: process %d, which is none of %s on this node; check pghost and pgport", query.ErrOtherInstance, pid, i.cfg.DataDir)
 }

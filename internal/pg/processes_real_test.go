@@ -16,6 +16,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -54,7 +55,7 @@ func TestRealProcessesThroughALink(t *testing.T) {
 // stopped one. They hold the shared memory, and no new server starts.
 func TestRealOrphansOfAKilledPostmaster(t *testing.T) {
 	s := newPrimary(t).start()
-	backend := int(s.open().conn.PID())
+	backend := int(s.open().PgConn.PID())
 	signal(t, backend, syscall.SIGSTOP)
 	master := s.processes().Postmaster
 	signal(t, master, syscall.SIGKILL)
@@ -68,7 +69,7 @@ func TestRealOrphansOfAKilledPostmaster(t *testing.T) {
 	require.True(t, found.SharedMemory)
 	require.True(t, found.Running())
 	require.Equal(t, StatusNone, s.PostmasterStatus(), "postmaster.pid still says ready")
-	require.Equal(t, StateInProduction, s.state())
+	require.Equal(t, datadir.StateInProduction, s.state())
 
 	launched, err := s.Launch(t.Context())
 	require.NoError(t, err)
@@ -88,7 +89,7 @@ func TestRealOrphansOfAKilledPostmaster(t *testing.T) {
 func TestRealPostmasterWithoutItsFile(t *testing.T) {
 	s := newPrimary(t).start()
 	master := s.processes().Postmaster
-	backend := int(s.open().conn.PID())
+	backend := int(s.open().PgConn.PID())
 	for what, plant := range map[string]func(){
 		"missing":         func() {},
 		"garbage":         func() { s.plant("postmaster.pid", "\x00\xff garbage\n\n\n") },
@@ -161,7 +162,7 @@ func TestRealClearStaleLock(t *testing.T) {
 	cleared, err := s.ClearStalePidFile()
 	require.NoError(t, err)
 	require.False(t, cleared, "the server runs")
-	backend := int(s.open().conn.PID())
+	backend := int(s.open().PgConn.PID())
 	signal(t, backend, syscall.SIGSTOP)
 	signal(t, s.processes().Postmaster, syscall.SIGKILL)
 	s.wait("only the stopped backend is left", func() bool { return len(s.processes().Orphans) == 1 && s.processes().Postmaster == 0 })
@@ -261,9 +262,9 @@ func TestRealDataDirectoryOutOfReach(t *testing.T) {
 	require.NoError(t, os.Chmod(s.dir, 0o700))
 	require.NoError(t, os.Chown(s.dir, 0, 0))
 	require.Equal(t, master, s.processes().Postmaster)
-	require.ErrorIs(t, s.CheckDataDir(), ErrDataDirAccess)
+	require.ErrorIs(t, s.CheckDataDir(), datadir.ErrDataDirAccess)
 	_, err := s.Version()
-	require.ErrorIs(t, err, ErrDataDirAccess)
+	require.ErrorIs(t, err, datadir.ErrDataDirAccess)
 	s.stop(Immediate)
 }
 

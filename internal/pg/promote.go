@@ -5,6 +5,8 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // Promote tells a standby to become primary, and does not wait for it. pg_ctl is used, and not pg_promote(), because it needs
@@ -37,7 +39,7 @@ func (i *Instance) isPrimary(ctx context.Context) bool {
 	c, err := i.Connect(ctx)
 	if err != nil {
 		control, err := i.Control(ctx)
-		return err == nil && control.State == StateInProduction && i.PostmasterStatus() == StatusReady
+		return err == nil && control.State == datadir.StateInProduction && i.PostmasterStatus() == StatusReady
 	}
 	defer c.Close()
 	inRecovery, err := c.InRecovery(ctx)
@@ -54,7 +56,7 @@ func (i *Instance) isPrimary(ctx context.Context) bool {
 // replay is paused, and a promotion would have ended the pause. Before 13, and at the end of a promotion, the missing
 // standby.signal shows it.
 func (i *Instance) Promoting(ctx context.Context) (bool, error) {
-	ordered, err := i.fileExists(promoteFile)
+	ordered, err := i.FileExists(datadir.PromoteFile)
 	if err != nil {
 		return false, err
 	}
@@ -66,9 +68,9 @@ func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	if ordered {
 		return c.InRecovery(ctx)
 	}
-	_, err = c.query(ctx, `SELECT CASE WHEN pg_catalog.pg_is_in_recovery() AND NOT pg_catalog.pg_is_wal_replay_paused()
+	_, err = c.Query(ctx, `SELECT CASE WHEN pg_catalog.pg_is_in_recovery() AND NOT pg_catalog.pg_is_wal_replay_paused()
 		THEN pg_catalog.pg_wal_replay_resume() END`)
-	if sqlState(err) == codeNotInState { // it is promoting, or has just finished
+	if query.SQLState(err) == query.CodeNotInState { // it is promoting, or has just finished
 		return c.InRecovery(ctx)
 	}
 	if err != nil {
@@ -80,9 +82,6 @@ func (i *Instance) Promoting(ctx context.Context) (bool, error) {
 	}
 	return c.InRecovery(ctx)
 }
-
-// promoteFile is the file in the data directory that requests a promotion (PROMOTE_SIGNAL_FILE in xlog.h).
-const promoteFile = "promote"
 
 // promotionEndsPause is the first version in which a promotion ends a replay pause ("Prefer standby promotion over recovery
 // pause").
@@ -96,15 +95,5 @@ func (i *Instance) resumeReplay(ctx context.Context) {
 		return
 	}
 	defer c.Close()
-	_, _ = c.query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
-}
-
-// PromotionSignalled reports whether an instance that was told to promote will start no further WAL receiver: its startup process
-// has consumed the request, or is stopped with the signal pending.
-func (d *Dir) PromotionSignalled() (bool, error) {
-	if stopped, pending, err := d.processes.PromoteSignal(); stopped || err != nil {
-		return pending, err
-	}
-	waits, err := d.fileExists(promoteFile)
-	return !waits, err
+	_, _ = c.Query(ctx, "SELECT pg_catalog.pg_wal_replay_resume()")
 }

@@ -3,7 +3,7 @@ package pg
 import (
 	"context"
 
-	"pgsqlms/internal/shell"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -20,24 +20,5 @@ func (i *Instance) PromotedByFiles(ctx context.Context, before wal.Timeline) (bo
 		return false, err
 	}
 	control, err := i.Control(ctx)
-	return err == nil && control.State == StateInProduction, err
-}
-
-// NewestTimeline returns the newest timeline with a real history file in pg_wal, or 1.
-func (d *Dir) NewestTimeline() (newest wal.Timeline, err error) {
-	files, err := d.HistoryFiles()
-	for _, f := range files {
-		if !f.Skipped {
-			newest = max(newest, f.History.Timeline)
-		}
-	}
-	return max(newest, 1), err
-}
-
-// WithSetting returns the same instance with a setting added to its start options, overriding the configuration. Nothing is
-// written, so other starts are not affected.
-func (i *Instance) WithSetting(name, value string) *Instance {
-	other := i.cfg
-	other.StartOpts += " -c " + name + "=" + shell.Exact(value)
-	return New(other)
+	return err == nil && control.State == datadir.StateInProduction, err
 }

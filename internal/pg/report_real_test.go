@@ -11,10 +11,11 @@ import (
 
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
-func (s *server) report() Report {
+func (s *server) report() query.Report {
 	s.t.Helper()
 	r, err := s.Report(s.t.Context())
 	require.NoError(s.t, err)
@@ -139,7 +140,7 @@ func TestRealCheckup(t *testing.T) {
 	if has(13, primary) == 1 {
 		require.Equal(t, "reserved", c.Slots[0].Status)
 	}
-	require.Equal(t, Slot{Name: "b"}, c.Slots[1], "one that was never used keeps nothing")
+	require.Equal(t, query.Slot{Name: "b"}, c.Slots[1], "one that was never used keeps nothing")
 	require.Empty(t, c.Archiving, "nothing is archived")
 
 	primary.stop(Fast)

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 )
 
 // A backup tool in /usr/local/bin, with its settings in the environment of the service, archives
@@ -67,18 +68,18 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	require.NoError(t, err)
 	require.NotNil(t, from.Replay)
 
-	ask := func(slot string) (*pgconn.PgError, Cause) {
-		conn, err := standby.replication(t.Context(), standby.conninfo())
+	ask := func(slot string) (*pgconn.PgError, query.Cause) {
+		conn, err := standby.ConnectReplication(t.Context(), standby.conninfo())
 		require.NoError(t, err)
 		defer conn.Close()
-		err = conn.startReplication(t.Context(), slot, end.Replayed, end.Replayed)
+		err = conn.StartReplication(t.Context(), slot, end.Replayed, end.Replayed)
 		var said *pgconn.PgError
 		if err != nil {
 			require.ErrorAs(t, err, &said)
 		}
-		return said, causeOf(err)
+		return said, query.CauseOf(err)
 	}
-	for slot, want := range map[string]Cause{"none": CauseSlotMissing, "cdc": CauseSlotLogical} {
+	for slot, want := range map[string]query.Cause{"none": query.CauseSlotMissing, "cdc": query.CauseSlotLogical} {
 		said, cause := ask(slot)
 		require.Contains(t, said.Message, "Slot", "%s", said.Message)
 		require.Contains(t, strings.ToLower(said.Message), "nicht", "the server speaks German: %s", said.Message)
@@ -92,7 +93,7 @@ func TestRealRefusalInAnotherLanguage(t *testing.T) {
 	}
 	_, source := standby.compared()
 	require.Contains(t, source.Refusal, "entfernt")
-	require.Equal(t, CauseRemoved, source.Cause)
+	require.Equal(t, query.CauseRemoved, source.Cause)
 }
 
 // The reason why postgres -C fails is in English, whatever language the server logs in.
@@ -116,10 +117,10 @@ func TestRealLinkedSecrets(t *testing.T) {
 	for link, to := range map[string]string{".pgpass": "kept.pass", ".postgresql/postgresql.crt": "kept.crt", ".postgresql/postgresql.key": "kept.key"} {
 		require.NoError(t, os.Symlink(s.file(to), s.file(link)))
 	}
-	password, err := s.Client().LocalPassword(s.cfg.Host, s.cfg.Port)
+	password, err := s.Libpq().LocalPassword(s.cfg.Host, s.cfg.Port)
 	require.NoError(t, err)
 	require.Equal(t, "open", password, "under the path of its socket, as libpq looks it up")
-	configs, err := s.configs(t.Context(), conninfo.New(map[string]string{"host": "127.0.0.1", "sslmode": "require"}))
+	configs, err := s.Configs(t.Context(), conninfo.New(map[string]string{"host": "127.0.0.1", "sslmode": "require"}))
 	require.NoError(t, err)
 	require.NotNil(t, configs[0].TLSConfig.GetClientCertificate)
 }

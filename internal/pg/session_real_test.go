@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // withHostileDefaults starts a primary that has the replication role, and defaults under which a plain session fails.
@@ -30,32 +32,32 @@ func withHostileDefaults(t *testing.T) *server {
 }
 
 func (s *server) loginAs(role string, major int) Conninfo {
-	return must(s.Client().Read(s.t.Context(), "host="+s.file("socket")+" user="+role+" options='-c statement_timeout=1h'", major))
+	return must(s.Libpq().Read(s.t.Context(), "host="+s.file("socket")+" user="+role+" options='-c statement_timeout=1h'", major))
 }
 
 func TestRealAllSessionsHaveTheSameSettings(t *testing.T) {
 	s := withHostileDefaults(t)
-	const query = `SELECT concat_ws('|', current_user = session_user, current_setting('transaction_isolation'),
+	const statement = `SELECT concat_ws('|', current_user = session_user, current_setting('transaction_isolation'),
 		current_setting('transaction_read_only'), '2001-02-03'::date, 'a'::bytea, 1.25::float8,
 		(SELECT string_agg(name, ',') FROM pg_settings WHERE name LIKE '%timeout' AND setting = '3600000'))`
 	const want = `t|read committed|off|2001-02-03|\x61|1.25`
-	assert.Equal(t, want, s.sql(query))
-	for _, role := range []string{"postgres", ReplicationRole} {
-		for _, expected := range []int{oldestMajor, here.Major, NewestMajor} {
+	assert.Equal(t, want, s.sql(statement))
+	for _, role := range []string{"postgres", query.ReplicationRole} {
+		for _, expected := range []int{datadir.OldestMajor, here.Major, datadir.NewestMajor} {
 			c, err := s.ConnectRemote(t.Context(), s.loginAs(role, expected))
 			require.NoError(t, err)
-			assert.Equal(t, want, must(ask(t.Context(), c, query)), "%s, who expects version %d", role, expected)
+			assert.Equal(t, want, must(ask(t.Context(), c, statement)), "%s, who expects version %d", role, expected)
 			assert.Equal(t, "none", must(ask(t.Context(), c, "SHOW pgaudit.log")), role)
 			c.Close()
 		}
-		c, err := s.replication(t.Context(), s.loginAs(role, here.Major))
+		c, err := s.ConnectReplication(t.Context(), s.loginAs(role, here.Major))
 		require.NoError(t, err)
 		assert.Equal(t, "off", must(ask(t.Context(), c, "SHOW default_transaction_read_only")))
 		c.Close()
 
-		dsn, _, err := s.Client().ForProgram(t.Context(), s.loginAs(role, here.Major), conninfo.Database, here.Major)
+		dsn, _, err := s.Libpq().ForProgram(t.Context(), s.loginAs(role, here.Major), conninfo.Database, here.Major)
 		require.NoError(t, err)
-		require.NoError(t, here.Tool("psql", "-XAt", "-o", s.file("answer"), "-c", query, dsn))
+		require.NoError(t, here.Tool("psql", "-XAt", "-o", s.file("answer"), "-c", statement, dsn))
 		assert.Equal(t, want+"\n", string(must(os.ReadFile(s.file("answer")))))
 	}
 }
@@ -69,19 +71,19 @@ func TestRealMonitorsAreNotLogged(t *testing.T) {
 func TestRealConnectsWithoutSuperuserRights(t *testing.T) {
 	s := withHostileDefaults(t)
 	config := must(s.connConfig())
-	config.User = ReplicationRole
+	config.User = query.ReplicationRole
 	conn, err := conninfo.Open(t.Context(), config)
 	require.NoError(t, err)
 	defer conn.Close(t.Context())
-	assert.Equal(t, "read committed", must(ask(t.Context(), &Conn{conn: conn}, "SHOW transaction_isolation")))
+	assert.Equal(t, "read committed", must(ask(t.Context(), &query.Conn{PgConn: conn}, "SHOW transaction_isolation")))
 }
 
 func TestRealCheckupFindsCommitDefaults(t *testing.T) {
 	s := withHostileDefaults(t)
 	s.sql(`CREATE ROLE "A b" LOGIN; ALTER ROLE "A b" IN DATABASE template1 SET "Synchronous_Commit" = local; ALTER ROLE app SET synchronous_commit = off;
 		ALTER DATABASE postgres SET synchronous_commit = 0; ALTER ROLE ALL SET synchronous_commit = off`)
-	found := must(s.CheckupAt(t.Context(), s.loginAs(ReplicationRole, here.Major)))
-	require.Equal(t, []SessionDefault{
+	found := must(s.CheckupAt(t.Context(), s.loginAs(query.ReplicationRole, here.Major)))
+	require.Equal(t, []query.SessionDefault{
 		{Role: "A b", Database: "template1", Value: "local"}, {Database: "postgres", Value: "0"}, {Value: "off"},
 	}, found.CommitDefaults)
 	assert.Equal(t, here.Major >= 17, found.Settings["allow_alter_system"] == "on")

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
 )
 
 // PostgreSQL pauses the replay of a standby that has less than its primary, and resuming it shuts the standby down. The two
@@ -14,17 +16,17 @@ func TestRealReplayPausedByASetting(t *testing.T) {
 	primary := newPrimary(t)
 	primary.configure("max_connections = 20")
 	primary.start()
-	if has(SizesMajor, primary) == 0 {
+	if has(query.SizesMajor, primary) == 0 {
 		t.Skip("before PostgreSQL 14 such a standby shuts down at once")
 	}
 	standby := newStandby(t, primary, "b").start()
 	primary.waitStreaming("b")
-	require.Empty(t, SmallerSettings(standby.report().Sizes, primary.report().Sizes))
+	require.Empty(t, query.SmallerSettings(standby.report().Sizes, primary.report().Sizes))
 	primary.stop(Fast)
 	primary.configure("max_connections = 30", "max_worker_processes = 4")
 	primary.start()
 	standby.wait("replay is paused", func() bool { return standby.report().ReplayPaused })
-	require.Equal(t, []string{"max_connections"}, SmallerSettings(standby.report().Sizes, primary.report().Sizes))
+	require.Equal(t, []string{"max_connections"}, query.SmallerSettings(standby.report().Sizes, primary.report().Sizes))
 
 	_, _ = ask(t.Context(), standby.open(), "SELECT pg_wal_replay_resume()") // it may be gone before it has answered
 	standby.waitGone()

@@ -150,7 +150,7 @@ func TestRealForgetSkipped(t *testing.T) {
 	} {
 		s.plant("pg_wal/"+name, text)
 	}
-	require.NoError(t, s.removeSkippedTimelines())
+	require.NoError(t, s.RemoveSkippedTimelines())
 	left, err := filepath.Glob(s.data("pg_wal/*history*"))
 	require.NoError(t, err)
 	for n := range left {

@@ -12,6 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // Only a missing or invalid file counts as damage, not a failure to read it.
@@ -25,30 +28,30 @@ func TestRealRejoinKnowsDamage(t *testing.T) {
 	ask := func() error { _, err := s.RejoinControl(t.Context()); return err }
 	for name, content := range map[string][]byte{"checksum": broken, "short": text[:100], "empty": nil} {
 		require.NoError(t, os.WriteFile(control, content, 0o600))
-		require.ErrorIs(t, ask(), ErrDamaged, name)
+		require.ErrorIs(t, ask(), datadir.ErrDamaged, name)
 	}
 	require.NoError(t, os.Remove(control))
-	require.ErrorIs(t, ask(), ErrDamaged)
+	require.ErrorIs(t, ask(), datadir.ErrDamaged)
 	require.NoError(t, os.WriteFile(control, text, 0o600)) // root's
 	require.NoError(t, os.Chmod(control, 0o600))
 	err = ask()
 	require.Error(t, err)
-	require.NotErrorIs(t, err, ErrDamaged)
+	require.NotErrorIs(t, err, datadir.ErrDamaged)
 	s.own(control)
 	require.NoError(t, ask())
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	_, err = s.RejoinControl(ended)
-	require.NotErrorIs(t, err, ErrDamaged)
+	require.NotErrorIs(t, err, datadir.ErrDamaged)
 
 	require.NoError(t, os.Chown(s.data("PG_VERSION"), 0, 0))
 	require.NoError(t, os.Chmod(s.data("PG_VERSION"), 0o600))
 	_, err = s.RejoinVersion()
 	require.Error(t, err)
-	require.NotErrorIs(t, err, ErrDamaged)
+	require.NotErrorIs(t, err, datadir.ErrDamaged)
 	require.NoError(t, os.Remove(s.data("PG_VERSION")))
 	_, err = s.RejoinVersion()
-	require.ErrorIs(t, err, ErrDamaged)
+	require.ErrorIs(t, err, datadir.ErrDamaged)
 }
 
 // A role that may not see slots may have all that pg_rewind needs.
@@ -61,7 +64,7 @@ func TestRealRewindSourceWithoutSlots(t *testing.T) {
 	source, err := primary.AskRewindSource(t.Context(), from)
 	require.NoError(t, err)
 	require.True(t, source.FullPageWrites && source.CheckpointedOnTimeline())
-	require.True(t, IsNoPrivilege(source.SlotsErr), "%v", source.SlotsErr)
+	require.True(t, query.IsNoPrivilege(source.SlotsErr), "%v", source.SlotsErr)
 	require.Empty(t, source.Slots)
 }
 
@@ -75,7 +78,7 @@ func TestRealTryBackup(t *testing.T) {
 		require.NoError(t, primary.TryBackup(t.Context(), from))
 	}
 	require.Equal(t, "0", primary.sql("SELECT count(*) FROM pg_catalog.pg_replication_slots"))
-	taken, err := primary.replication(t.Context(), from)
+	taken, err := primary.ConnectReplication(t.Context(), from)
 	require.NoError(t, err)
 	require.ErrorContains(t, primary.TryBackup(t.Context(), from), "a second connection for replication: ")
 	taken.Close()
@@ -91,7 +94,7 @@ func (s *server) conninfo() Conninfo {
 }
 
 // compared compares this stopped instance with the server in primary_conninfo.
-func (s *server) compared() (RejoinControl, Source) {
+func (s *server) compared() (datadir.RejoinControl, remote.Source) {
 	s.t.Helper()
 	control, err := s.RejoinControl(s.t.Context())
 	require.NoError(s.t, err)

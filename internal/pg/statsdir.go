@@ -17,9 +17,9 @@ func (i *Instance) makeStatsDirectory(ctx context.Context) error {
 	if major, _ := i.Version(); major == 0 || major >= statsInMemoryMajor {
 		return nil
 	}
-	dir, err := i.setting(ctx, name)
+	dir, err := i.Setting(ctx, name)
 	if err == nil && filepath.IsAbs(dir) {
-		err = i.asUser(func() error { return os.MkdirAll(dir, 0o700) })
+		err = i.AsUser(func() error { return os.MkdirAll(dir, 0o700) })
 	}
 	if err != nil {
 		return fmt.Errorf("%s, which autovacuum needs: %w", name, err)

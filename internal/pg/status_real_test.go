@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -44,7 +45,7 @@ func TestRealStatus(t *testing.T) {
 	require.Empty(t, d.Standbys)
 	require.Equal(t, s.Current.LSN, *d.Receive)
 	require.Equal(t, s.Current.LSN, *d.Replay)
-	require.Equal(t, &Receiver{Status: "streaming", Timeline: 1, End: &s.Current.LSN}, d.Receiver)
+	require.Equal(t, &query.Receiver{Status: "streaming", Timeline: 1, End: &s.Current.LSN}, d.Receiver)
 	require.False(t, d.ReplayPaused)
 	standby.sql("SELECT pg_wal_replay_pause()")
 	require.True(t, standby.status().ReplayPaused)
@@ -153,7 +154,7 @@ func TestRealStandbyOfAnIdlePrimary(t *testing.T) {
 	})
 	standby.stop(Fast)
 	standby.start()
-	var s Status
+	var s query.Status
 	standby.wait("streams", func() bool {
 		s = standby.status()
 		return s.Streams()

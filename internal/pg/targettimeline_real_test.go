@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -66,7 +67,7 @@ func TestRealDivergedStandbyStartsOnItsOwnTimeline(t *testing.T) {
 	launched := must(a.Launch(t.Context()))
 	var how error
 	a.wait("the postmaster gives up", func() (exited bool) { exited, how = launched.Exited(); return exited })
-	require.ErrorAs(t, how, new(*StartupError))
+	require.ErrorAs(t, how, new(*datadir.StartupError))
 	require.ErrorContains(t, how, "requested timeline 2 ")
 
 	a.Instance = a.WithSetting("recovery_target_timeline", "1")

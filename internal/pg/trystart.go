@@ -3,6 +3,8 @@ package pg
 import (
 	"context"
 	"errors"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 // StartTrial predicts how a start would go with the current files and parameters. A running server shows none of this.
@@ -15,8 +17,8 @@ type StartTrial struct {
 
 // TryStart runs postgres -C, which reads the configuration as a start does.
 func (i *Instance) TryStart(ctx context.Context) (trial StartTrial, err error) {
-	text, err := i.setting(ctx, "primary_conninfo")
-	if refused := (*StartupError)(nil); errors.As(err, &refused) {
+	text, err := i.Setting(ctx, "primary_conninfo")
+	if refused := (*datadir.StartupError)(nil); errors.As(err, &refused) {
 		return StartTrial{Settings: refused.Message}, nil
 	}
 	if err != nil {

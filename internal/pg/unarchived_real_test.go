@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/datadir"
 )
 
 // A primary is lost with WAL that is in no archive, some of it past the fork. A backup that is restored before the new primary has
@@ -35,9 +37,9 @@ func TestRealRestoreDoesNotFollowDivergedWAL(t *testing.T) {
 	old.configure(archives)
 
 	control, source := old.compared()
-	names := Unarchived(old.data(""))
-	require.Equal(t, control.Segment, SegmentSize(old.data(""), names))
-	shared, _ := ClusterWAL{History: source.History, Segment: control.Segment, Left: source.Divergence.Left}.Split(names)
+	names := datadir.Unarchived(old.data(""))
+	require.Equal(t, control.Segment, datadir.SegmentSize(old.data(""), names))
+	shared, _ := datadir.ClusterWAL{History: source.History, Segment: control.Segment, Left: source.Divergence.Left}.Split(names)
 	refused, err := old.Archive(t.Context(), shared)
 	require.NoError(t, err)
 	require.Empty(t, refused)

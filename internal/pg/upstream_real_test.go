@@ -24,12 +24,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
 // askPrimary fails the test when the primary could not be asked.
-func (s *server) askPrimary() Upstream {
+func (s *server) askPrimary() remote.Upstream {
 	s.t.Helper()
 	u, err := s.AskPrimary(s.t.Context())
 	require.NoError(s.t, err)
@@ -38,10 +40,10 @@ func (s *server) askPrimary() Upstream {
 }
 
 // sends returns the Upstream expected from a primary that streams its WAL.
-func (s *server) sends() Upstream {
+func (s *server) sends() remote.Upstream {
 	s.t.Helper()
 	p := s.position()
-	return Upstream{Address: s.address(), Timeline: p.Timeline, End: p.LSN, History: must(s.History(p.Timeline)), Compared: true}
+	return remote.Upstream{Address: s.address(), Timeline: p.Timeline, End: p.LSN, History: must(s.History(p.Timeline)), Compared: true}
 }
 
 // asks sets primary_conninfo.
@@ -120,7 +122,7 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 		require.NotErrorIs(t, err, ErrConninfo)
 		require.NotContains(t, err.Error(), "\n")
 		require.NotContains(t, err.Error(), "sesame")
-		require.Equal(t, Upstream{Absent: !IsTimeout(err)}, u, conninfo)
+		require.Equal(t, remote.Upstream{Absent: !query.IsTimeout(err)}, u, conninfo)
 	}
 	for conninfo, want := range map[string]string{
 		"host=" + socket + " user=stranger":                    `Peer authentication failed for user "stranger"`,
@@ -128,7 +130,7 @@ func TestRealAskPrimaryParameters(t *testing.T) {
 		"host=/nowhere," + socket + " options='-c nonsense=1'": `unrecognized configuration parameter "nonsense"`,
 	} {
 		standby.asks(conninfo)
-		require.Equal(t, Upstream{Address: primary.address(), Refusal: want}, standby.askPrimary(), conninfo)
+		require.Equal(t, remote.Upstream{Address: primary.address(), Refusal: want}, standby.askPrimary(), conninfo)
 	}
 	for _, conninfo := range []string{
 		"host=" + socket + " sslmod=require", "host=" + socket + " service=x", "host=" + socket + " gssencmode=require",
@@ -231,7 +233,7 @@ func TestRealAskPrimaryWithWALItNeverHad(t *testing.T) {
 	b.redirect(a, "b")
 	held := b.held()
 	require.LessOrEqual(t, held.Replayed.LSN, left)
-	want := &Divergence{Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(held.End.LSN - left), Pending: true}
+	want := &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: left}, Bytes: uint64(held.End.LSN - left), Pending: true}
 	u := b.askPrimary()
 	require.Empty(t, u.Refusal)
 	require.Equal(t, want, u.Divergence)
@@ -369,7 +371,7 @@ func TestRealAskPrimaryThatRefuses(t *testing.T) {
 	} {
 		standby.asks(where + conninfo)
 		u := standby.askPrimary()
-		require.Equal(t, Upstream{Address: primary.address(), Refusal: want}, u)
+		require.Equal(t, remote.Upstream{Address: primary.address(), Refusal: want}, u)
 	}
 	const good = `user=rep password='open\'sesame\\'`
 	standby.asks(where + good)

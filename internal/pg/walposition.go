@@ -6,43 +6,10 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
-
-// WALPosition is how much WAL an instance holds, which it must report before a promotion.
-type WALPosition struct {
-	// System is the system identifier of the data.
-	System string
-
-	// End is the end of the WAL on disk: a primary's flush position, or the larger of a standby's receive and replay positions.
-	// Unless Complete or Read is set it may be too low, but never too high.
-	End wal.Position
-
-	// Replayed is how much of it has been replayed.
-	Replayed wal.Position
-
-	// Complete is set if PostgreSQL knows its end of WAL. A standby does not until it has replayed all that pg_wal and the
-	// archive held at its start.
-	Complete bool
-
-	// Read is set if End was read from pg_wal instead, up to the end of what is there. Only an archive could hold more.
-	Read bool
-
-	// Unreplayed is set if package walcopy has added WAL that is not replayed yet. End includes it, but a promotion might not.
-	Unreplayed bool
-
-	// Closed is set for a standby that accepts no connections. Replayed is then where the replay of its local WAL ends.
-	Closed Closed
-	// Primary is set if the instance is not in recovery.
-	Primary bool
-
-	// Known is the primary's write position as last reported to this standby's WAL receiver; zero on a primary or without a
-	// receiver.
-	Known wal.LSN
-}
-
-// EndKnown reports whether End is the true end of the WAL, as far as this node can know. Otherwise there may be more.
-func (s WALPosition) EndKnown() bool { return s.Complete || s.Read }
 
 // WALPosition returns how much WAL the running instance holds. It runs no checkpoint.
 //
@@ -53,28 +20,28 @@ func (s WALPosition) EndKnown() bool { return s.Complete || s.Read }
 // xlogrecovery.c, in xlog.c until 14), and pg_last_wal_receive_lsn() is NULL until then. Without primary_conninfo it never
 // does; the startup process's wait event then shows the same. Until that point the rest of the WAL is read from pg_wal, for at
 // most localEndWait.
-func (i *Instance) WALPosition(ctx context.Context) (WALPosition, error) {
-	w, replaying, err := i.walEnds(ctx)
+func (i *Instance) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
+	w, replaying, err := i.queryWALEnds(ctx)
 	if err != nil {
-		return WALPosition{}, err
+		return datadir.WALPosition{}, err
 	}
 	return i.walPosition(ctx, w, replaying)
 }
 
-func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Position) (s WALPosition, err error) {
-	if !w.inRecovery {
-		return WALPosition{System: w.system, End: w.current, Replayed: w.current, Complete: true, Primary: true}, nil
+func (i *Instance) walPosition(ctx context.Context, w query.WALEnds, replaying wal.Position) (s datadir.WALPosition, err error) {
+	if !w.InRecovery {
+		return datadir.WALPosition{System: w.System, End: w.Current, Replayed: w.Current, Complete: true, Primary: true}, nil
 	}
-	s = WALPosition{System: w.system, Complete: w.complete, Known: w.known}
+	s = datadir.WALPosition{System: w.System, Complete: w.Complete, Known: w.Known}
 	if s.Replayed, err = i.replayedPosition(w, replaying); err != nil {
-		return WALPosition{}, err
+		return datadir.WALPosition{}, err
 	}
 	if s.End, err = i.endPosition(w, replaying, s.Replayed); err != nil {
-		return WALPosition{}, err
+		return datadir.WALPosition{}, err
 	}
-	s.End, s.Unreplayed = i.withCopied(ctx, s.Replayed, s.End, w.segmentBytes)
+	s.End, s.Unreplayed = i.WithCopied(ctx, s.Replayed, s.End, w.SegmentBytes)
 	if !s.Complete {
-		s.End, s.Read = i.localEnd(ctx, s, w.segmentBytes)
+		s.End, s.Read = i.LocalEnd(ctx, s, w.SegmentBytes)
 	}
 	return s, nil
 }
@@ -82,58 +49,79 @@ func (i *Instance) walPosition(ctx context.Context, w walEnds, replaying wal.Pos
 // ReplayedLocalWAL reports whether the running instance has replayed all WAL that it had at its start. It gives the Complete flag
 // without reading any WAL.
 func (i *Instance) ReplayedLocalWAL(ctx context.Context) (bool, error) {
-	w, _, err := i.walEnds(ctx)
-	return err == nil && (w.complete || !w.inRecovery), err
+	w, _, err := i.queryWALEnds(ctx)
+	return err == nil && (w.Complete || !w.InRecovery), err
 }
 
 // positionTimeout limits the query for an instance's WAL position. A failover waits for all promotable nodes; one that does not
 // answer in this time counts as absent.
 const positionTimeout = 3 * time.Second
 
-// walEnds queries the LSNs and then the replay timeline, within positionTimeout. In that order the timeline may be newer than
+// queryWALEnds queries the LSNs and then the replay timeline, within positionTimeout. In that order the timeline may be newer than
 // the replay position but never older, and its history shows which ancestor the position is on. replaying is zero if it could
 // not be queried.
-func (i *Instance) walEnds(ctx context.Context) (w walEnds, replaying wal.Position, err error) {
+func (i *Instance) queryWALEnds(ctx context.Context) (w query.WALEnds, replaying wal.Position, err error) {
 	ctx, cancel := command.WithTimeout(ctx, positionTimeout)
 	defer cancel()
 	c, err := i.connect(ctx, map[string]string{"replication": "database"})
-	alone := IsTooManyConnections(err) || IsNoPrivilege(err) || IsAuth(err)
+	alone := query.IsTooManyConnections(err) || query.IsNoPrivilege(err) || query.IsAuth(err)
 	if alone {
 		c, err = i.Connect(ctx)
 	}
 	if err != nil {
-		return walEnds{}, wal.Position{}, err
+		return query.WALEnds{}, wal.Position{}, err
 	}
 	defer c.Close()
-	w, err = c.walEnds(ctx)
-	if err == nil && w.inRecovery && !alone {
-		_, replaying, err = c.identify(ctx)
+	w, err = c.WALEnds(ctx)
+	if err == nil && w.InRecovery && !alone {
+		_, replaying, err = c.Identify(ctx)
 	}
 	return w, replaying, err
 }
 
-func (i *Instance) replayedPosition(w walEnds, replaying wal.Position) (_ wal.Position, err error) {
+func (i *Instance) replayedPosition(w query.WALEnds, replaying wal.Position) (_ wal.Position, err error) {
 	if replaying.Timeline == 0 {
 		if replaying.Timeline, err = i.replayTimelineFromFiles(w); err != nil {
 			return wal.Position{}, err
 		}
 	}
-	return i.positionInHistory(replaying.Timeline, w.replay)
+	return i.PositionInHistory(replaying.Timeline, w.Replay)
 }
 
 // endPosition returns the end of the WAL with its timeline. IDENTIFY_SYSTEM covers WAL received on the replay timeline, but not
 // unreplayed WAL of a newer one. A receive position beyond the replay position counts even on a timeline that the standby
 // cannot follow, because it may have confirmed commits there.
-func (i *Instance) endPosition(w walEnds, replaying, replayed wal.Position) (wal.Position, error) {
+func (i *Instance) endPosition(w query.WALEnds, replaying, replayed wal.Position) (wal.Position, error) {
 	switch {
-	case w.receive <= w.replay:
+	case w.Receive <= w.Replay:
 		return replayed, nil
-	case w.receive <= replaying.LSN:
-		return i.positionInHistory(replaying.Timeline, w.receive)
+	case w.Receive <= replaying.LSN:
+		return i.PositionInHistory(replaying.Timeline, w.Receive)
 	}
-	stored, err := i.storedTimelines(w.receive, w.segmentBytes)
+	stored, err := i.StoredTimelines(w.Receive, w.SegmentBytes)
 	if err != nil {
 		return wal.Position{}, err
 	}
-	return i.positionInHistory(slices.Max(append(stored, replaying.Timeline, w.receiver, w.control.Timeline)), w.receive)
+	return i.PositionInHistory(slices.Max(append(stored, replaying.Timeline, w.Receiver, w.Control.Timeline)), w.Receive)
+}
+
+// replayTimelineFromFiles finds the timeline that a standby replays from pg_control and pg_wal: the newest one that has a segment
+// for the replay position, unless it has a history file whose ancestors lack the position in pg_control.
+//
+// A diverged standby can have segments of a timeline that it cannot follow, because its WAL receiver streams them all the same.
+// Until pg_control has passed the switch point, such a timeline is taken for the one that is replayed.
+func (i *Instance) replayTimelineFromFiles(w query.WALEnds) (wal.Timeline, error) {
+	stored, err := i.StoredTimelines(w.Replay, w.SegmentBytes)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range slices.Backward(stored) {
+		if t <= w.Control.Timeline {
+			break
+		}
+		if h, err := i.KnownHistory(t); err != nil || len(h.Ancestors) == 0 || h.Contains(w.Control) {
+			return t, err
+		}
+	}
+	return w.Control.Timeline, nil
 }

@@ -11,7 +11,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -22,7 +24,7 @@ func (i *Instance) Position(ctx context.Context) (wal.Position, error) {
 }
 
 // held returns the WAL position, and fails the test on an error.
-func (s *server) held() WALPosition {
+func (s *server) held() datadir.WALPosition {
 	s.t.Helper()
 	held, err := s.WALPosition(s.t.Context())
 	require.NoError(s.t, err)
@@ -30,11 +32,11 @@ func (s *server) held() WALPosition {
 }
 
 // heldBySQL returns the WAL position as found without IDENTIFY_SYSTEM.
-func (s *server) heldBySQL() WALPosition {
+func (s *server) heldBySQL() datadir.WALPosition {
 	s.t.Helper()
 	c := s.open()
 	defer c.Close()
-	w, err := c.walEnds(s.t.Context())
+	w, err := c.WALEnds(s.t.Context())
 	require.NoError(s.t, err)
 	held, err := s.walPosition(s.t.Context(), w, wal.Position{})
 	require.NoError(s.t, err)
@@ -101,7 +103,7 @@ func TestRealPositionWithoutAWALSender(t *testing.T) {
 	}
 	for {
 		if _, err := standby.plain(map[string]string{"replication": "true"}); err != nil {
-			require.True(t, IsTooManyConnections(err), err)
+			require.True(t, query.IsTooManyConnections(err), err)
 			break
 		}
 	}
@@ -195,7 +197,7 @@ func TestRealPositionBeforeTheFork(t *testing.T) {
 	s.plant("pg_wal/000000020000000000000001", "")
 	const segment = 16 << 20
 	for end, want := range map[wal.LSN]wal.Timeline{0x1700000: 1, 0x1800000: 1, 0x1800001: 2, 0x2000000: 2} {
-		p, err := s.replayedPosition(walEnds{replay: end, control: wal.Position{Timeline: 1}, segmentBytes: segment}, wal.Position{})
+		p, err := s.replayedPosition(query.WALEnds{Replay: end, Control: wal.Position{Timeline: 1}, SegmentBytes: segment}, wal.Position{})
 		require.NoError(t, err)
 		require.Equal(t, wal.Position{Timeline: want, LSN: end}, p)
 	}
@@ -223,8 +225,8 @@ func TestRealPositionBesideASegmentThatCannotBeReplayed(t *testing.T) {
 
 	// What its WAL receiver has streamed of that timeline counts all the same: it may have confirmed those commits.
 	received := wal.Position{Timeline: 2, LSN: want.End.LSN + 8}
-	w := walEnds{inRecovery: true, complete: true, replay: want.End.LSN, receive: received.LSN, control: want.End, segmentBytes: 16 << 20}
-	require.Equal(t, WALPosition{End: received, Replayed: want.End, Complete: true}, must(standby.walPosition(t.Context(), w, want.End)))
+	w := query.WALEnds{InRecovery: true, Complete: true, Replay: want.End.LSN, Receive: received.LSN, Control: want.End, SegmentBytes: 16 << 20}
+	require.Equal(t, datadir.WALPosition{End: received, Replayed: want.End, Complete: true}, must(standby.walPosition(t.Context(), w, want.End)))
 }
 
 func TestRealAHistoryFileStaysWithItsSegments(t *testing.T) {
@@ -262,7 +264,7 @@ func backlogged(t *testing.T) (standby *server, want wal.Position) {
 	require.True(t, standby.held().Complete, "what it received since its start it knows")
 	require.Greater(t, want.LSN, standby.held().Replayed.LSN)
 	require.Equal(t, want.LSN, standby.held().Known)
-	require.Equal(t, WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
+	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true, Primary: true}, primary.held())
 	primary.stop(Immediate)
 	return standby, want
 }
@@ -304,7 +306,7 @@ func TestRealWALPositionOfAnUnfinishedStandby(t *testing.T) {
 	// If the WAL cannot be read, that is said.
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	end, read := standby.localEnd(ctx, WALPosition{End: s.Replayed, Replayed: s.Replayed}, 16<<20)
+	end, read := standby.LocalEnd(ctx, datadir.WALPosition{End: s.Replayed, Replayed: s.Replayed}, 16<<20)
 	require.False(t, read)
 	require.Equal(t, s.Replayed, end)
 	suffix := wal.SegmentSuffix(s.Replayed.LSN-1, 16<<20)
@@ -316,7 +318,7 @@ func TestRealWALPositionOfAnUnfinishedStandby(t *testing.T) {
 
 	standby.sql("SELECT pg_wal_replay_resume()")
 	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
-	require.Equal(t, WALPosition{System: s.System, End: want, Replayed: want, Complete: true}, standby.held())
+	require.Equal(t, datadir.WALPosition{System: s.System, End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // pg_wal gives the exact end of a cleanly shut down primary's WAL, which its standbys must hold.
@@ -355,7 +357,7 @@ func TestRealWALPositionWhileReplaying(t *testing.T) {
 	want := standby.position()
 	primary.stop(Immediate)
 	standby.again()
-	understated, last := 0, WALPosition{}
+	understated, last := 0, datadir.WALPosition{}
 	standby.wait("it has replayed all", func() bool {
 		s := standby.held()
 		require.Equal(t, want, s.End)
@@ -382,7 +384,7 @@ func TestRealWALPositionWithoutAPrimary(t *testing.T) {
 	standby.again("recovery_min_apply_delay = 0")
 	standby.wait("it has replayed all", func() bool { return standby.held().Complete })
 	require.Nil(t, standby.status().Receive, "the trap is not there, this test proves nothing")
-	require.Equal(t, WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true}, standby.held())
+	require.Equal(t, datadir.WALPosition{System: standby.held().System, End: want, Replayed: want, Complete: true}, standby.held())
 }
 
 // A crashed primary that was started as a standby has replayed its own WAL.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // The reasons why a pool cannot be paused.
@@ -58,7 +58,7 @@ func (p *Pool) SharesPort() bool { return p.settings.sharePort }
 func (p *Pool) readSettings(ctx context.Context, s *session) error {
 	table, err := s.ask(ctx, "SHOW CONFIG")
 	if err != nil {
-		return pg.ServerError(err)
+		return query.ServerError(err)
 	}
 	values := map[string]string{}
 	for _, row := range table {
@@ -85,7 +85,7 @@ type state struct {
 func (p *Pool) state(ctx context.Context, s *session) (found state, err error) {
 	databases, err := s.ask(ctx, "SHOW DATABASES")
 	if err != nil {
-		return found, pg.ServerError(err)
+		return found, query.ServerError(err)
 	}
 	for _, d := range databases {
 		if d["name"] == p.database {
@@ -150,5 +150,5 @@ func consoleClients(ctx context.Context, s *session) (found []client, err error)
 			found = append(found, client{row["addr"], row["port"], row["connect_time"], row["ptr"]})
 		}
 	}
-	return found, pg.ServerError(err)
+	return found, query.ServerError(err)
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // session is a connection to the admin console. It survives an answer that times out, for which pgconn's Exec would close
@@ -31,10 +31,10 @@ func connect(ctx context.Context, config *pgconn.Config) (*session, error) {
 	defer cancel()
 	conn, err := pgconn.ConnectConfig(ctx, config)
 	switch {
-	case pg.IsTimeout(err):
+	case query.IsTimeout(err):
 		return nil, ErrNoLogin
 	case err != nil:
-		return nil, errors.New(pg.NotConnected(err))
+		return nil, errors.New(query.NotConnected(err))
 	}
 	return &session{conn: conn}, nil
 }
@@ -101,7 +101,7 @@ func (s *session) receive(ctx context.Context) (answer, error) {
 	for {
 		message, err := s.conn.ReceiveMessage(ctx)
 		if err != nil {
-			return answer{}, errors.New(pg.NotConnected(err)) // not a refusal, even if PgBouncer says why it disconnects
+			return answer{}, errors.New(query.NotConnected(err)) // not a refusal, even if PgBouncer says why it disconnects
 		}
 		if _, whole := message.(*pgproto3.ReadyForQuery); whole {
 			a := s.next

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A pool is resumed on the connection that has paused it. A new one may reach another process. And a user whom auth_query checks
@@ -69,7 +69,7 @@ func (p *Pool) Pause(ctx context.Context) error {
 	}
 	err = p.held.pause(ctx, p.command(pauseVerb))
 	if refusal(err) != nil {
-		return untouched{pg.ServerError(err)}
+		return untouched{query.ServerError(err)}
 	}
 	return err
 }
@@ -144,7 +144,7 @@ func (p *Pool) resumeOn(ctx context.Context, s *session) error {
 	}
 	switch {
 	case paused && refused != nil:
-		return pg.ServerError(refused)
+		return query.ServerError(refused)
 	case paused:
 		return errStillPaused
 	case refused == nil || s.paused:

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
 	"pgsqlms/internal/shell"
@@ -61,14 +62,14 @@ func (p *planner) derivedLogin() (login, error) {
 	}
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte("pgsqlms replication password of " + p.Resource))
-	return login{user: pg.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)), from: "derived from " + authKey}, err
+	return login{user: query.ReplicationRole, password: hex.EncodeToString(mac.Sum(nil)), from: "derived from " + authKey}, err
 }
 
 // storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
 func (p *planner) storedLogin() (login, bool) {
 	text, _ := p.read(edit{path: p.passFile()}) // the edit of that file reports its errors
 	for line := range strings.Lines(text) {
-		if entry, is := p.entryOf(pg.ReplicationRole, line); is {
+		if entry, is := p.entryOf(query.ReplicationRole, line); is {
 			return login{user: entry.User, password: entry.Password, from: "in " + p.passFile()}, true
 		}
 	}
@@ -86,7 +87,7 @@ func (p *planner) chooseLogin(given string, keep bool) {
 	var err error
 	switch stored, has := p.storedLogin(); {
 	case given != "":
-		p.login = login{user: pg.ReplicationRole, password: given, from: "from --password-file"}
+		p.login = login{user: query.ReplicationRole, password: given, from: "from --password-file"}
 	case keep && has:
 		p.login = stored
 	default:

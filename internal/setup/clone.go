@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
@@ -182,7 +182,7 @@ func (p *joinPlanner) addBaseBackup() {
 		"-D", l.DataDir, "-h", s.node, "-p", l.port(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
-	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, pg.StandbySignalFile)}, User: &l.User}
+	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User}
 	p.Steps = append(p.Steps, Step{
 		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
 		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), copyLinkedByHand, reset.shown}, "\n"),

@@ -5,8 +5,9 @@ import (
 	"fmt"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 )
 
 // checkSourceFiles refuses a primary with files on which pg_basebackup would fail.
@@ -29,7 +30,7 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 	if err == nil && rights.Allowed {
 		all, err = s.trial.Run(ctx, p.db, s.sql)
 	}
-	if err != nil && !pg.IsNoPrivilege(err) {
+	if err != nil && !query.IsNoPrivilege(err) {
 		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", s.node, err)
 	}
 	return rejoin.AgainstClone(all), err == nil && rights.Allowed, nil
@@ -42,7 +43,7 @@ func (p *joinPlanner) verifySource(ctx context.Context) error {
 		Connect: func(ctx context.Context) error { return p.db.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
 		Files: p.trySourceFiles,
 		Backup: func(ctx context.Context) error {
-			_, err := pg.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
+			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
 			return err
 		},
 		HasData: p.data.contents != nothing && p.data.contents != unfinished,

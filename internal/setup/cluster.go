@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
@@ -80,7 +80,7 @@ func (p *planner) checkNames() {
 }
 
 func (p *planner) checkAgent(name, todo string) {
-	if err := pg.CheckExecutable(p.Root + agentDir + name); err != nil {
+	if err := datadir.CheckExecutable(p.Root + agentDir + name); err != nil {
 		p.refuse("agents", agentDir+name+" cannot be run", "the resource agent ocf:heartbeat:"+name, todo)
 	}
 }

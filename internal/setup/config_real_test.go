@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -28,12 +28,12 @@ func (i *instance) askAs(p *joinPlanner) {
 	to, err := i.db.UsableConninfo(i.t.Context(), "host="+i.Root+" user="+here.User.Name)
 	require.NoError(i.t, err)
 	p.Node, p.Checks, p.source = "n2", nil, source{node: "n1", sql: to, at: to}
-	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *pg.Conn) error { return p.readSource(i.t.Context(), conn) }))
+	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *query.Conn) error { return p.readSource(i.t.Context(), conn) }))
 	require.NoError(i.t, p.checkSourceConfig(i.t.Context()))
 }
 
 func (i *instance) createRole() {
-	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *pg.Conn) error { return conn.CreateReplicationRole(i.t.Context(), "a") }))
+	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *query.Conn) error { return conn.CreateReplicationRole(i.t.Context(), "a") }))
 }
 
 func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
@@ -105,7 +105,7 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	assert.Contains(t, i.Checks[0].Found, "/site")
 
 	first := initPlanner{planner: i.planner}
-	require.NoError(t, i.withConn(t.Context(), func(conn *pg.Conn) error { return first.completeRole(t.Context(), conn) }))
+	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error { return first.completeRole(t.Context(), conn) }))
 	i.askAs(&i.joinPlanner)
 	assert.Empty(t, i.Checks)
 }

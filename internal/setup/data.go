@@ -17,7 +17,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/shell"
 )
@@ -39,7 +39,7 @@ type data struct {
 	contents   contents
 	why        string // for foreign contents
 	postmaster int    // zero if none runs
-	control    pg.ControlData
+	control    datadir.ControlData
 	standby    bool // it has standby.signal
 }
 
@@ -74,12 +74,12 @@ func (p *planner) readData(ctx context.Context) (d data, err error) {
 		d.contents, d.why = foreign, console.FirstLine(err)
 		return d, nil
 	}
-	d.contents, d.standby = used, slices.Contains(names, pg.StandbySignalFile)
+	d.contents, d.standby = used, slices.Contains(names, datadir.StandbySignalFile)
 	if found, err := p.hasUserFiles(); err != nil || found || slices.ContainsFunc(names, isUsersEntry) {
 		return d, err
 	}
 	// WAL that is not replayed yet may create any number of tables.
-	replayed := d.control.State == pg.StateShutDown || d.control.State == pg.StateInProduction && d.postmaster != 0
+	replayed := d.control.State == datadir.StateShutDown || d.control.State == datadir.StateInProduction && d.postmaster != 0
 	if d.contents = undecided; replayed && !d.standby {
 		d.contents = unused
 	}
@@ -93,7 +93,7 @@ const (
 
 // isUsersEntry reports whether an entry of the data directory is not PostgreSQL's, as a dump or a key is.
 func isUsersEntry(name string) bool {
-	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", configName, autoConfigName, startedMark, "postmaster.pid", pg.StandbySignalFile}
+	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", configName, autoConfigName, startedMark, "postmaster.pid", datadir.StandbySignalFile}
 	return !slices.Contains(own, name) && (!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
 }
 

@@ -12,7 +12,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 )
 
 var here pgtest.Machine
@@ -78,7 +80,7 @@ func TestRealWALThatIsNotReplayedMayBeUserData(t *testing.T) {
 	i.holds(unused)
 	require.NoError(t, i.db.SetStandby(t.Context()))
 	i.holds(undecided)
-	require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, pg.StandbySignalFile)))
+	require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, datadir.StandbySignalFile)))
 	i.ctl("start")
 	i.ctl("stop", "-m", "immediate")
 	i.holds(undecided)
@@ -136,11 +138,11 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 	i := newInstance(t)
 	i.ctl("start")
 	i.sql("postgres", "create role stranger")
-	require.NoError(t, i.withConn(t.Context(), func(conn *pg.Conn) error {
+	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error {
 		has := func(password string) bool {
 			role, err := conn.ReplicationRoleState(t.Context(), password)
 			require.NoError(t, err)
-			return role == pg.RoleState{Exists: true, HasFunction: true, HasPassword: true}
+			return role == query.RoleState{Exists: true, HasFunction: true, HasPassword: true}
 		}
 		require.False(t, has("a"))
 		for _, password := range []string{"a", "b"} {
@@ -151,14 +153,14 @@ func TestRealReplicationRoleHasItsPasswordAndTheFiles(t *testing.T) {
 		require.NoError(t, conn.SetReplicationPassword(t.Context(), "c"))
 		require.NoError(t, conn.CreateReplicationRole(t.Context(), ""))
 		require.True(t, has("c"))
-		i.sql("postgres", "set password_encryption = 'scram-sha-256'; alter role "+pg.ReplicationRole+" password 'by the server'")
+		i.sql("postgres", "set password_encryption = 'scram-sha-256'; alter role "+query.ReplicationRole+" password 'by the server'")
 		require.True(t, has("by the server"))
 		files, err := conn.ConfigurationFiles(t.Context())
 		require.Len(t, files, 4)
 		return err
 	}))
 	const read = "; select * from pgsqlms.configuration_files()"
-	i.sql("postgres", "set role "+pg.ReplicationRole+read)
+	i.sql("postgres", "set role "+query.ReplicationRole+read)
 	require.ErrorContains(t, here.Tool("psql", "-h", i.Root, "-c", "set role stranger"+read, "postgres"), "permission denied")
 }
 

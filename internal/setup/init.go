@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -122,7 +122,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		p.Steps = append(p.Steps, Step{
 			Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
 			Timeout: shutdownWait, Do: withoutProgress(func(ctx context.Context) error {
-				return p.withConn(ctx, func(conn *pg.Conn) error { return conn.Checkpoint(ctx) })
+				return p.withConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
 			}),
 		})
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."

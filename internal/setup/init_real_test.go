@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // lookedAt returns the findings of init about the instance.
@@ -57,7 +58,7 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	require.NoError(t, err)
 	i.layout.Port, i.layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
 	require.NoError(t, listener.Close())
-	i.db, i.login, i.Node = pg.New(i.layout.Config), login{user: pg.ReplicationRole, password: "wrong"}, "n1"
+	i.db, i.login, i.Node = pg.New(i.layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "n1"
 	require.NoError(t, i.apply(i.passwordEdit()))
 	require.NoError(t, i.writeCopy(i.layout.HBAFile, "local all all peer\n"))
 	i.append(texts{configName: "port = " + i.layout.port() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
@@ -81,7 +82,7 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	i.ctl("restart")
 	require.NoError(t, i.tryLogins(t.Context()))
 
-	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+pg.ReplicationRole+":a\n"))
+	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+query.ReplicationRole+":a\n"))
 	require.Error(t, i.tryLogins(t.Context()), "the standbys need a password for the virtual IP")
 	i.Node, i.cib.NodeNames = "127.0.0.1", []string{"127.0.0.1", "n2"}
 	require.NoError(t, i.tryLogins(t.Context()), "no node needs a password for itself")

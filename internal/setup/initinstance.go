@@ -13,6 +13,8 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -48,7 +50,7 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 		p.placeNew()
 	case d.contents == foreign:
 		p.refuse(checkData, l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory", "add --pgdata DIRECTORY; below a mount point, name a directory in it")
-	case d.standby || d.control.State == pg.StateShutDownRecovery || d.control.State == pg.StateArchiveRecovery:
+	case d.standby || d.control.State == datadir.StateShutDownRecovery || d.control.State == datadir.StateArchiveRecovery:
 		p.refuse(checkData, "the instance in "+l.DataDir+" is a standby", "the primary", "pgsqlms init, on the primary's node; then pgsqlms join here")
 	case p.readPlaces(ctx):
 		if p.have, err = p.currentValues(ctx); err != nil {
@@ -111,7 +113,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 // askRunning checks that the agent could connect to a running instance, and that it would start again.
 func (p *initPlanner) askRunning(ctx context.Context) {
 	user := p.layout.User.Name
-	err := p.withConn(ctx, func(conn *pg.Conn) error {
+	err := p.withConn(ctx, func(conn *query.Conn) error {
 		places, err := conn.ConfigurationErrors(ctx)
 		if err != nil {
 			return err

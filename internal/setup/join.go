@@ -11,8 +11,8 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
@@ -148,7 +148,7 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 	for name := range own {
 		sizes[name] = values(own).number(name)
 	}
-	for _, name := range pg.SmallerSettings(sizes, theirs) {
+	for _, name := range query.SmallerSettings(sizes, theirs) {
 		settings = slices.DeleteFunc(settings, func(s conftext.Setting) bool { return s.Name == name })
 		settings = append(settings, conftext.Setting{Name: name, Value: strconv.Itoa(theirs[name]), Why: "a standby needs as much as its primary"})
 	}

@@ -10,6 +10,8 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/shell"
 )
 
@@ -22,7 +24,7 @@ func (p *initPlanner) addLoginTrial() {
 	p.Steps = append(p.Steps, Step{
 		Text: "log in over TCP with the address, role and password that the standbys use", Timeout: 2 * connectWait,
 		ByHand: "# with the host in " + conninfoSetting + ", if that is the virtual IP:\n" +
-			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.port(), "-U", pg.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
+			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.port(), "-U", query.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
 		Until: func(ctx context.Context) (missing, fatal error) { return p.tryLogins(ctx), nil },
 	})
 }
@@ -48,14 +50,14 @@ func (p *planner) tryLogins(ctx context.Context) error {
 	}
 	err = p.logIn(ctx, standby, conninfo.Database)
 	switch {
-	case pg.IsTransient(err):
+	case query.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
 	case err != nil && p.network.admits(rules, from, conninfo.Database, role):
 		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.passFile())
 	case !p.network.admits(rules, from, clientDatabase, role):
 		return nil
 	}
-	if err := p.logIn(ctx, client, clientDatabase); pg.IsAuth(err) { // other errors concern the database
+	if err := p.logIn(ctx, client, clientDatabase); query.IsAuth(err) { // other errors concern the database
 		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.layout.HBAFile)
 	}
 	return nil
@@ -80,7 +82,7 @@ func (p *planner) logIn(ctx context.Context, at pg.Conninfo, database string) er
 
 // sourcesFor returns the addresses from which this node connects to a host that is on this node.
 func (n network) sourcesFor(ctx context.Context, host string) (from []netip.Addr) {
-	addresses, _ := pg.LookupHost(ctx, host) // the connection reports that error
+	addresses, _ := remote.LookupHost(ctx, host) // the connection reports that error
 	for _, a := range addresses {
 		// The virtual IP is not the source; see conninfo.Conninfo.At.
 		if at := slices.IndexFunc(n.own, func(own netip.Prefix) bool { return own.Contains(a) && own.Addr() != a }); at >= 0 && !slices.Contains(n.nodes(), a) {

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password that is stored
@@ -15,7 +15,7 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
 	const todo = "afterwards, with password_encryption = " + scram + ", set each such password again: \\password ROLE in psql"
 	var roles []string
-	err := p.withConn(ctx, func(conn *pg.Conn) (err error) {
+	err := p.withConn(ctx, func(conn *query.Conn) (err error) {
 		roles, err = conn.RolesWithMD5(ctx)
 		return err
 	})

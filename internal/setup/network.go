@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 )
 
 // network is what this node knows of the addresses in the cluster.
@@ -34,7 +34,7 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 	}
 	p.network.of = map[string][]netip.Addr{}
 	for _, node := range p.cib.NodeNames {
-		found, err := pg.LookupHost(ctx, node)
+		found, err := remote.LookupHost(ctx, node)
 		for _, a := range found {
 			if a.IsGlobalUnicast() {
 				p.network.of[node] = append(p.network.of[node], a)

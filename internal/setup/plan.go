@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 )
@@ -165,7 +166,7 @@ func runProgram(ctx context.Context, c command.Cmd) error {
 }
 
 // withConn connects to the local instance, and calls use.
-func (p *planner) withConn(ctx context.Context, use func(*pg.Conn) error) error {
+func (p *planner) withConn(ctx context.Context, use func(*query.Conn) error) error {
 	bounded, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	conn, err := p.db.Connect(bounded)

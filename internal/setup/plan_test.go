@@ -12,9 +12,9 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 )
 
 // newPlanner returns a planner of n1, on a machine that is an empty directory, with the test's user as the system user.
@@ -22,7 +22,7 @@ func newPlanner(t *testing.T) *planner {
 	root := t.TempDir()
 	user := command.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
 	p := &planner{Machine: Machine{Root: root}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, layout: plainLayout(user, root, root+"/data")}
-	p.Resource, p.Node, p.layout.Port, p.login.user = "pgsqld", "n1", 5432, pg.ReplicationRole
+	p.Resource, p.Node, p.layout.Port, p.login.user = "pgsqld", "n1", 5432, query.ReplicationRole
 	return p
 }
 
@@ -121,10 +121,10 @@ func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 
 func TestALaterRunLeavesTheRoleAsItIs(t *testing.T) {
 	p := &initPlanner{planner: *newPlanner(t)}
-	assert.Len(t, p.missingOfRole(pg.RoleState{}), 1)
-	assert.Empty(t, p.missingOfRole(pg.RoleState{Exists: true}))
+	assert.Len(t, p.missingOfRole(query.RoleState{}), 1)
+	assert.Empty(t, p.missingOfRole(query.RoleState{Exists: true}))
 	p.o.Password = "given"
-	steps := p.missingOfRole(pg.RoleState{Exists: true})
+	steps := p.missingOfRole(query.RoleState{Exists: true})
 	require.Len(t, steps, 1)
 	assert.NotContains(t, steps[0].byHand, "GRANT")
 }

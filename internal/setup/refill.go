@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/recordfile"
@@ -44,7 +44,7 @@ func (p *planner) interruptedFilling() (f filling, found bool) {
 }
 
 // isUnfinished reports whether a data directory with these entries and this pg_control is what an interrupted run has left.
-func (p *planner) isUnfinished(names []string, control pg.ControlData) bool {
+func (p *planner) isUnfinished(names []string, control datadir.ControlData) bool {
 	f, interrupted := p.interruptedFilling()
 	switch {
 	case !interrupted || slices.Contains(names, startedMark):

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/secret"
 )
@@ -85,7 +86,7 @@ func (p *planner) replaces(text, earlier string) bool {
 // knows them until it reads the overwritten file.
 func (p *planner) tightenedSince(ctx context.Context, lines []string) (changed []conftext.Setting) {
 	var running map[string]string
-	_ = p.withConn(ctx, func(conn *pg.Conn) (err error) { // warnOfLoss says that such changes may be missing
+	_ = p.withConn(ctx, func(conn *query.Conn) (err error) { // warnOfLoss says that such changes may be missing
 		running, err = conn.SettingsOfMainFile(ctx)
 		return err
 	})
@@ -142,7 +143,7 @@ func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]st
 	case slices.ContainsFunc(appeared, moved), !known && slices.ContainsFunc(outside, moved):
 	case !known && slices.ContainsFunc(outside, func(e conftext.Entry) bool { return isForNodes(e.Rule) && !isLoopback(e.Rule) }):
 		p.warn(checkAccess, p.layout.HBAFile+" has its own rules for replication, and neither the block \""+string(conftext.Cluster)+"\" nor a copy of it",
-			"rules that admit "+pg.ReplicationRole+" from the other nodes, to replication and to the database postgres", "add the missing rules, and reload PostgreSQL")
+			"rules that admit "+query.ReplicationRole+" from the other nodes, to replication and to the database postgres", "add the missing rules, and reload PostgreSQL")
 	default:
 		lost[conftext.Cluster] = last.Nodes
 		p.warnOfLoss(p.layout.HBAFile, last.Nodes)
@@ -167,7 +168,7 @@ func (p *planner) decidesOnNodes(r conftext.Rule, all []conftext.Entry) bool {
 }
 
 func namesOwnRole(r conftext.Rule) bool {
-	return slices.Contains(strings.Split(strings.ReplaceAll(r.Users, `"`, ""), ","), pg.ReplicationRole)
+	return slices.Contains(strings.Split(strings.ReplaceAll(r.Users, `"`, ""), ","), query.ReplicationRole)
 }
 
 // mayQuery reports whether a rule admits the role from a node to the database postgres. users is a field that stands for the role.

@@ -14,8 +14,8 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -118,7 +118,7 @@ func TestRealTheConninfoFromBeforeTheClusterReplacesNoBlock(t *testing.T) {
 	i.runAgain()
 	own, err := i.db.ConfiguredConninfo(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, pg.ReplicationRole, own.Value("user"))
+	assert.Equal(t, query.ReplicationRole, own.Value("user"))
 }
 
 func TestRealANewInstanceInPlaceOfTheClustersGetsNoBlock(t *testing.T) {
@@ -156,7 +156,7 @@ func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
 	i.overwrite(texts{i.layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
 	for range 2 {
 		i.runAgain()
-		assert.NotContains(t, i.ownHBA().text, pg.ReplicationRole, "these rules replace the block")
+		assert.NotContains(t, i.ownHBA().text, query.ReplicationRole, "these rules replace the block")
 		assert.Equal(t, want, i.lastBlocks().Nodes)
 	}
 	i.overwrite(texts{i.layout.HBAFile: replication})

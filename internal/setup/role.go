@@ -4,12 +4,12 @@ import (
 	"context"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 const (
 	localCommit    = "SET synchronous_commit = local;\n"
-	passwordByHand = "in psql: \\password " + pg.ReplicationRole
+	passwordByHand = "in psql: \\password " + query.ReplicationRole
 )
 
 // addRole appends the step that creates the replication role.
@@ -20,12 +20,12 @@ func (p *initPlanner) addRole() {
 // roleStep is a change to the replication role.
 type roleStep struct {
 	text, byHand string
-	do           func(context.Context, *pg.Conn) error
+	do           func(context.Context, *query.Conn) error
 }
 
 func (p *initPlanner) addRoleStep(s roleStep) {
 	p.add(s.text, s.byHand, func(ctx context.Context) error {
-		return p.withConn(ctx, func(conn *pg.Conn) error {
+		return p.withConn(ctx, func(conn *query.Conn) error {
 			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
 				return err
 			}
@@ -36,18 +36,18 @@ func (p *initPlanner) addRoleStep(s roleStep) {
 
 // createRole returns the step that creates the role, or completes its rights. Without a password, the role keeps its own.
 func (p *initPlanner) createRole(password string) roleStep {
-	s := roleStep{text: "complete the rights of the role " + pg.ReplicationRole, byHand: p.sqlByHand(localCommit + pg.ReplicationRoleSQL)}
+	s := roleStep{text: "complete the rights of the role " + query.ReplicationRole, byHand: p.sqlByHand(localCommit + query.ReplicationRoleSQL)}
 	if password != "" {
-		s.text, s.byHand = "create the role "+pg.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
+		s.text, s.byHand = "create the role "+query.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
 		s.text += ", and with log_statement=none and pgaudit.log=none in the database postgres"
 	}
-	s.do = func(ctx context.Context, conn *pg.Conn) error { return conn.CreateReplicationRole(ctx, password) }
+	s.do = func(ctx context.Context, conn *query.Conn) error { return conn.CreateReplicationRole(ctx, password) }
 	return s
 }
 
 // missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken rights away.
 // So it gets a password only from --password-file, and its rights only if a node needs them to join.
-func (p *initPlanner) missingOfRole(role pg.RoleState) (steps []roleStep) {
+func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 	if !role.Exists {
 		return []roleStep{p.createRole(p.login.password)}
 	}
@@ -56,14 +56,14 @@ func (p *initPlanner) missingOfRole(role pg.RoleState) (steps []roleStep) {
 	}
 	if role.OldFunction {
 		steps = append(steps, roleStep{
-			text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + pg.FilesFunctionSQL),
-			do: func(ctx context.Context, conn *pg.Conn) error { return conn.UpdateFilesFunction(ctx) },
+			text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + query.FilesFunctionSQL),
+			do: func(ctx context.Context, conn *query.Conn) error { return conn.UpdateFilesFunction(ctx) },
 		})
 	}
 	if !role.HasPassword && p.o.Password != "" {
 		steps = append(steps, roleStep{
-			text: "give the role " + pg.ReplicationRole + " the password " + p.login.from, byHand: "# " + passwordByHand,
-			do: func(ctx context.Context, conn *pg.Conn) error {
+			text: "give the role " + query.ReplicationRole + " the password " + p.login.from, byHand: "# " + passwordByHand,
+			do: func(ctx context.Context, conn *query.Conn) error {
 				return conn.SetReplicationPassword(ctx, p.login.password)
 			},
 		})
@@ -81,20 +81,20 @@ func (p *initPlanner) finishRole(ctx context.Context, primary string) error {
 	if primary != p.Node {
 		return nil
 	}
-	return p.withConn(ctx, func(conn *pg.Conn) error {
+	return p.withConn(ctx, func(conn *query.Conn) error {
 		role, err := conn.ReplicationRoleState(ctx, p.login.password)
 		for _, s := range p.missingOfRole(role) {
 			p.addRoleStep(s)
 		}
 		if role.Exists && !role.HasPassword && p.o.Password == "" {
-			p.warn("password", "the role "+pg.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
+			p.warn("password", "the role "+query.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
 				"to set it: add --password-file FILE")
 		}
 		return err
 	})
 }
 
-func (p *initPlanner) completeRole(ctx context.Context, conn *pg.Conn) error {
+func (p *initPlanner) completeRole(ctx context.Context, conn *query.Conn) error {
 	role, err := conn.ReplicationRoleState(ctx, p.login.password)
 	for _, s := range p.missingOfRole(role) {
 		if err == nil {

@@ -9,12 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )
 
 func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 	i := newInstance(t)
-	i.login.user, i.layout.Major = pg.ReplicationRole, here.Major
+	i.login.user, i.layout.Major = query.ReplicationRole, here.Major
 	i.overwrite(texts{i.layout.HBAFile: "local all all trust\n"})
 	i.append(texts{configName: "log_statement = all\npgaudit.log = 'read'"})
 	i.ctl("start")
@@ -29,7 +30,7 @@ func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "all", snapshot.Describe("log_statement"), "the server's value")
 		conn.Close()
-		i.sql("postgres", "ALTER ROLE "+pg.ReplicationRole+" IN DATABASE postgres RESET ALL")
+		i.sql("postgres", "ALTER ROLE "+query.ReplicationRole+" IN DATABASE postgres RESET ALL")
 	}
 	assert.NotContains(t, contentOf(t, i.Root+"/log"), "SET idle_session_timeout", "the startup message has it")
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 )
 
 // The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the same clients out.
@@ -73,7 +73,7 @@ func (p *planner) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, 
 
 // hindersClients reports whether a rule rejects clients on other machines, or demands more than a password of all its clients.
 func hindersClients(r conftext.Rule) bool {
-	return !isLoopback(r) && r.Databases != "replication" && r.Users != pg.ReplicationRole && (r.Rejects() || isForAll(r) && !takesPassword(r))
+	return !isLoopback(r) && r.Databases != "replication" && r.Users != query.ReplicationRole && (r.Rejects() || isForAll(r) && !takesPassword(r))
 }
 
 // takesPassword reports whether a rule admits a role that has only its password, without having it sent in clear text.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 )
 
 // The administrator may tighten the rules that init has written to pg_hba.conf. So a later run changes none of them, and gives a
@@ -18,13 +18,13 @@ const scram = "scram-sha-256"
 // The rules of a first run, without their address.
 var (
 	nodeRules = []conftext.Rule{
-		{Type: "host", Databases: "replication", Users: pg.ReplicationRole, Method: scram},
-		{Type: "host", Databases: "postgres", Users: pg.ReplicationRole, Method: scram},
+		{Type: "host", Databases: "replication", Users: query.ReplicationRole, Method: scram},
+		{Type: "host", Databases: "postgres", Users: query.ReplicationRole, Method: scram},
 	}
 	clientRules = []conftext.Rule{{Type: "host", Databases: "all", Users: "all", Method: scram}}
 
 	// notFromItself keeps a standby from replicating from itself while it has the virtual IP.
-	notFromItself = conftext.Rule{Type: "host", Databases: "replication", Users: pg.ReplicationRole, Address: "samehost", Method: "reject"}
+	notFromItself = conftext.Rule{Type: "host", Databases: "replication", Users: query.ReplicationRole, Address: "samehost", Method: "reject"}
 )
 
 // hbaFile is a pg_hba.conf, split at one of its blocks.

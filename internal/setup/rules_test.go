@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // hbaCase is a pg_hba.conf before and after a run. A semicolon ends a line, R is the role, and brackets mark the block.
@@ -20,7 +20,7 @@ type hbaCase struct {
 }
 
 func (c hbaCase) play(t *testing.T, p *planner, block string, editFor func(text string) edit) {
-	spell := strings.NewReplacer("[", "# BEGIN "+block+"\n", "]", "# END "+block+"\n", ";", "\n", " R ", " "+pg.ReplicationRole+" ", "scram", scram).Replace
+	spell := strings.NewReplacer("[", "# BEGIN "+block+"\n", "]", "# END "+block+"\n", ";", "\n", " R ", " "+query.ReplicationRole+" ", "scram", scram).Replace
 	plain := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, "\n", " ; ")) }
 	e := editFor(spell(c.before))
 	level := diagnosis.Level("")

@@ -4,8 +4,8 @@ import (
 	"net/netip"
 	"slices"
 
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 )
 
 // admitClients returns the block that lets the clients in these networks log in, and no others. A network that has a rule keeps it.
@@ -79,7 +79,7 @@ func decidedOutside(f hbaFile, network netip.Prefix) (string, bool) {
 	}
 	return firstLine(slices.Concat(f.above, f.below), func(r conftext.Rule) bool {
 		own, known := r.Network()
-		if !r.Allows() || r.Method == "trust" || r.ForReplication() || r.Users == pg.ReplicationRole || isLoopback(r) {
+		if !r.Allows() || r.Method == "trust" || r.ForReplication() || r.Users == query.ReplicationRole || isLoopback(r) {
 			return r.Includes() && !f.Exists
 		}
 		return own == network || isForAll(r) && (!known || own.Overlaps(network))

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 )
 
 // admitNodes returns the block that lets the nodes replicate. A first run writes the usual rules, and a node without the block gets
@@ -28,7 +28,7 @@ func (p *planner) admitNodes(f hbaFile, on hbaOccasion) (admission, error) {
 // admitFurtherNodes returns the block's rules, and more for each node that needs some and may get them.
 func (p *planner) admitFurtherNodes(f hbaFile, on hbaOccasion) (admission, error) {
 	a := admission{rules: f.inside}
-	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool { return !r.MayName(pg.ReplicationRole) }), nodeRules)
+	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool { return !r.MayName(query.ReplicationRole) }), nodeRules)
 	for _, node := range p.others() {
 		if p.cib.VoterConstraint(p.resource, node) != "" || len(p.network.of[node]) == 0 || p.mayReplicate(f, node) {
 			continue
@@ -54,7 +54,7 @@ func (p *planner) usualNodeRules(model []conftext.Rule) admission {
 
 // isForNodes reports whether a rule decides on replication by the role of the nodes.
 func isForNodes(r conftext.Rule) bool {
-	return !r.Disabled && r.ForReplication() && r.MayName(pg.ReplicationRole)
+	return !r.Disabled && r.ForReplication() && r.MayName(query.ReplicationRole)
 }
 
 // mayReplicate reports whether a rule admits a node, or an included file may.

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/shell"
 )
 
@@ -215,8 +216,8 @@ func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	addresses, _ := pg.LookupHost(ctx, host) // a name that does not resolve is no node's
-	if pg.ShareAddress(addresses, p.network.nodes()) {
+	addresses, _ := remote.LookupHost(ctx, host) // a name that does not resolve is no node's
+	if remote.ShareAddress(addresses, p.network.nodes()) {
 		return ""
 	}
 	return host

@@ -11,6 +11,8 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 )
 
@@ -18,7 +20,7 @@ import (
 type source struct {
 	node        string
 	sql, at     pg.Conninfo // how to connect to it for SQL, and for replication
-	report      pg.Report
+	report      query.Report
 	settings    values
 	conninfo    pg.Conninfo // its own primary_conninfo
 	address     string      // the host in that, if it moves with the primary
@@ -51,7 +53,7 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		p.refuse(checkPrimary, fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user, console.FirstLine(err)), "an answer", p.connectionToDo(err))
 		return nil
 	}
-	if major := pg.Major(s.report.Version); major != p.layout.Major {
+	if major := datadir.Major(s.report.Version); major != p.layout.Major {
 		p.refuse(checkPrimary, fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major, p.layout.BinDir, p.layout.Major), "the same major version",
 			"install that version here")
 	}
@@ -80,8 +82,8 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 }
 
 // connectToPrimary chooses the login, and connects. If the primary rejects a stored password, it tries the derived one.
-func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
-	connect := func() (*pg.Conn, error) {
+func (p *joinPlanner) connectToPrimary(ctx context.Context) (*query.Conn, error) {
+	connect := func() (*query.Conn, error) {
 		p.source.sql = p.loginAt(p.source.node, pg.Conninfo{})
 		return p.db.ConnectRemote(ctx, p.source.sql)
 	}
@@ -93,7 +95,7 @@ func (p *joinPlanner) connectToPrimary(ctx context.Context) (*pg.Conn, error) {
 		return nil, errors.New("no password")
 	}
 	conn, err := connect()
-	if derived, missing := p.derivedLogin(); pg.IsAuth(err) && missing == nil && p.o.Password == "" && derived.password != p.login.password {
+	if derived, missing := p.derivedLogin(); query.IsAuth(err) && missing == nil && p.o.Password == "" && derived.password != p.login.password {
 		p.login = derived
 		return connect()
 	}
@@ -105,7 +107,7 @@ func (p *joinPlanner) usesOwnRole() bool {
 	return p.cib.NeedsJoin(p.resource)
 }
 
-func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error) {
+func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err error) {
 	s := &p.source
 	if s.report, err = conn.Report(ctx); err != nil {
 		return err
@@ -119,7 +121,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 			return err
 		}
 	}
-	if s.conninfo, err = p.db.Client().Read(ctx, s.settings[conninfoSetting], p.layout.Major); err != nil {
+	if s.conninfo, err = p.db.Libpq().Read(ctx, s.settings[conninfoSetting], p.layout.Major); err != nil {
 		return fmt.Errorf("its %s cannot be read here: %w", conninfoSetting, err)
 	}
 	s.address = p.addressIn(ctx, s.conninfo)
@@ -128,7 +130,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 	}
 	dataDir := s.settings["data_directory"]
 	s.config, err = readSourceConfig(ctx, conn, rootsOf(s.settings))
-	if pg.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) && isBelow(s.settings["hba_file"], dataDir) {
+	if query.IsNoPrivilege(err) && isBelow(s.settings["config_file"], dataDir) && isBelow(s.settings["hba_file"], dataDir) {
 		s.config.unread, err = err, nil
 	}
 	return err
@@ -138,15 +140,15 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *pg.Conn) (err error)
 func (p *joinPlanner) connectionToDo(err error) string {
 	node := p.source.node
 	switch {
-	case pg.IsNoPrivilege(err) && p.usesOwnRole():
+	case query.IsNoPrivilege(err) && p.usesOwnRole():
 		return "if that names a file, let " + p.layout.User.Name + " read it on " + node + "; otherwise give the role the rights that pgsqlms init has granted"
-	case pg.IsNoPrivilege(err):
+	case query.IsNoPrivilege(err):
 		return "add --user with a superuser, who may read the configuration files"
-	case pg.IsAuth(err) && p.usesOwnRole():
+	case query.IsAuth(err) && p.usesOwnRole():
 		return "pgsqlms init, on " + node + ", which completes the role and pg_hba.conf there; if that had --password-file, add the same here"
-	case pg.IsAuth(err):
+	case query.IsAuth(err):
 		return "add --user and --password-file for a superuser that pg_hba.conf on " + node + " lets connect to the database postgres"
-	case pg.IsRefused(err), pg.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
+	case query.IsRefused(err), query.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
 		return "open port " + p.layout.port() + " in the firewall of every node"
 	}
 	return "pgsqlms status, on " + node

@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 )
 
@@ -31,7 +31,7 @@ func rootsOf(v values) conftext.Roots {
 	return conftext.Roots{Config: v["config_file"], AutoConfig: filepath.Join(v["data_directory"], autoConfigName), HBA: v["hba_file"], Ident: v["ident_file"]}
 }
 
-func readSourceConfig(ctx context.Context, conn *pg.Conn, roots conftext.Roots) (c sourceConfig, err error) {
+func readSourceConfig(ctx context.Context, conn *query.Conn, roots conftext.Roots) (c sourceConfig, err error) {
 	c.roots = roots
 	if c.running, err = settings.Read(ctx, conn); err != nil {
 		return c, err

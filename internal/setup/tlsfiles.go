@@ -9,8 +9,8 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 )
 
 // tlsFileSettings name the files without which a server with ssl=on does not start.
@@ -74,7 +74,7 @@ func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	if len(files) == 0 {
 		return "", nil
 	}
-	warnings, err := pg.BackupTrial{Stall: stallWait}.Run(ctx, p.db, p.source.at)
+	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.db, p.source.at)
 	var linked []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if file, _ := filepath.Rel(p.layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 )
@@ -27,7 +27,7 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 	case err != nil:
 		p.warn(check, "it is not known whether the instance has unlogged tables: "+console.FirstLine(err), "readable directories", manual)
 	case !exist:
-	case p.data.control.State == pg.StateShutDown:
+	case p.data.control.State == datadir.StateShutDown:
 		p.warn(check, fate+" the instance's unlogged tables", "none whose rows are needed", "to have them named, start PostgreSQL and run the command again")
 	default:
 		p.warn(check, "the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without init", "a clean shutdown", manual)

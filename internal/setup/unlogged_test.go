@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 func TestInitPromisesUnloggedRowsOnlyOnAKnownVersion(t *testing.T) {
@@ -16,7 +17,7 @@ func TestInitPromisesUnloggedRowsOnlyOnAKnownVersion(t *testing.T) {
 		write(t, dir+"/PG_VERSION", major+"\n")
 		write(t, dir+"/base/5/16384", "")
 		write(t, dir+"/base/5/16384_init", "")
-		p.db, p.data.control.State = pg.New(pg.Config{PGData: dir, User: p.layout.User}), pg.StateShutDown
+		p.db, p.data.control.State = pg.New(pg.Config{PGData: dir, User: p.layout.User}), datadir.StateShutDown
 		p.warnOfUnlogged(t.Context())
 		require.Len(t, p.Checks, 1)
 		assert.Contains(t, p.Checks[0].Found, want)

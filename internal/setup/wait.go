@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -126,8 +126,8 @@ func (p *planner) commitsMayWait(ctx context.Context) error {
 }
 
 // commitsWait returns an error while a primary's commits wait for a standby that is not there.
-func commitsWait(s pg.Status) error {
-	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s pg.Standby) bool { return s.SyncState != "async" }) {
+func commitsWait(s query.Status) error {
+	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s query.Standby) bool { return s.SyncState != "async" }) {
 		return errors.New("commits wait for a standby")
 	}
 	return nil
@@ -145,14 +145,14 @@ func (p *planner) addWaitForStreaming() {
 }
 
 // doesNotStream returns an error for a standby that does not stream.
-func doesNotStream(s pg.Status) error {
+func doesNotStream(s query.Status) error {
 	if s.InRecovery && !s.Streams() {
 		return errors.New("the standby does not stream; PostgreSQL's log says why")
 	}
 	return nil
 }
 
-func isNoStreamingStandby(s pg.Status) error {
+func isNoStreamingStandby(s query.Status) error {
 	if !s.InRecovery {
 		return errors.New("it is a primary")
 	}
@@ -160,8 +160,8 @@ func isNoStreamingStandby(s pg.Status) error {
 }
 
 // withStatus returns what judge finds in the local instance's status, or why there is none.
-func (p *planner) withStatus(ctx context.Context, judge func(pg.Status) error) error {
-	return p.withConn(ctx, func(conn *pg.Conn) error {
+func (p *planner) withStatus(ctx context.Context, judge func(query.Status) error) error {
+	return p.withConn(ctx, func(conn *query.Conn) error {
 		s, err := conn.Status(ctx)
 		if err != nil {
 			return err

@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
@@ -107,7 +107,7 @@ func (s *Survey) QueryableNodes() (nodes []string) {
 }
 
 // ReportOf returns the report of the instance on a node, or nil if it has not answered.
-func (s *Survey) ReportOf(node string) *pg.Report {
+func (s *Survey) ReportOf(node string) *query.Report {
 	if node != "" && node == s.Node {
 		if s.Local.OK() {
 			return &s.Local.Report
@@ -124,7 +124,7 @@ func (s *Survey) ReportOf(node string) *pg.Report {
 // login is reachable.
 func (s *Survey) Unreachable(node string) bool {
 	other, asked := s.Others[node]
-	return asked && (pg.IsTimeout(other.Err) || pg.IsRefused(other.Err))
+	return asked && (query.IsTimeout(other.Err) || query.IsRefused(other.Err))
 }
 
 // LastPromotion returns the last successful promotion in Pacemaker's operation history. node is empty if there is none.
@@ -207,7 +207,7 @@ func (s *Survey) IsGone(name string) bool {
 
 // RowOf returns a node's row of pg_stat_replication. If a broken connection has left a second row, it prefers the
 // streaming one.
-func RowOf(r *pg.Report, node string) (found *pg.StandbyReport) {
+func RowOf(r *query.Report, node string) (found *query.StandbyReport) {
 	for n := range r.Standbys {
 		row := &r.Standbys[n]
 		if strings.EqualFold(row.ApplicationName, node) && (found == nil || row.State == "streaming") {

@@ -10,7 +10,10 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -118,22 +121,22 @@ func askOf[S, T any](ctx context.Context, i Instance, question func(*pg.Instance
 func (i Instance) PostmasterStatus(ctx context.Context) (pg.PostmasterStatus, error) {
 	return Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
 }
-func (i Instance) Report(ctx context.Context) (pg.Report, error) {
+func (i Instance) Report(ctx context.Context) (query.Report, error) {
 	return askWith(ctx, i, (*pg.Instance).Report)
 }
-func (i Instance) Control(ctx context.Context) (pg.ControlData, error) {
+func (i Instance) Control(ctx context.Context) (datadir.ControlData, error) {
 	return askWith(ctx, i, (*pg.Instance).Control)
 }
 func (i Instance) Conninfo(ctx context.Context) (pg.Conninfo, error) {
 	return askWith(ctx, i, (*pg.Instance).Conninfo)
 }
-func (i Instance) Checkup(ctx context.Context) (pg.Checkup, error) {
+func (i Instance) Checkup(ctx context.Context) (query.Checkup, error) {
 	return askWith(ctx, i, (*pg.Instance).Checkup)
 }
 func (i Instance) ProgramVersion(ctx context.Context) (int, error) {
 	return askWith(ctx, i, (*pg.Instance).ProgramVersion)
 }
-func (i Instance) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
+func (i Instance) RejoinControl(ctx context.Context) (datadir.RejoinControl, error) {
 	return askWith(ctx, i, (*pg.Instance).RejoinControl)
 }
 func (i Instance) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
@@ -145,29 +148,29 @@ func (i Instance) DataDirState(ctx context.Context) (rejoin.DataDirState, error)
 func (i Instance) Files(ctx context.Context) (rejoin.Files, error) {
 	return Ask(ctx, i, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) })
 }
-func (i Instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
+func (i Instance) AskPrimary(ctx context.Context) (remote.Upstream, error) {
 	return askWith(ctx, i, (*pg.Instance).AskPrimary)
 }
-func (i Instance) Waits(ctx context.Context) (pg.Waits, error) {
+func (i Instance) Waits(ctx context.Context) (query.Waits, error) {
 	return askWith(ctx, i, (*pg.Instance).Waits)
 }
 
-func (i Instance) ReportAt(ctx context.Context, c pg.Conninfo) (pg.Report, error) {
+func (i Instance) ReportAt(ctx context.Context, c pg.Conninfo) (query.Report, error) {
 	return askOf(ctx, i, (*pg.Instance).ReportAt, c)
 }
-func (i Instance) CheckupAt(ctx context.Context, c pg.Conninfo) (pg.Checkup, error) {
+func (i Instance) CheckupAt(ctx context.Context, c pg.Conninfo) (query.Checkup, error) {
 	return askOf(ctx, i, (*pg.Instance).CheckupAt, c)
 }
 func (i Instance) TryReplication(ctx context.Context, c pg.Conninfo) (string, error) {
 	return askOf(ctx, i, (*pg.Instance).TryReplication, c)
 }
-func (i Instance) AskRewindSource(ctx context.Context, c pg.Conninfo) (pg.RewindSource, error) {
+func (i Instance) AskRewindSource(ctx context.Context, c pg.Conninfo) (remote.RewindSource, error) {
 	return askOf(ctx, i, (*pg.Instance).AskRewindSource, c)
 }
 func (i Instance) AskSize(ctx context.Context, c pg.Conninfo) (uint64, error) {
 	return askOf(ctx, i, (*pg.Instance).AskSize, c)
 }
-func (i Instance) WaitsAt(ctx context.Context, c pg.Conninfo) (pg.Waits, error) {
+func (i Instance) WaitsAt(ctx context.Context, c pg.Conninfo) (query.Waits, error) {
 	return askOf(ctx, i, (*pg.Instance).WaitsAt, c)
 }
 
@@ -175,7 +178,7 @@ func (i Instance) TryStart(ctx context.Context) (pg.StartTrial, error) {
 	return Ask(ctx, i, func(of *pg.Instance) (pg.StartTrial, error) { return of.TryStart(ctx) })
 }
 
-func (i Instance) HistoryFiles(ctx context.Context) ([]pg.HistoryFile, error) {
+func (i Instance) HistoryFiles(ctx context.Context) ([]datadir.HistoryFile, error) {
 	return Ask(ctx, i, (*pg.Instance).HistoryFiles)
 }
 func (i Instance) Processes(ctx context.Context) (pg.Processes, error) {
@@ -190,7 +193,7 @@ func (i Instance) RejoinVersion(ctx context.Context) (int, error) {
 func (i Instance) OldData(ctx context.Context) ([]rejoin.Kept, error) {
 	return Look(ctx, i, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() })
 }
-func (i Instance) Space(ctx context.Context) ([]pg.Space, error) {
+func (i Instance) Space(ctx context.Context) ([]datadir.Space, error) {
 	return Look(ctx, i, (*pg.Instance).Space)
 }
 
@@ -199,15 +202,15 @@ func (i Instance) CheckBinaries(ctx context.Context) error {
 	return err
 }
 
-func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (pg.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
+func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (remote.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
 }
 
 func (i Instance) Recovery(ctx context.Context) (pg.Recovery, error) {
 	return Look(ctx, i, (*pg.Instance).Recovery)
 }
 
-func (i Instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error) {
+func (i Instance) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error) {
 	return Ask(ctx, i, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
 }
 
@@ -221,12 +224,12 @@ func (i Instance) TryBackup(ctx context.Context, c pg.Conninfo) error {
 	return err
 }
 
-func (i Instance) RunBackupTrial(ctx context.Context, t pg.BackupTrial, c pg.Conninfo) error {
+func (i Instance) RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.Conninfo) error {
 	_, err := Ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of, c) })
 	return err
 }
 
-func (i Instance) StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed, end wal.Position) {
+func (i Instance) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {
 	ends, _ := Ask(ctx, i, func(of *pg.Instance) (ends [2]wal.Position, err error) {
 		ends[0], ends[1] = of.StoppedEnd(ctx, c)
 		return ends, nil

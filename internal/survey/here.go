@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -40,11 +41,11 @@ func (s Surveyor) Open(ctx context.Context, r crm.Resource) (Instance, error) {
 }
 
 // Status runs the same query as the agent's monitor.
-func (i Instance) Status(ctx context.Context) (pg.Status, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (pg.Status, error) {
+func (i Instance) Status(ctx context.Context) (query.Status, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (query.Status, error) {
 		c, err := of.Connect(ctx)
 		if err != nil {
-			return pg.Status{}, err
+			return query.Status{}, err
 		}
 		defer c.Close()
 		return c.Status(ctx)

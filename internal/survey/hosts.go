@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 )
 
@@ -28,7 +28,7 @@ func (r Resolved) addressesOf(host string) []netip.Addr {
 
 // Same reports whether two hosts have the same name, or share an address.
 func (r Resolved) Same(a, b string) bool {
-	return strings.EqualFold(a, b) || pg.ShareAddress(r.addressesOf(a), r.addressesOf(b))
+	return strings.EqualFold(a, b) || remote.ShareAddress(r.addressesOf(a), r.addressesOf(b))
 }
 
 // Among reports whether a host is the same as one of several.
@@ -44,7 +44,7 @@ func (r Resolved) With(ctx context.Context, wait time.Duration, hosts []string) 
 	all := Resolved{}
 	maps.Copy(all, r)
 	maps.Copy(all, OfEach(missing, func(host string) probe.Result[[]netip.Addr] {
-		return probe.Of(pg.LookupHost(ctx, host))
+		return probe.Of(remote.LookupHost(ctx, host))
 	}))
 	return all
 }

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -15,12 +15,12 @@ func (s *Survey) Outsiders() []string {
 }
 
 // OutsiderRow returns an outsider's row in the pg_stat_replication of Pacemaker's primary, and that primary's timeline.
-func (s *Survey) OutsiderRow(name string) (row pg.Standby, t wal.Timeline, streams bool) {
+func (s *Survey) OutsiderRow(name string) (row query.Standby, t wal.Timeline, streams bool) {
 	primary := s.ReportOf(s.PromotedNode())
 	if primary == nil {
 		return row, 0, false
 	}
-	n := slices.IndexFunc(primary.Standbys, func(r pg.StandbyReport) bool {
+	n := slices.IndexFunc(primary.Standbys, func(r query.StandbyReport) bool {
 		return strings.EqualFold(r.ApplicationName, name) && r.State == "streaming"
 	})
 	if n < 0 {

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -45,7 +46,7 @@ func (s Surveyor) AskVotes(ctx context.Context, f *Survey) {
 }
 
 // AskWaits asks each instance that has answered what a shutdown or a promotion there would wait for.
-func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits] {
+func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[query.Waits] {
 	if s.Instance.Instance == nil {
 		return nil
 	}
@@ -63,12 +64,12 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[pg.Waits]
 			nodes = append(nodes, node)
 		}
 	}
-	return OfEach(nodes, func(node string) probe.Result[pg.Waits] {
+	return OfEach(nodes, func(node string) probe.Result[query.Waits] {
 		switch {
 		case node == s.Node:
 			return probe.Of(s.Instance.Waits(local))
 		case err != nil:
-			return probe.Failed[pg.Waits](err)
+			return probe.Failed[query.Waits](err)
 		}
 		return probe.Of(s.Instance.WaitsAt(ctx, conninfo.At(node)))
 	})

@@ -11,6 +11,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/probe"
 )
@@ -63,7 +65,7 @@ func (s *Survey) askReadiness(ctx context.Context) {
 	defer cancel()
 	var asked sync.WaitGroup
 	defer asked.Wait()
-	if !pg.IsTimeout(s.Local.Err) {
+	if !query.IsTimeout(s.Local.Err) {
 		asked.Go(func() { s.testOwnNode(ctx) })
 	}
 	answered := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return s.ReportOf(node) == nil })
@@ -73,7 +75,7 @@ func (s *Survey) askReadiness(ctx context.Context) {
 		if err != nil {
 			return probe.Failed[readiness.Locales](err)
 		}
-		return probe.Of(s.Instance.localesAt(ctx, c.At(node), pg.Major(s.ReportOf(node).Version)))
+		return probe.Of(s.Instance.localesAt(ctx, c.At(node), datadir.Major(s.ReportOf(node).Version)))
 	})
 }
 
@@ -90,7 +92,7 @@ func (i Instance) localesAt(ctx context.Context, c pg.Conninfo, major int) (read
 
 // testOwnNode runs the agent's self-test, since the published result may be some seconds old.
 func (s *Survey) testOwnNode(ctx context.Context) {
-	reached := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return pg.IsTransient(s.Others[node].Err) })
+	reached := slices.DeleteFunc(s.QueryableNodes(), func(node string) bool { return query.IsTransient(s.Others[node].Err) })
 	own, err := Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.SelfTest, error) { return readiness.Test(ctx, i, reached) })
 	s.Readiness.Own = &own
 	if s.Local.OK() && !errors.Is(err, pg.ErrConninfo) { // which the queries of the other nodes report

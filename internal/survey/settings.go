@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 )
@@ -22,7 +23,7 @@ func (s *Survey) AskConfigurations(ctx context.Context) map[string]probe.Result[
 }
 
 // AskEachInstance connects to each instance that has answered, and returns what read finds there, by node.
-func AskEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *pg.Conn) (T, error)) map[string]probe.Result[T] {
+func AskEachInstance[T any](ctx context.Context, s *Survey, read func(context.Context, *query.Conn) (T, error)) map[string]probe.Result[T] {
 	if s.Instance.Instance == nil {
 		return nil
 	}
@@ -35,7 +36,7 @@ func AskEachInstance[T any](ctx context.Context, s *Survey, read func(context.Co
 		}
 	}
 	conninfo, err := s.PrimaryConninfo(ctx)
-	connect := func(of *pg.Instance, node string) (*pg.Conn, error) {
+	connect := func(of *pg.Instance, node string) (*query.Conn, error) {
 		switch {
 		case node == s.Node:
 			return of.Connect(ctx)
@@ -80,7 +81,7 @@ const CheckWait = 3 * time.Second
 
 // Checkup is an instance's report of its settings, slots and clock.
 type Checkup struct {
-	pg.Checkup
+	query.Checkup
 	Err error
 }
 

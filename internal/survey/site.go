@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // SiteWait is how long a survey waits for another site, which is further away than a node.
@@ -29,7 +30,7 @@ func (a SiteAnswer) IsPrimary() bool { return a.Host != "" && a.OK() && !a.Repor
 
 // IsSilent reports whether no server was reached. One that refuses the login, or is starting, is not silent.
 func (a SiteAnswer) IsSilent() bool {
-	return pg.IsTransient(a.Err) && !pg.IsStartingUp(a.Err) && !pg.IsTooManyConnections(a.Err)
+	return query.IsTransient(a.Err) && !query.IsStartingUp(a.Err) && !query.IsTooManyConnections(a.Err)
 }
 
 // IsUnresolved reports whether the host's name has no address here.
@@ -60,7 +61,7 @@ func (s *Survey) FollowedSite() string { return s.CIB.FollowedSite(s.Resource) }
 
 // PrimaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows. It is nil
 // if that has not answered.
-func (s *Survey) PrimaryReport(node string) *pg.Report {
+func (s *Survey) PrimaryReport(node string) *query.Report {
 	if node == "" && s.Site.IsPrimary() {
 		return &s.Site.Report
 	}

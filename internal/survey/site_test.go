@@ -9,13 +9,13 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
 func TestASiteAnswerIsComparedWithEachNode(t *testing.T) {
 	server := func(system string, started int64) Answer {
-		return Answer{Report: pg.Report{System: system, Started: time.UnixMicro(started)}}
+		return Answer{Report: query.Report{System: system, Started: time.UnixMicro(started)}}
 	}
 	s := Survey{
 		CIB: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, Node: "n1", Local: Answer{Err: ErrNotAsked},

@@ -15,6 +15,8 @@ import (
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
@@ -57,15 +59,15 @@ type Survey struct {
 	Local        Answer
 	Processes    pg.Processes // set if the local instance did not answer
 	ProcessesErr error
-	Control      pg.ControlData // set if it did not answer, and none of its processes runs
+	Control      datadir.ControlData // set if it did not answer, and none of its processes runs
 	ControlErr   error
-	BinariesErr  error // set if the instance answers: pg.ErrBinary, or why that is unknown
+	BinariesErr  error // set if the instance answers: datadir.ErrBinary, or why that is unknown
 
-	Others    map[string]Answer                 // by node
-	Waits     map[string]probe.Result[pg.Waits] // by node
-	ByAddress Answer                            // from the address in primary_conninfo, whose node is not known
-	Site      SiteAnswer                        // from the site that this cluster follows, if it does
-	Resolved  Resolved                          // the hosts that are compared with the cluster's own
+	Others    map[string]Answer                    // by node
+	Waits     map[string]probe.Result[query.Waits] // by node
+	ByAddress Answer                               // from the address in primary_conninfo, whose node is not known
+	Site      SiteAnswer                           // from the site that this cluster follows, if it does
+	Resolved  Resolved                             // the hosts that are compared with the cluster's own
 
 	Configurations map[string]probe.Result[settings.Snapshot] // by node; see AskConfigurations
 
@@ -91,7 +93,7 @@ type Survey struct {
 
 // Answer is one instance's report, or the error of querying it.
 type Answer struct {
-	Report pg.Report
+	Report query.Report
 	Err    error
 }
 
@@ -317,7 +319,7 @@ func (s *Survey) askLocal(ctx context.Context) {
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askOtherNodes(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.PrimaryConninfo)
-	if pg.IsTimeout(err) { // of this node, which must not be taken for one of the others
+	if query.IsTimeout(err) { // of this node, which must not be taken for one of the others
 		err = errors.New(err.Error())
 	}
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -27,5 +27,5 @@ func (s *Survey) lacksInstance(ctx context.Context) bool {
 		return unopened.Parameter == metadata.SystemUser
 	}
 	_, err := Bounded(ctx, LookWait, s.Instance.Version)
-	return errors.Is(err, pg.ErrDataDirMissing)
+	return errors.Is(err, datadir.ErrDataDirMissing)
 }

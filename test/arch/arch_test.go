@@ -40,6 +40,8 @@ func TestViolations(t *testing.T) {
 		{"internal/ocf", "pgsqlms/metadata", "may not import metadata"},
 		{"internal/agent", "pgsqlms/internal/operator", "may not import internal/operator"},
 		{"internal/pg", "pgsqlms/internal/ocf", "may not import internal/ocf"},
+		{"internal/crm", "pgsqlms/internal/pg/query", "may not import internal/pg/query"},
+		{"internal/pg/datadir", "pgsqlms/internal/pg/query", "may not import internal/pg/query"},
 		{"internal/crm", "pgsqlms/internal/wal", "may not import internal/wal"},
 		{"internal/wal", "pgsqlms/internal/election", "may not import internal/election"},
 		{"metadata", "pgsqlms/internal/ocf", "may not import internal/ocf"},

@@ -122,7 +122,7 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "in
 var onlyIn = map[string][]string{
 	"os/exec":                         {"internal/command", agentTest},
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
-	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
+	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/query", "internal/pg/remote", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/spf13":                {"internal/operator"},
 	"github.com/stretchr/testify":     {agentTest, operatorTest},
@@ -170,7 +170,11 @@ func violationOfFloors(i imported, ours string) string {
 	if within(i.from, operatorRoot) {
 		allowed, known = mayImportInOperator(i.from, ours), true
 	}
+	if row, isPart := partsOfPg[i.from]; isPart {
+		allowed, known = row, true
+	}
 	switch {
+	case usesPartOfPg(i.from, ours, allowed):
 	case !known:
 		return fmt.Sprintf("%s: package %s has no place in the table mayImport", i.file, i.from)
 	case !contains(allowed, ours) && !contains(forAll, ours):

@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -43,7 +43,7 @@ func (c Config) validateInit() error {
 // ReplicationUser is the role with which the standbys connect. The user postgres of each node can log in as it.
 func (l *Lab) ReplicationUser() string {
 	if l.plan.Config.Init {
-		return pg.ReplicationRole
+		return query.ReplicationRole
 	}
 	return replUser
 }

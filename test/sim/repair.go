@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
@@ -93,9 +94,11 @@ type repairQueries struct {
 
 func (q repairQueries) Processes(context.Context) (pg.Processes, error) { return q.db.Processes() }
 
-func (repairQueries) AskSize(context.Context, pg.Conninfo) (uint64, error)              { return 0, nil }
-func (repairQueries) TryBackup(context.Context, pg.Conninfo) error                      { return nil }
-func (repairQueries) RunBackupTrial(context.Context, pg.BackupTrial, pg.Conninfo) error { return nil }
+func (repairQueries) AskSize(context.Context, pg.Conninfo) (uint64, error) { return 0, nil }
+func (repairQueries) TryBackup(context.Context, pg.Conninfo) error         { return nil }
+func (repairQueries) RunBackupTrial(context.Context, remote.BackupTrial, pg.Conninfo) error {
+	return nil
+}
 
 func (repairQueries) CheckpointAt(context.Context, pg.Conninfo) error {
 	return errors.New("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/test/sim/machine"
@@ -79,11 +80,11 @@ func (r *repairNode) askSource(ctx context.Context, f *assess.Facts) {
 		return
 	}
 	f.From = conninfo.At(f.Source)
-	f.Upstream, f.FromErr = survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (pg.Source, error) {
+	f.Upstream, f.FromErr = survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (remote.Source, error) {
 		return held.CompareWith(ctx, data, f.From)
 	})
 	if f.FromErr == nil && f.Upstream.Standby {
-		f.Upstream, f.FromErr = pg.Source{}, errors.New("what answers there is a standby")
+		f.Upstream, f.FromErr = remote.Source{}, errors.New("what answers there is a standby")
 	}
 	if f.FromErr == nil {
 		f.UpstreamSQL, f.SQLErr = data.AskRewindSource(ctx, f.From)

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -60,7 +60,7 @@ func (r *Request) SoftenIfLate(err error) error {
 	switch {
 	case !errors.As(err, &refused):
 		return err
-	case pg.IsTimeout(err):
+	case query.IsTimeout(err):
 		return reason.CheckTimedOut.Because(refused.Err, r.Timeout)
 	case errors.Is(err, command.ErrNotRun):
 		return reason.CheckNotRun.Because(refused.Err)

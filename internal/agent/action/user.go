@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // lookupShare is the share of an action's time that a name service such as LDAP gets to answer. Without an answer the agent can
@@ -46,7 +46,7 @@ func (c *Config) readUser(ctx context.Context, sys system.System) {
 // lookupRefusal distinguishes a user that does not exist from a failed lookup, which bans no node. A timeout is left to
 // action.Request.SoftenIfLate.
 func lookupRefusal(err error, name string) *ocf.Error {
-	if errors.Is(err, command.ErrUnknownUser) || pg.IsTimeout(err) {
+	if errors.Is(err, command.ErrUnknownUser) || query.IsTimeout(err) {
 		return reason.User.Because(err, name)
 	}
 	return reason.CheckNotRun.Because(err)

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
@@ -35,7 +36,9 @@ func (f *FakeInstance) IsRejoined() bool { return false }
 
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
 
-func (f *FakeInstance) Control(context.Context) (pg.ControlData, error) { return pg.ControlData{}, nil }
+func (f *FakeInstance) Control(context.Context) (datadir.ControlData, error) {
+	return datadir.ControlData{}, nil
+}
 
 func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error) {
 	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -33,7 +34,7 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	defer lock.Close()
 	conn, err := ar.DB.Connect(ctx)
-	if pg.IsStartingUp(err) {
+	if query.IsStartingUp(err) {
 		conn, err = ar.connectAfterPromotion(ctx)
 	}
 	if err != nil {
@@ -66,7 +67,7 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 		return nil, err
 	}
 	err = timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
-		if conn, err = ar.DB.Connect(ctx); pg.IsStartingUp(err) {
+		if conn, err = ar.DB.Connect(ctx); query.IsStartingUp(err) {
 			return false, nil
 		}
 		return true, err
@@ -113,7 +114,7 @@ func (bf *backfill) prepare(ctx context.Context) (wal.Timeline, error) {
 }
 
 // awaitPromotion removes doubtful marks and then waits for the promotion. The first checkpoint after it would remove marked files.
-func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]string) (status pg.Status, err error) {
+func (bf *backfill) awaitPromotion(ctx context.Context, published map[string]string) (status query.Status, err error) {
 	if err := bf.unmarkBeforePromotion(published); err != nil {
 		return status, err
 	}
@@ -164,7 +165,7 @@ func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[st
 }
 
 // archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may archive its own
-// segment for that position, and a restore follows it past the switch point as long as there is no other; see pg.ClusterWAL.
+// segment for that position, and a restore follows it past the switch point as long as there is no other; see datadir.ClusterWAL.
 func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return
@@ -182,14 +183,14 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 	}
 	var doubtful []string
 	for _, f := range files {
-		if f.Mark != pg.ArchiveDone || f.Name <= last || f.Timeline() == h.Timeline || !f.IsSegmentOrHistory() ||
+		if f.Mark != datadir.ArchiveDone || f.Name <= last || f.Timeline() == h.Timeline || !f.IsSegmentOrHistory() ||
 			slices.Contains(bf.seen, f.Name) {
 			continue
 		}
 		doubtful = append(doubtful, f.Name)
 	}
 	bf.seen = append(bf.seen, doubtful...)
-	return bf.ar.DB.MarkWALFiles(doubtful, pg.Unmarked)
+	return bf.ar.DB.MarkWALFiles(doubtful, datadir.Unmarked)
 }
 
 // archivePending marks the files that the archive already has as done, and hands the others to the archiver.
@@ -218,7 +219,7 @@ func (bf *backfill) archivePending(ctx context.Context, t wal.Timeline) error {
 	if len(rest) > 0 && err == nil {
 		bf.ar.Log.Infof("%s of the last timeline, which the last primary may not have archived, are archived here", describeFiles(rest))
 	}
-	if err := bf.ar.DB.MarkWALFiles(has, pg.ArchiveDone); err != nil {
+	if err := bf.ar.DB.MarkWALFiles(has, datadir.ArchiveDone); err != nil {
 		return err
 	}
 	if err := bf.ar.DB.MarkUnarchivedReady(rest); err != nil {

@@ -17,6 +17,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // A primary is lost while its archiver is blocked. The new one archives what is missing, even if it does not know what that is and
@@ -143,7 +145,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 	for _, name := range lacks {
 		require.NoError(t, os.Remove(filepath.Join(archive, name)))
 	}
-	require.NoError(t, a.DB.MarkWALFiles(append([]string{has}, lacks...), pg.Unmarked))
+	require.NoError(t, a.DB.MarkWALFiles(append([]string{has}, lacks...), datadir.Unmarked))
 	a.Remember(func(m *assembly.ActionState) { m.ArchiveReviewedFor = 5 })
 
 	_, err := a.Archive.Backfill(t.Context())
@@ -196,7 +198,7 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 		w, _ := pg.New(b.Conf.Instance()).Waits(t.Context())
 		backlog, _ := r.Backlog.Get()
 		from, _ := w.KeepsFrom.Get()
-		return err == nil && pg.LacksSegment(from, backlog.Oldest)
+		return err == nil && query.LacksSegment(from, backlog.Oldest)
 	}
 	require.False(t, lacks())
 	for range 3 {

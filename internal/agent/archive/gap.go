@@ -9,12 +9,12 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
 // gap returns the range of segments that is missing between the last archived file and the first later local one, if any.
-func gap(last string, files []pg.WALFile, segmentBytes uint64) (from, to string) {
+func gap(last string, files []datadir.WALFile, segmentBytes uint64) (from, to string) {
 	from = wal.NextSegment(last, segmentBytes)
 	for _, f := range files {
 		if _, err := wal.TimelineOfSegment(f.Name); err == nil && from != "" && f.Name[8:] >= last[8:] {
@@ -59,9 +59,9 @@ func (ar *Keeper) inheritGaps(ctx context.Context) {
 
 // closeGap deletes the published gaps once a later backup makes the missing WAL unnecessary. A backup from a primary leaves a
 // backup history file.
-func (ar *Keeper) closeGap(ctx context.Context, files []pg.WALFile) {
+func (ar *Keeper) closeGap(ctx context.Context, files []datadir.WALFile) {
 	after := ar.State.Get().ArchiveGapEnd
-	isLaterBackup := func(f pg.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }
+	isLaterBackup := func(f datadir.WALFile) bool { return strings.HasSuffix(f.Name, ".backup") && f.Name[8:] >= after[8:] }
 	if after == "" || !slices.ContainsFunc(files, isLaterBackup) {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -51,14 +51,14 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 }
 
 // isArchiving reports whether a primary on timeline t archives. If it does, its own files have marks.
-func isArchiving(files []pg.WALFile, t wal.Timeline) bool {
-	return slices.ContainsFunc(files, func(f pg.WALFile) bool { return f.Timeline() == t })
+func isArchiving(files []datadir.WALFile, t wal.Timeline) bool {
+	return slices.ContainsFunc(files, func(f datadir.WALFile) bool { return f.Timeline() == t })
 }
 
 // lastPublished returns the latest of the published files that belong to an ancestor of h.
 func lastPublished(published map[string]string, h wal.History) (last string) {
 	for _, name := range published {
-		if h.IsAncestor(pg.WALFile{Name: name}.Timeline()) {
+		if h.IsAncestor(datadir.WALFile{Name: name}.Timeline()) {
 			last = max(last, name)
 		}
 	}
@@ -67,14 +67,14 @@ func lastPublished(published map[string]string, h wal.History) (last string) {
 
 // progress returns the file up to which the archive has all WAL of a primary on timeline t, or "" if that is unknown. pending are
 // the files of earlier timelines that the archive may lack.
-func progress(files []pg.WALFile, t wal.Timeline) (last string, pending []string) {
+func progress(files []datadir.WALFile, t wal.Timeline) (last string, pending []string) {
 	complete := true
 	for _, f := range files {
-		complete = complete && f.Mark == pg.ArchiveDone
+		complete = complete && f.Mark == datadir.ArchiveDone
 		switch {
 		case complete && f.IsSegmentOrHistory():
 			last = f.Name
-		case f.Mark != pg.ArchiveDone && f.Timeline() < t:
+		case f.Mark != datadir.ArchiveDone && f.Timeline() < t:
 			pending = append(pending, f.Name)
 		}
 	}

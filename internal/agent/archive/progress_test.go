@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -16,29 +16,31 @@ const (
 )
 
 func TestProgress(t *testing.T) {
-	done := func(names ...string) (files []pg.WALFile) {
+	done := func(names ...string) (files []datadir.WALFile) {
 		for _, name := range names {
-			files = append(files, pg.WALFile{Name: name, Mark: pg.ArchiveDone})
+			files = append(files, datadir.WALFile{Name: name, Mark: datadir.ArchiveDone})
 		}
 		return files
 	}
-	lacks := func(name string, mark pg.ArchiveMark) []pg.WALFile { return []pg.WALFile{{Name: name, Mark: mark}} }
-	join := func(parts ...[]pg.WALFile) (files []pg.WALFile) {
+	lacks := func(name string, mark datadir.ArchiveMark) []datadir.WALFile {
+		return []datadir.WALFile{{Name: name, Mark: mark}}
+	}
+	join := func(parts ...[]datadir.WALFile) (files []datadir.WALFile) {
 		for _, p := range parts {
 			files = append(files, p...)
 		}
 		return files
 	}
 	for name, c := range map[string]struct {
-		files   []pg.WALFile
+		files   []datadir.WALFile
 		last    string
 		pending []string
 	}{
 		"nothing yet":             {nil, "", nil},
 		"all":                     {done(walFile3, walHistory, walFileOwn), walFileOwn, nil},
-		"its own is behind":       {join(done(walFile3, walHistory), lacks(walFileOwn, pg.ArchiveReady)), walHistory, nil},
-		"of the last primary":     {join(done(walFile3), lacks(walFile4, pg.Unmarked), lacks(walFile5, pg.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4, walFile5}},
-		"a partial one":           {join(done(walFile3), lacks(walFile4+".partial", pg.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4 + ".partial"}},
+		"its own is behind":       {join(done(walFile3, walHistory), lacks(walFileOwn, datadir.ArchiveReady)), walHistory, nil},
+		"of the last primary":     {join(done(walFile3), lacks(walFile4, datadir.Unmarked), lacks(walFile5, datadir.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4, walFile5}},
+		"a partial one":           {join(done(walFile3), lacks(walFile4+".partial", datadir.ArchiveReady), done(walHistory, walFileOwn)), walFile3, []string{walFile4 + ".partial"}},
 		"a partial one that went": {done(walFile3, walFile4+".partial"), walFile3, nil},
 	} {
 		last, pending := progress(c.files, 2)
@@ -52,15 +54,15 @@ func TestProgress(t *testing.T) {
 }
 
 func TestWhatTheArchiveLacks(t *testing.T) {
-	files := func(names ...string) (files []pg.WALFile) {
+	files := func(names ...string) (files []datadir.WALFile) {
 		for _, name := range names {
-			files = append(files, pg.WALFile{Name: name})
+			files = append(files, datadir.WALFile{Name: name})
 		}
 		return files
 	}
 	for name, c := range map[string]struct {
 		last     string
-		here     []pg.WALFile
+		here     []datadir.WALFile
 		from, to string
 	}{
 		"it is here":                 {walFile3, files(walFile3, walFile5), "", ""},

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -19,12 +20,12 @@ var (
 
 // refused returns the files that the archive refuses because it has them. With an error, it returns those found so far.
 func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
-	if err := bf.ar.DB.MarkWALFiles(names, pg.Unmarked); err != nil {
+	if err := bf.ar.DB.MarkWALFiles(names, datadir.Unmarked); err != nil {
 		return nil, err
 	}
 	var histories, others []string
 	for _, name := range names {
-		if (pg.WALFile{Name: name}).IsHistory() {
+		if (datadir.WALFile{Name: name}).IsHistory() {
 			histories = append(histories, name)
 		} else {
 			others = append(others, name)
@@ -101,7 +102,7 @@ func (bf *backfill) refusedSegments(ctx context.Context, h wal.History, names []
 // offerEach offers every file that the archive seems to have. The binary search has tried only some, and a backfill on a node that
 // was lost may have left gaps. An archive that has become unavailable refuses them, too; that is an error.
 func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string) error {
-	if _, err := bf.ar.DB.Archive(ctx, names); err != nil && !errors.Is(err, pg.ErrNoArchiveCommand) {
+	if _, err := bf.ar.DB.Archive(ctx, names); err != nil && !errors.Is(err, datadir.ErrNoArchiveCommand) {
 		return err
 	}
 	return bf.checkAccepts(ctx, h)
@@ -111,20 +112,20 @@ func (bf *backfill) offerEach(ctx context.Context, h wal.History, names []string
 func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err error) {
 	before, err := bf.conn.Archived(ctx)
 	if err == nil {
-		err = bf.ar.DB.MarkWALFile(name, pg.ArchiveReady)
+		err = bf.ar.DB.MarkWALFile(name, datadir.ArchiveReady)
 	}
 	if err != nil {
 		return false, err
 	}
 	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
-	err = bf.await(ctx, func(now pg.Archived) (bool, error) {
+	err = bf.await(ctx, func(now query.Archived) (bool, error) {
 		if taken, err = bf.ar.DB.IsArchived(name); taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {
 			return false, nil
 		}
-		return true, bf.ar.DB.MarkWALFile(name, pg.Unmarked)
+		return true, bf.ar.DB.MarkWALFile(name, datadir.Unmarked)
 	})
 	return taken, err
 }
@@ -132,13 +133,13 @@ func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err err
 // checkAccepts returns an error if the archive accepts no file at all, not even one of this primary's own, which it cannot have
 // yet. If no such file is waiting, it switches to a new segment.
 func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
-	isOwn := func(f pg.WALFile) bool { return f.Timeline() == h.Timeline }
+	isOwn := func(f datadir.WALFile) bool { return f.Timeline() == h.Timeline }
 	before, err := bf.conn.Archived(ctx)
 	if err != nil {
 		return err
 	}
-	tries := failures{matches: func(failed string) bool { return isOwn(pg.WALFile{Name: failed}) }, last: before}
-	return bf.await(ctx, func(now pg.Archived) (bool, error) {
+	tries := failures{matches: func(failed string) bool { return isOwn(datadir.WALFile{Name: failed}) }, last: before}
+	return bf.await(ctx, func(now query.Archived) (bool, error) {
 		switch {
 		case now.Files > before.Files:
 			return true, nil
@@ -146,7 +147,7 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 			return false, errArchiveFails
 		}
 		files, err := bf.ar.DB.WALFiles(h)
-		if err == nil && !slices.ContainsFunc(files, func(f pg.WALFile) bool { return isOwn(f) && f.Mark == pg.ArchiveReady }) {
+		if err == nil && !slices.ContainsFunc(files, func(f datadir.WALFile) bool { return isOwn(f) && f.Mark == datadir.ArchiveReady }) {
 			err = bf.conn.SwitchSegment(ctx)
 		}
 		return false, err
@@ -156,12 +157,12 @@ func (bf *backfill) checkAccepts(ctx context.Context, h wal.History) error {
 // failures counts the archiver's failures for the files that match. PostgreSQL keeps trying the previous file for a while.
 type failures struct {
 	matches func(name string) bool
-	last    pg.Archived
+	last    query.Archived
 	count   int
 }
 
 // enough adds the latest failures, and reports whether PostgreSQL has tried as often as it does before it pauses.
-func (f *failures) enough(now pg.Archived) bool {
+func (f *failures) enough(now query.Archived) bool {
 	if f.matches(now.LastFailed) {
 		f.count += now.Failures - f.last.Failures
 	}
@@ -170,7 +171,7 @@ func (f *failures) enough(now pg.Archived) bool {
 }
 
 // await wakes and polls the archiver until done returns true.
-func (bf *backfill) await(ctx context.Context, done func(pg.Archived) (bool, error)) error {
+func (bf *backfill) await(ctx context.Context, done func(query.Archived) (bool, error)) error {
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
 	woken := time.Time{}

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 const (
@@ -32,7 +32,7 @@ func (h *Handler) CountCrash(ctx context.Context) { h.countCrash(ctx) }
 
 func (h *Handler) CountRestart(crash past.Crash) { h.countRestart(crash) }
 
-func (h *Handler) CrashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+func (h *Handler) CrashedPrimary(ctx context.Context) (datadir.ControlData, bool) {
 	return h.crashedPrimary(ctx)
 }
 
@@ -61,7 +61,7 @@ func (h *Handler) StandbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 func (h *Handler) StartsWith() string { return h.startsWith() }
 
 // ChooseIfProved returns the watcher's recovery on the assumption that a restart in place loses nothing.
-func (h *Handler) ChooseIfProved(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) Recovery {
+func (h *Handler) ChooseIfProved(ctx context.Context, control datadir.ControlData, m LastMonitor, s crm.State) Recovery {
 	in := h.killIncident(ctx, control, m, s)
 	in.answers[restartProved] = true
 	return h.resolve(ctx, in)

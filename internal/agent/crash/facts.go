@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // restartInterval is the time after a restart in place in which another crash is left to Pacemaker, which may have a better
@@ -19,16 +19,16 @@ import (
 const restartInterval = 5 * time.Minute
 
 // crashedPrimary reads pg_control, and reports whether a start would be a primary's crash recovery.
-func (h *Handler) crashedPrimary(ctx context.Context) (pg.ControlData, bool) {
+func (h *Handler) crashedPrimary(ctx context.Context) (datadir.ControlData, bool) {
 	if standby, err := h.DB.StandbySignal(); err != nil || standby {
-		return pg.ControlData{}, false
+		return datadir.ControlData{}, false
 	}
 	control, err := h.DB.Control(ctx)
-	return control, err == nil && control.State == pg.StateInProduction
+	return control, err == nil && control.State == datadir.StateInProduction
 }
 
 // measureBacklog returns and logs the bytes of WAL that a start has to replay.
-func (h *Handler) measureBacklog(ctx context.Context, control pg.ControlData) (bytes uint64, known bool) {
+func (h *Handler) measureBacklog(ctx context.Context, control datadir.ControlData) (bytes uint64, known bool) {
 	_, bytes, err := h.DB.Backlog(ctx, control)
 	if err != nil {
 		h.Log.Infof("it is not known how much WAL there is to replay: %v", err)
@@ -40,7 +40,7 @@ func (h *Handler) measureBacklog(ctx context.Context, control pg.ControlData) (b
 }
 
 // checkRestart ends the orphaned backends, and returns and logs why a restart in place might lose commits.
-func (h *Handler) checkRestart(ctx context.Context, control pg.ControlData, m LastMonitor, s crm.State) error {
+func (h *Handler) checkRestart(ctx context.Context, control datadir.ControlData, m LastMonitor, s crm.State) error {
 	err := h.Server.EndOrphans(ctx) // they may still write WAL, and send it
 	if err == nil {
 		proof := restartProof{self: h.Req.Node(), guard: h.Conf.SyncGuard, record: m.Record, held: m.Held}

@@ -8,13 +8,13 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // incident is one crash: the facts for choose, and what is needed to find out more.
 type incident struct {
 	facts
-	control  pg.ControlData
+	control  datadir.ControlData
 	last     LastMonitor // only for postmasterKilled
 	cluster  crm.State   // only for postmasterKilled
 	proofErr error       // set when restartProved is answered
@@ -31,7 +31,7 @@ func (h *Handler) chooseAfterKill(ctx context.Context, s crm.State) recovery {
 }
 
 // killIncident returns the incident for a killed postmaster. The last monitor has left most of the facts.
-func (h *Handler) killIncident(ctx context.Context, control pg.ControlData, last LastMonitor, s crm.State) *incident {
+func (h *Handler) killIncident(ctx context.Context, control datadir.ControlData, last LastMonitor, s crm.State) *incident {
 	_, backlog, err := h.DB.Backlog(ctx, control)
 	return &incident{control: control, last: last, cluster: s, facts: facts{
 		trigger: postmasterKilled, afterCrash: cmp.Or(last.Parameters.AfterCrash, h.Conf.AfterCrash), backlog: backlog,
@@ -41,9 +41,9 @@ func (h *Handler) killIncident(ctx context.Context, control pg.ControlData, last
 
 // ShouldFailOver reports whether a start need not wait for the end of the replay, because another node is to be promoted if
 // the election allows it. There is a choice only for a crashed primary that Pacemaker plans to promote while other nodes vote.
-func (h *Handler) ShouldFailOver(ctx context.Context, control pg.ControlData) bool {
+func (h *Handler) ShouldFailOver(ctx context.Context, control datadir.ControlData) bool {
 	self := h.Req.Node()
-	crashed := h.Server.WasPrimary(control.State) && control.State != pg.StateShutDown
+	crashed := h.Server.WasPrimary(control.State) && control.State != datadir.StateShutDown
 	if !crashed || !slices.Contains(h.Req.Notify.Promote, self) || len(action.Without(h.Req.Transition().Voters, self)) == 0 {
 		return false
 	}

@@ -19,6 +19,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
@@ -34,7 +35,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 	a.Promoted(t)
 	a.SQL(t, "CHECKPOINT; CREATE TABLE t(i int)")
 	a.Req.Notify = recoveryOfB()
-	kill := func(files int) pg.ControlData {
+	kill := func(files int) datadir.ControlData {
 		a.SQL(t, strings.Repeat("SELECT pg_logical_emit_message(false, 'filler', repeat('x', 1 << 20)) FROM generate_series(1, 16);", files))
 		end := a.SQL(t, "INSERT INTO t VALUES (1); SELECT pg_current_wal_flush_lsn()")
 		a.Down(t, pg.Immediate)
@@ -52,7 +53,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.Less(t, uint64(roughly.LSN-exact.LSN), control.Segment)
 		return control
 	}
-	decisions := func(control pg.ControlData) (found []bool) {
+	decisions := func(control datadir.ControlData) (found []bool) {
 		for _, value := range []string{metadata.AfterCrashAuto, metadata.AfterCrashRecover, metadata.AfterCrashFailover} {
 			a.Conf.AfterCrash = value
 			found = append(found, a.Crashes.ShouldFailOver(t.Context(), control))

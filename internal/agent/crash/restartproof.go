@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -48,7 +49,7 @@ type standbyEnd struct {
 // Crash recovery takes the first invalid record for the end of the WAL, and the primary continues from there on the same
 // timeline. If a page is damaged, that loses commits which the standbys have. So a restart in place needs a proof, as a
 // promotion does.
-func proveRestart(ctx context.Context, db system.Postgres, control pg.ControlData, p restartProof, standbys []string) error {
+func proveRestart(ctx context.Context, db system.Postgres, control datadir.ControlData, p restartProof, standbys []string) error {
 	ctx, cancel := context.WithTimeout(ctx, proofTimeout)
 	defer cancel()
 	local := sync.OnceValues(func() (pg.CrashEnd, error) {

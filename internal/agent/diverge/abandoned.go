@@ -6,7 +6,7 @@ import (
 	"io/fs"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -16,7 +16,7 @@ import (
 // may go on without its timeline. At the next start PostgreSQL targets the newest file, and gives up ("requested timeline is not a
 // child of this server's history"), so it never fetches the cluster's. Without the file the instance is as if it had not met that
 // primary, so this comes before all checks of a start. A failure is only logged: PostgreSQL's refusal then says what is wrong.
-func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.ControlData) {
+func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control datadir.ControlData) {
 	refused := j.refusedTimelines(control)
 	if len(refused) == 0 || j.Server.MayBeBackup() {
 		return
@@ -42,7 +42,7 @@ func (j *Judge) RemoveAbandonedTimelines(ctx context.Context, control pg.Control
 // refusedTimelines returns the timelines whose history does not contain the point that the instance has replayed, from the one that
 // PostgreSQL would target down to the first that it can follow. The target is the last of an unbroken run of history files
 // (findNewestTimeLine in timeline.c).
-func (j *Judge) refusedTimelines(control pg.ControlData) (refused []wal.Timeline) {
+func (j *Judge) refusedTimelines(control datadir.ControlData) (refused []wal.Timeline) {
 	replayed := control.Replayed()
 	replayed.LSN = max(replayed.LSN, control.Checkpoint+1) // the checkpoint record has to begin before a switch point
 	for t := control.LatestTimeline() + 1; ; t++ {

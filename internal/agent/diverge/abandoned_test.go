@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -39,8 +39,8 @@ func (s *stoppedStandby) History(t wal.Timeline) (wal.History, error) {
 
 func (s *stoppedStandby) BackupLabel() (bool, error) { return s.backup, nil }
 
-func (s *stoppedStandby) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{Replayed: replayed, End: wal.Position{Timeline: 1, LSN: max(s.end, replayed.LSN)}, Read: !s.unread}, nil
+func (s *stoppedStandby) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{Replayed: replayed, End: wal.Position{Timeline: 1, LSN: max(s.end, replayed.LSN)}, Read: !s.unread}, nil
 }
 
 func (s *stoppedStandby) EndAfter(_ context.Context, from wal.Position, _ wal.History) wal.Position {
@@ -83,7 +83,7 @@ func TestOnlyTheHistoryOfAnAbandonedTimelineIsRemoved(t *testing.T) {
 		c.db.Postgres = a.DB
 		a.DB, cluster.Record = &c.db, c.record
 		a.Wire()
-		control := pg.ControlData{Timeline: 1, Checkpoint: 0x100, MinRecovery: replayed}
+		control := datadir.ControlData{Timeline: 1, Checkpoint: 0x100, MinRecovery: replayed}
 		if c.db.atCheckpoint {
 			control.Checkpoint = replayed.LSN
 		}

@@ -9,17 +9,18 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 // A diverged standby is stopped and cloned again. Compared with an old primary that still runs, or one that was promoted by hand,
 // every standby that follows the cluster's primary looks diverged.
 func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
-	on := func(t wal.Timeline, ancestors ...wal.Ancestor) pg.Upstream {
-		return pg.Upstream{
+	on := func(t wal.Timeline, ancestors ...wal.Ancestor) remote.Upstream {
+		return remote.Upstream{
 			Timeline: t, History: wal.History{Timeline: t, Ancestors: ancestors},
-			Divergence: &pg.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x100}, Bytes: 96},
+			Divergence: &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x100}, Bytes: 96},
 		}
 	}
 	first, second := wal.Ancestor{Timeline: 1, End: 0x200}, wal.Ancestor{Timeline: 2, End: 0x300}
@@ -27,14 +28,14 @@ func TestWhoIsBelievedThatAStandbyHasDiverged(t *testing.T) {
 	primary := on(3, first, second)
 	behind, pending, well := primary, primary, primary
 	behind.Behind = true
-	pending.Divergence = &pg.Divergence{Bytes: 96, Pending: true}
+	pending.Divergence = &remote.Divergence{Bytes: 96, Pending: true}
 	well.Divergence = nil
 
 	const record = "serial=4 timeline=3 node=a from=2@0/300,1@0/200 sync=a:0"
 	const begun = "serial=4 timeline=2 node=c from=1@0/200 sync=c:0 next=a:0:2@0/300,1@0/200"
 	cases := map[string]struct {
 		record   string
-		up       pg.Upstream
+		up       remote.Upstream
 		promoted []string
 		believed bool
 	}{
@@ -73,7 +74,7 @@ type endsAt struct {
 func (e endsAt) EndAfter(context.Context, wal.Position, wal.History) wal.Position { return e.end }
 
 func TestLongWALIsReadWhereABegunPromotionLeavesIt(t *testing.T) {
-	partly := pg.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x100}}
+	partly := datadir.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x100}}
 	beyond, begun := wal.Position{Timeline: 1, LSN: 0x300}, wal.Position{Timeline: 2, LSN: 0x300}
 	for end, want := range map[wal.Position]wal.Position{beyond: beyond, begun: partly.End} {
 		a, _, record := agenttest.MonitoredWith(t, "c", "serial=4 timeline=1 node=c sync=c:0 next=a:0:1@0/200", nil)

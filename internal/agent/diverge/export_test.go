@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
-func (j *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
+func (j *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition) wal.Position {
 	return j.endPastFork(ctx, record, h, held)
 }
 

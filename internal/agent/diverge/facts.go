@@ -6,7 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -62,10 +63,10 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 
 // AskPatiently asks the primary for a standby that may not stream until there is an answer. If either server is too slow for the timeout,
 // it asks again with a share of the monitor's time. An absent primary gets no more time, because a failover waits for this monitor.
-func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.Context) (pg.Upstream, error)) (a Answer) {
+func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.Context) (remote.Upstream, error)) (a Answer) {
 	short, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if a.Upstream, a.Err = ask(short); !pg.WasTooSlow(short, a.Upstream, a.Err) {
+	if a.Upstream, a.Err = ask(short); !remote.WasTooSlow(short, a.Upstream, a.Err) {
 		return a
 	}
 	long, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -152,7 +153,7 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 
 // endPastFork returns the end of the local WAL, as far as it matters. WAL that was too long to be read in time is read once more,
 // at the point where the record's history, or the promotion that has begun, leaves the local timeline.
-func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held pg.WALPosition) wal.Position {
+func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition) wal.Position {
 	if held.Read || record == nil {
 		return held.End
 	}

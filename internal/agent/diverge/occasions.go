@@ -4,7 +4,8 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // RefuseBeforeStart returns an error if the cluster has a primary, and the WAL on this node's disk has diverged from it.
@@ -46,7 +47,7 @@ func (j *Judge) awaitLocalWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	err := timing.Poll(wait, timing.ConnectInterval, func() (bool, error) { return j.DB.ReplayedLocalWAL(wait) })
-	if err != nil && (!pg.IsStartingUp(err) || !j.Server.Replay.HasEnded(ctx)) {
+	if err != nil && (!query.IsStartingUp(err) || !j.Server.Replay.HasEnded(ctx)) {
 		j.Log.Infof("the primary is asked before this instance has replayed the WAL it was started with: %v", err)
 	}
 }
@@ -74,7 +75,7 @@ func (j *Judge) lacksPrimary(ctx context.Context) bool {
 
 // OnNewPrimary returns the verdict for a WAL receiver that was halted for a vote, when the new primary has answered.
 // The caller passes a divergence to Report.
-func (j *Judge) OnNewPrimary(ctx context.Context, up pg.Upstream) Result {
+func (j *Judge) OnNewPrimary(ctx context.Context, up remote.Upstream) Result {
 	return j.decide(ctx, NewPrimary, &Facts{Promoted: j.Req.Notify.Promote, Answer: &Answer{Upstream: up}})
 }
 

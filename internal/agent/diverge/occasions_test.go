@@ -9,16 +9,16 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
 // pastTheSwitch is a standby that has replayed timeline 1 up to 0/300.
 type pastTheSwitch struct{ system.Postgres }
 
-func (pastTheSwitch) WALPosition(context.Context) (pg.WALPosition, error) {
+func (pastTheSwitch) WALPosition(context.Context) (datadir.WALPosition, error) {
 	end := wal.Position{Timeline: 1, LSN: 0x300}
-	return pg.WALPosition{End: end, Replayed: end, Complete: true}, nil
+	return datadir.WALPosition{End: end, Replayed: end, Complete: true}, nil
 }
 
 func (pastTheSwitch) History(t wal.Timeline) (wal.History, error) {

@@ -11,11 +11,14 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 // firstServer asks the server that a WAL receiver would connect to for its role and timeline.
-func (j *Judge) firstServer(ctx context.Context) (pg.Server, error) {
+func (j *Judge) firstServer(ctx context.Context) (remote.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	return j.DB.FirstServer(ctx)
@@ -48,7 +51,7 @@ func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, comp
 
 // RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby whose replay
 // reaches the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
-func (j *Judge) RefuseOldPrimary(ctx context.Context, control pg.ControlData) error {
+func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlData) error {
 	if j.Req.Node() == "" {
 		return nil
 	}
@@ -119,7 +122,7 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 
 // mayAskFor reports whether the WAL receiver may ask for a timeline for which left is true. A replay begins at the last checkpoint, and
 // damaged WAL can end it before the timeline of the minimum recovery point. WAL that is not read in time counts as damaged.
-func (j *Judge) mayAskFor(ctx context.Context, control pg.ControlData, left func(wal.Timeline) bool) bool {
+func (j *Judge) mayAskFor(ctx context.Context, control datadir.ControlData, left func(wal.Timeline) bool) bool {
 	if latest := left(control.LatestTimeline()); latest || !left(control.Timeline) {
 		return latest
 	}
@@ -130,4 +133,4 @@ func (j *Judge) mayAskFor(ctx context.Context, control pg.ControlData, left func
 }
 
 // isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.
-func isSilent(err error) bool { return pg.IsTransient(err) && !errors.Is(err, pg.ErrConninfo) }
+func isSilent(err error) bool { return query.IsTransient(err) && !errors.Is(err, pg.ErrConninfo) }

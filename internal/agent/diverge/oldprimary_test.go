@@ -12,19 +12,20 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 // besideOldPrimary is an instance whose primary_conninfo leads to a primary on timeline 1.
 type besideOldPrimary struct{ system.Postgres }
 
-func (besideOldPrimary) FirstServer(context.Context) (pg.Server, error) {
-	return pg.Server{Address: "c:5432", Timeline: 1, Primary: true}, nil
+func (besideOldPrimary) FirstServer(context.Context) (remote.Server, error) {
+	return remote.Server{Address: "c:5432", Timeline: 1, Primary: true}, nil
 }
 
-func (besideOldPrimary) Control(context.Context) (pg.ControlData, error) {
-	return pg.ControlData{Timeline: 1}, nil
+func (besideOldPrimary) Control(context.Context) (datadir.ControlData, error) {
+	return datadir.ControlData{Timeline: 1}, nil
 }
 
 func TestAHoldDoesNotRunOutBesideAnOldPrimary(t *testing.T) {
@@ -55,11 +56,11 @@ type replaysUpTo struct {
 	end wal.Position
 }
 
-func (replaysUpTo) Control(context.Context) (pg.ControlData, error) {
-	return pg.ControlData{Timeline: 1, Redo: 0x100, MinRecovery: wal.Position{Timeline: 2, LSN: 0x230}}, nil
+func (replaysUpTo) Control(context.Context) (datadir.ControlData, error) {
+	return datadir.ControlData{Timeline: 1, Redo: 0x100, MinRecovery: wal.Position{Timeline: 2, LSN: 0x230}}, nil
 }
 
-func (r replaysUpTo) ReplayEnd(context.Context, pg.ControlData, wal.Position) (wal.Position, error) {
+func (r replaysUpTo) ReplayEnd(context.Context, datadir.ControlData, wal.Position) (wal.Position, error) {
 	return r.end, nil
 }
 
@@ -76,16 +77,16 @@ func TestAHoldGoesByTheTimelineOnWhichTheReplayEnds(t *testing.T) {
 func TestNoStartThatMayStreamFromAnOldPrimary(t *testing.T) {
 	promoted, damage := wal.Position{Timeline: 2, LSN: 0x230}, wal.Position{Timeline: 1, LSN: 0x180}
 	for name, c := range map[string]struct {
-		control pg.ControlData
+		control datadir.ControlData
 		end     wal.Position // of the replay
 		refused bool
 	}{
-		"a standby on the old timeline":     {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1}, damage, true},
-		"a standby on the new timeline":     {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, promoted, false},
-		"the same with damaged WAL":         {pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, damage, true},
-		"crashed before its own checkpoint": {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, promoted, false},
-		"crashed with damaged WAL":          {pg.ControlData{State: pg.StateInProduction, Timeline: 1, MinRecovery: promoted}, damage, true},
-		"crashed after its own checkpoint":  {pg.ControlData{State: pg.StateInProduction, Timeline: 2}, promoted, false},
+		"a standby on the old timeline":     {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1}, damage, true},
+		"a standby on the new timeline":     {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, promoted, false},
+		"the same with damaged WAL":         {datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1, MinRecovery: promoted}, damage, true},
+		"crashed before its own checkpoint": {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1, MinRecovery: promoted}, promoted, false},
+		"crashed with damaged WAL":          {datadir.ControlData{State: datadir.StateInProduction, Timeline: 1, MinRecovery: promoted}, damage, true},
+		"crashed after its own checkpoint":  {datadir.ControlData{State: datadir.StateInProduction, Timeline: 2}, promoted, false},
 	} {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=a from=1@0/200 sync=a:1:b,c", map[string]string{})
 		a.DB = replaysUpTo{besideOldPrimary{a.DB}, c.end}
@@ -99,7 +100,7 @@ func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=4 timeline=1 node=c sync=c:1:a,b"+next, map[string]string{})
 		a.DB = besideOldPrimary{a.DB}
 		a.Wire()
-		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
+		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1})
 		assert.Equal(t, refused, err != nil, next)
 	}
 }
@@ -107,18 +108,18 @@ func TestNoStartBesideAPrimaryWhoseSuccessorIsDown(t *testing.T) {
 // besideRival is an instance on timeline 2, whose primary_conninfo leads to a primary that has begun that number later.
 type besideRival struct{ system.Postgres }
 
-func (besideRival) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: wal.Position{Timeline: 2, LSN: 0x280}, Read: true}, nil
+func (besideRival) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: wal.Position{Timeline: 2, LSN: 0x280}, Read: true}, nil
 }
 
 func (besideRival) History(t wal.Timeline) (wal.History, error) {
 	return wal.History{Timeline: t, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x200}}}, nil
 }
 
-func (besideRival) AskPrimaryOffline(context.Context, pg.WALPosition) (pg.Upstream, error) {
-	return pg.Upstream{
+func (besideRival) AskPrimaryOffline(context.Context, datadir.WALPosition) (remote.Upstream, error) {
+	return remote.Upstream{
 		Address: "c:5432", Timeline: 2, History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x220}}},
-		Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: 0x80},
+		Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: 0x80},
 	}, nil
 }
 
@@ -158,7 +159,7 @@ func TestWithoutTheRecordAStartGoesByTheStoredVotes(t *testing.T) {
 		a.Records.StoreOrLog(t.Context(), func(s election.Stored) election.Stored { return s.Voting(nil, c.votedFor) })
 		a.DB, cluster.Failing, a.Req.Notify.Promoted = besideOldPrimary{a.DB}, context.DeadlineExceeded, []string{c.promoted}
 		a.Wire()
-		err := a.Divergence.RefuseOldPrimary(t.Context(), pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 1})
+		err := a.Divergence.RefuseOldPrimary(t.Context(), datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 1})
 		assert.Equal(t, c.refused, err != nil, name)
 	}
 }

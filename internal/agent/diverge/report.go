@@ -7,12 +7,12 @@ import (
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 )
 
 // Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance. The node cannot be promoted
 // either: an election finds it off the record's lineage, and the score that a new primary leaves to a voter is withdrawn first.
-func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
+func (j *Judge) Report(ctx context.Context, d remote.Divergence) error {
 	j.Scores.DisqualifySelf(ctx)
 	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.Conf.DataDir)
 	j.Status.ShowText(ctx, e.Text)
@@ -22,7 +22,7 @@ func (j *Judge) Report(ctx context.Context, d pg.Divergence) error {
 }
 
 // publish sets the attributes that say how much WAL only this node holds, and whether it ran without a standby.
-func (j *Judge) publish(ctx context.Context, found pg.Divergence) {
+func (j *Judge) publish(ctx context.Context, found remote.Divergence) {
 	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
 	j.Journal.NoteDivergence(d)
 	ctx, cancel := j.Req.FinalContext(ctx)

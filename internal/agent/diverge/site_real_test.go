@@ -10,13 +10,14 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 )
 
 // patient is an instance that waits for the primary's answer however slow the machine is.
 type patient struct{ system.Postgres }
 
-func (p patient) AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error) {
+func (p patient) AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error) {
 	return p.Postgres.AskPrimaryOffline(context.WithoutCancel(ctx), held)
 }
 

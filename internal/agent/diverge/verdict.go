@@ -4,7 +4,8 @@ import (
 	"slices"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -47,7 +48,7 @@ const (
 type Result struct {
 	Need       Need
 	Outcome    Outcome
-	Divergence pg.Divergence // if the outcome is Diverged
+	Divergence remote.Divergence // if the outcome is Diverged
 }
 
 // Facts are what a verdict is based on. Each costs a call, so it is nil until Verdict has asked for it.
@@ -65,7 +66,7 @@ type Facts struct {
 // Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
 type Local struct {
 	Known   bool
-	Held    pg.WALPosition
+	Held    datadir.WALPosition
 	History wal.History
 	End     wal.Position     // the position that is compared
 	Record  *election.Record // nil if there is none, or it could not be read
@@ -73,7 +74,7 @@ type Local struct {
 
 // Answer is the result of asking the server in primary_conninfo what a WAL receiver would ask.
 type Answer struct {
-	Upstream pg.Upstream
+	Upstream remote.Upstream
 	Err      error
 }
 
@@ -87,7 +88,7 @@ type RecordRead struct {
 type rule struct {
 	checks []check // the first one that decides gives the verdict
 
-	// Which of the divergences that the primary's answer shows are ignored; see pg.Divergence.
+	// Which of the divergences that the primary's answer shows are ignored; see remote.Divergence.
 	ignorePending, ignoreUnread bool
 
 	pendingIsUnknown bool // a pending divergence gives Unknown instead of Diverged
@@ -159,14 +160,14 @@ func (r rule) trustsServer(f Facts) bool {
 
 // isOutdated reports whether the record lacks the promotion of the promoted nodes, and the server's timeline. A node that joins
 // may bring such a record with its CIB, and start before the primary has written its own back.
-func isOutdated(record *election.Record, up pg.Upstream, promoted []string) bool {
+func isOutdated(record *election.Record, up remote.Upstream, promoted []string) bool {
 	return record != nil && up.Timeline > record.History.Timeline && !slices.Contains(promoted, record.LastToldToPromote())
 }
 
 // hasClusterHistory reports whether a server is on the record's timeline, or on that of a promotion which the record shows as
 // begun. Without a record it is enough that the server is not behind. Compared with an old primary that still runs, or with one
 // that was promoted by hand, every healthy standby has diverged.
-func hasClusterHistory(up pg.Upstream, record *election.Record, promoted []string) bool {
+func hasClusterHistory(up remote.Upstream, record *election.Record, promoted []string) bool {
 	if record == nil {
 		return !up.Behind
 	}
@@ -271,7 +272,7 @@ func (l Local) divergedAt(at wal.Position, left, known bool) (Result, bool) {
 	if !left || !known {
 		return Result{}, false
 	}
-	return Result{Outcome: Diverged, Divergence: pg.Divergence{Left: at, Bytes: uint64(l.End.LSN - at.LSN)}}, true
+	return Result{Outcome: Diverged, Divergence: remote.Divergence{Left: at, Bytes: uint64(l.End.LSN - at.LSN)}}, true
 }
 
 // hasHistory reports whether the server has sent its history, or has another system identifier, so that there is nothing to

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -48,9 +48,9 @@ func newWorld(t *testing.T, end wal.LSN) world {
 	t.Helper()
 	record, err := election.ParseRecord("serial=2 timeline=2 node=a from=1@0/200 sync=a:0")
 	require.NoError(t, err)
-	up := pg.Upstream{Timeline: 2, History: record.History, Compared: true}
+	up := remote.Upstream{Timeline: 2, History: record.History, Compared: true}
 	if end > 0x200 {
-		up.Divergence = &pg.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: uint64(end - 0x200)}
+		up.Divergence = &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: uint64(end - 0x200)}
 	}
 	local := Local{Known: true, History: wal.History{Timeline: 1}, End: wal.Position{Timeline: 1, LSN: end}, Record: &record}
 	local.Held.Read = true
@@ -63,7 +63,7 @@ func TestVerdict(t *testing.T) {
 	const u, f, d = Unknown, Follows, Diverged
 	failed := errors.New("no answer in time")
 	noAnswer := func(w *world) { w.answer = Answer{Err: failed} }
-	oldPrimary := pg.Upstream{Timeline: 1, History: wal.History{Timeline: 1}, Compared: true}
+	oldPrimary := remote.Upstream{Timeline: 1, History: wal.History{Timeline: 1}, Compared: true}
 
 	// The columns: BeforeStart, AfterStart, NotStreaming, StillNotStreaming, NewPrimary, HoldExpired, Halted, Voting, RefusedTimeline.
 	type row = [9]Outcome
@@ -145,7 +145,7 @@ func TestVerdict(t *testing.T) {
 			beforeSwitchPoint,
 			func(w *world) {
 				w.answer.Upstream = oldPrimary
-				w.answer.Upstream.Divergence = &pg.Divergence{Bytes: 1}
+				w.answer.Upstream.Divergence = &remote.Divergence{Bytes: 1}
 			},
 			row{f, u, u, u, f, u, u, u, f},
 		},

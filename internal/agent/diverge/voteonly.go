@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,7 +18,7 @@ import (
 // Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that restore_command
 // has delivered to the failed start, PostgreSQL keeps only that of its target.
 func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
-	if !errors.As(failure, new(*pg.StartupError)) || !j.Conf.SyncGuard || !j.Req.Notify.Present() || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
+	if !errors.As(failure, new(*datadir.StartupError)) || !j.Conf.SyncGuard || !j.Req.Notify.Present() || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
 		return 0, false
 	}
 	local := j.readFiles(ctx)

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // Pacemaker knows of no primary, but one runs. A diverged node is started for its vote only once that primary is gone.
@@ -23,11 +24,11 @@ func TestRealNoStartForAVoteBesideAPrimary(t *testing.T) {
 	old.Conf.SyncGuard = true
 	agenttest.NextAction(old.Agent, "start", "start_uname=b")
 
-	_, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &pg.StartupError{})
+	_, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &datadir.StartupError{})
 	require.False(t, needed)
 
 	primary.Down(t, pg.Fast)
-	timeline, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &pg.StartupError{})
+	timeline, needed := old.Divergence.TimelineToVoteFrom(t.Context(), &datadir.StartupError{})
 	require.True(t, needed)
 	require.EqualValues(t, 2, timeline)
 }

@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // Verdict is a monitor's result.
@@ -41,9 +42,9 @@ func decideAlive(o Observation) Verdict {
 	switch {
 	case o.processes.Stopped:
 		return refusal(reason.Hung.With(pid, "it is stopped by a signal"))
-	case pg.IsStartingUp(o.queryErr) && o.missed() && o.misses < o.missLimit:
+	case query.IsStartingUp(o.queryErr) && o.missed() && o.misses < o.missLimit:
 		return o.recovering()
-	case pg.IsStartingUp(o.queryErr):
+	case query.IsStartingUp(o.queryErr):
 		return refusal(reason.StillStarting.Because(o.queryErr, pid, o.waited))
 	case o.missed() && o.misses >= o.missLimit:
 		return refusal(reason.Hung.With(pid, fmt.Sprintf("%d monitors in a row had no answer", o.misses)))
@@ -64,13 +65,13 @@ func (o Observation) recovering() Verdict {
 // disconnecting the clients.
 func roleByControl(o Observation) Verdict {
 	switch {
-	case errors.Is(o.installErr, pg.ErrDataDirMissing):
+	case errors.Is(o.installErr, datadir.ErrDataDirMissing):
 		return refusal(reason.RoleUnknown.Because(o.queryErr, o.processes.Postmaster, "nothing that can be read"))
 	case o.controlErr != nil, validate.IsNotInstalled(o.installErr):
 		return roleBySignal(o)
-	case o.control.State == pg.StateInProduction:
+	case o.control.State == datadir.StateInProduction:
 		return Verdict{Code: ocf.RunningPromoted, Warning: o.noAnswerWarning("pg_control")}
-	case o.control.State == pg.StateArchiveRecovery:
+	case o.control.State == datadir.StateArchiveRecovery:
 		return Verdict{Code: ocf.Success, Warning: o.noAnswerWarning("pg_control")}
 	default:
 		return refusal(reason.RoleUnknown.Because(o.queryErr, o.processes.Postmaster, o.control.State))
@@ -100,7 +101,7 @@ func (o Observation) noAnswerWarning(source string) string {
 
 // decideOrphans decides for an instance whose postmaster has left backends or shared memory behind.
 func decideOrphans(o Observation) Verdict {
-	if o.controlErr == nil && o.control.State == pg.StateInProduction {
+	if o.controlErr == nil && o.control.State == datadir.StateInProduction {
 		return refusal(reason.OrphansPromoted.With(o.dataDir, server.DescribeProcesses(o.processes)))
 	}
 	return refusal(reason.Orphans.With(o.dataDir, server.DescribeProcesses(o.processes)))
@@ -110,9 +111,9 @@ func decideOrphans(o Observation) Verdict {
 // directory. A probe runs on every node, even where PostgreSQL or its data were never installed.
 func decideUnreadable(o Observation) Verdict {
 	switch {
-	case errors.Is(o.installErr, pg.ErrDataDirMissing), o.probe && validate.IsNotInstalled(o.installErr):
+	case errors.Is(o.installErr, datadir.ErrDataDirMissing), o.probe && validate.IsNotInstalled(o.installErr):
 		return Verdict{Code: ocf.NotRunning}
-	case pg.IsTimeout(o.controlErr), errors.Is(o.controlErr, command.ErrNotRun):
+	case query.IsTimeout(o.controlErr), errors.Is(o.controlErr, command.ErrNotRun):
 		return refusal(reason.StateUnknown.Because(o.controlErr, o.dataDir))
 	case o.installErr != nil:
 		return Verdict{Code: ocf.CodeOf(o.installErr), Err: o.installErr}
@@ -127,13 +128,13 @@ func decideGone(o Observation) Verdict {
 	}
 	state := o.control.State
 	switch {
-	case o.backupLabel, state == pg.StateShutDown, state == pg.StateShutDownRecovery:
+	case o.backupLabel, state == datadir.StateShutDown, state == datadir.StateShutDownRecovery:
 		return Verdict{Code: ocf.NotRunning}
 	case o.probe:
 		return Verdict{Code: ocf.NotRunning, Warning: fmt.Sprintf(
 			"nothing runs on %s, which was not shut down (pg_control says %q): a start will replay its WAL as a standby",
 			o.dataDir, state)}
-	case state == pg.StateArchiveRecovery, o.recurring && !o.promoted:
+	case state == datadir.StateArchiveRecovery, o.recurring && !o.promoted:
 		return refusal(reason.CrashedStandby.With(o.dataDir, state))
 	default:
 		return refusal(reason.CrashedPrimary.With(o.dataDir, state))

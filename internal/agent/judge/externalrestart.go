@@ -6,6 +6,8 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // restartTimeout is how long PostgreSQL gets to come back after it was shut down outside the cluster, as by a package upgrade.
@@ -18,13 +20,13 @@ const restartTimeout = 3 * time.Second
 func (j *Judge) IsBeingRestarted(o Observation) bool {
 	if o.processes.Postmaster != 0 {
 		status := j.DB.PostmasterStatus()
-		return !o.processes.Stopped && !o.probesRejoin() && !pg.IsStartingUp(o.queryErr) && !pg.IsTimeout(o.queryErr) &&
+		return !o.processes.Stopped && !o.probesRejoin() && !query.IsStartingUp(o.queryErr) && !query.IsTimeout(o.queryErr) &&
 			status != pg.StatusReady && status != pg.StatusStandby
 	}
 	if hasPidFile, err := j.DB.HasPidFile(); !o.recurring || err != nil || hasPidFile || o.processes.Running() {
 		return false
 	}
-	return o.controlErr == nil && (o.control.State == pg.StateShutDown || o.control.State == pg.StateShutDownRecovery) ||
+	return o.controlErr == nil && (o.control.State == datadir.StateShutDown || o.control.State == datadir.StateShutDownRecovery) ||
 		j.DB.PostmasterStatus() != pg.StatusNone // it is back already
 }
 

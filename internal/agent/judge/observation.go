@@ -7,6 +7,8 @@ import (
 	"pgsqlms/internal/agent/validate"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // controlTimeout is the least time that pg_controldata gets; it reads one file of 8 kB. It must be below the second that the
@@ -20,7 +22,7 @@ type Observation struct {
 	recurring   bool  // a recurring monitor: the instance was up before
 	promoted    bool  // the monitor is that of the promoted role
 	processes   pg.Processes
-	control     pg.ControlData
+	control     datadir.ControlData
 	controlErr  error
 	installErr  error // what is wrong with the data directory or the programs
 	backupLabel bool
@@ -56,7 +58,7 @@ func (j *Judge) Examine(queryErr error, found pg.Processes) Observation {
 
 // readControl reads pg_control. While PostgreSQL is up, the timeout is short, because standby.signal shows the role, too.
 // Otherwise it gets the rest of the action's time.
-func (j *Judge) readControl(up bool) (pg.ControlData, error) {
+func (j *Judge) readControl(up bool) (datadir.ControlData, error) {
 	wait := controlTimeout
 	if !up {
 		wait = max(wait, time.Until(j.Req.Deadline))
@@ -69,7 +71,7 @@ func (j *Judge) readControl(up bool) (pg.ControlData, error) {
 // missed reports whether the postmaster runs and the query timed out, or was refused by a server that was up before. Such a
 // server is recovering from a backend's crash (restart_after_crash), and a restart by Pacemaker would make it begin again.
 func (o Observation) missed() bool {
-	return o.runs() && (pg.IsTimeout(o.queryErr) || o.recurring && pg.IsStartingUp(o.queryErr))
+	return o.runs() && (query.IsTimeout(o.queryErr) || o.recurring && query.IsStartingUp(o.queryErr))
 }
 
 // probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance: it accepts no
@@ -85,7 +87,7 @@ func (o Observation) runs() bool { return o.processes.Postmaster != 0 && !o.proc
 func (o Observation) HasPostmaster() bool { return o.processes.Postmaster != 0 }
 
 // IsStartingUp reports whether the postmaster runs and does not accept connections yet.
-func (o Observation) IsStartingUp() bool { return pg.IsStartingUp(o.queryErr) && o.runs() }
+func (o Observation) IsStartingUp() bool { return query.IsStartingUp(o.queryErr) && o.runs() }
 
 // SegmentSize returns the size of a WAL segment, or zero if pg_control was not read.
 func (o Observation) SegmentSize() uint64 { return o.control.Segment }

@@ -6,12 +6,12 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
 // AddressAdvice returns the commands that set pghost and pgport to where PostgreSQL listens.
-func (j *Judge) AddressAdvice(d pg.ActualAddress) string {
+func (j *Judge) AddressAdvice(d query.ActualAddress) string {
 	set := func(name string, value any) string {
 		return fmt.Sprintf("crm_resource -r %s -p %s -v %v",
 			shell.Word(j.Req.Instance), shell.Word(name), shell.Word(fmt.Sprint(value)))
@@ -33,9 +33,9 @@ func (j *Judge) IsPersistentlyRefused(o Observation) bool {
 
 func (j *Judge) refusalPersists(queryErr error) bool {
 	switch {
-	case pg.IsTimeout(queryErr), pg.IsStartingUp(queryErr):
+	case query.IsTimeout(queryErr), query.IsStartingUp(queryErr):
 		return false
-	case pg.IsRefused(queryErr), !pg.IsTransient(queryErr):
+	case query.IsRefused(queryErr), !query.IsTransient(queryErr):
 		return true
 	}
 	j.State.Update(func(m *State) { m.Refused++ })
@@ -44,16 +44,16 @@ func (j *Judge) refusalPersists(queryErr error) bool {
 
 // RefusalReason returns why PostgreSQL refuses the agent, and how to fix that.
 func (j *Judge) RefusalReason(o Observation) *ocf.Error {
-	if pg.IsRefused(o.queryErr) || pg.IsOtherInstance(o.queryErr) {
+	if query.IsRefused(o.queryErr) || query.IsOtherInstance(o.queryErr) {
 		return reason.Unreachable.With(o.processes.Postmaster, j.Conf.Address())
 	}
-	why := reason.LoginRefused.Because(pg.ServerError(o.queryErr))
+	why := reason.LoginRefused.Because(query.ServerError(o.queryErr))
 	switch {
-	case pg.IsTooManyConnections(o.queryErr):
+	case query.IsTooManyConnections(o.queryErr):
 		why.Help = fmt.Sprintf(
 			"end sessions that are not needed, or raise max_connections; a limit of the role alone: ALTER ROLE %s CONNECTION LIMIT -1",
 			j.Conf.User.Name)
-	case pg.IsAuth(o.queryErr):
+	case query.IsAuth(o.queryErr):
 		why.Help = fmt.Sprintf("put \"local all %s peer\" first into pg_hba.conf on every node; then, there: su %s -c %s",
 			j.Conf.User.Name, shell.Word(j.Conf.User.Name),
 			shell.Word(shell.Line(j.Conf.BinDir+"/pg_ctl", "-D", j.Conf.PGData, "reload")))

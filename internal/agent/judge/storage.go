@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
@@ -43,7 +44,7 @@ type StorageState struct {
 }
 
 // CheckByStatus returns an error if the storage of an instance that has answered hangs. Only a primary's status has waiters.
-func (c *StorageChecker) CheckByStatus(ctx context.Context, status pg.Status) error {
+func (c *StorageChecker) CheckByStatus(ctx context.Context, status query.Status) error {
 	return c.check(ctx, sample{Written: status.Current.LSN, Waiters: c.DB.WithSwitches(status.Waiters)})
 }
 
@@ -55,7 +56,7 @@ func (c *StorageChecker) CheckByProcesses(ctx context.Context, queryErr error, f
 	}
 	var now sample
 	switch waiters, walWriter := c.DB.Blocked(found); {
-	case pg.IsTimeout(queryErr):
+	case query.IsTimeout(queryErr):
 		now.Waiters = waiters
 	case walWriter != 0:
 		now = sample{Waiters: waiters, WALWriter: walWriter}

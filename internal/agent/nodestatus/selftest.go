@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/topology"
 )
@@ -39,7 +39,7 @@ const (
 )
 
 // Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
-func (t *SelfTester) Monitor(ctx context.Context, status pg.Status, all topology.Topology) {
+func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topology.Topology) {
 	if !t.Req.Recurring() || t.Req.Node() == "" || system.Within(t.Host, t.State.Get().SelfTestedAt, selfTestInterval) {
 		return
 	}
@@ -50,7 +50,7 @@ func (t *SelfTester) Monitor(ctx context.Context, status pg.Status, all topology
 	if status.InRecovery && !status.Streams() { // a lost node would hold up this monitor during a failover
 		nodes = nil
 	}
-	if found, err := t.run(ctx, nodes); !pg.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
+	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
 		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
 	}
 }

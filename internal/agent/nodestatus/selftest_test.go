@@ -9,7 +9,8 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 )
 
@@ -36,14 +37,14 @@ func TestOnlyAChangeIsPublished(t *testing.T) {
 		after := func(d time.Duration) (published string) {
 			time.Sleep(d)
 			delete(cluster.Attributes, attribute)
-			a.SelfTest.Monitor(t.Context(), pg.Status{}, nil)
+			a.SelfTest.Monitor(t.Context(), query.Status{}, nil)
 			return cluster.Attributes[attribute]
 		}
 		assert.Contains(t, after(0), "plpgsql")
 		assert.Empty(t, after(time.Second))
 		assert.Equal(t, 1, db.tests)
 		assert.Empty(t, after(time.Minute))
-		db.found.LowSpace = []pg.Space{{Path: "/srv"}}
+		db.found.LowSpace = []datadir.Space{{Path: "/srv"}}
 		assert.Contains(t, after(time.Minute), "/srv")
 		a.SelfTest.Republish()
 		assert.NotEmpty(t, after(0))

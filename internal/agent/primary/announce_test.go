@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // slowCIB is a cluster whose record cannot be read, if there is an error.
@@ -76,7 +76,7 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 // newPrimary is a primary that has this status from a time on, and no standby before.
 type newPrimary struct {
 	system.Conn
-	status pg.Status
+	status query.Status
 	from   time.Time
 }
 
@@ -84,7 +84,7 @@ func (newPrimary) Close() {}
 
 func (newPrimary) InRecovery(context.Context) (bool, error) { return false, nil }
 
-func (p newPrimary) Status(context.Context) (pg.Status, error) {
+func (p newPrimary) Status(context.Context) (query.Status, error) {
 	if time.Now().Before(p.from) {
 		p.status.Standbys = nil
 	}
@@ -122,7 +122,7 @@ func TestHowLongTheFirstMonitorAwaitsAStandby(t *testing.T) {
 				require.NoError(t, a.Records.WriteBegun(t.Context(), next))
 			}
 			began := time.Now()
-			status := pg.Status{SynchronousStandbyNames: c.names, Standbys: []pg.Standby{{ApplicationName: "c", SyncState: c.syncState}}}
+			status := query.Status{SynchronousStandbyNames: c.names, Standbys: []query.Standby{{ApplicationName: "c", SyncState: c.syncState}}}
 			a.Conf.Sync, a.DB = c.mode, answering{conn: newPrimary{status: status, from: began.Add(connects)}}
 			a.UseRequest(agenttest.MonitorOf("Promoted", "3.16.1"))
 			a.Next()

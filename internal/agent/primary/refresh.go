@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -30,7 +30,7 @@ func (pm *Monitor) DefersWork() bool {
 
 // UpdateScoresRecordAndList updates the promotion scores of all nodes, the record and, with the parameter sync,
 // synchronous_standby_names. An error is only logged: the primary is still healthy.
-func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status pg.Status) {
+func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status query.Status) {
 	wait, cancel := pm.upkeepContext(ctx)
 	defer cancel()
 	err := pm.update(wait, status)
@@ -50,7 +50,7 @@ func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.
 }
 
 // update writes the scores and the record concurrently, if this is the cluster's primary.
-func (pm *Monitor) update(ctx context.Context, status pg.Status) error {
+func (pm *Monitor) update(ctx context.Context, status query.Status) error {
 	self, err := pm.Req.NodeName(ctx)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -17,7 +18,7 @@ const recordTimeout = 500 * time.Millisecond
 
 // RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait for Pacemaker,
 // which may have demoted the successor, and would let clients keep writing here during a round of notifications.
-func (pm *Monitor) RefuseSuperseded(ctx context.Context, status pg.Status) error {
+func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) error {
 	self := pm.Req.Node()
 	if !pm.Req.IsPromoted() {
 		return nil

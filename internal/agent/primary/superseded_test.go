@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -47,7 +48,7 @@ func TestACandidateThatWasOvertakenIsShutDown(t *testing.T) {
 		a.Wire()
 		a.Records.NoteBegun(election.Record{Serial: c.begun})
 		a.RememberPromotion()
-		err := a.Primary.RefuseSuperseded(t.Context(), pg.Status{Current: wal.Position{Timeline: 4}})
+		err := a.Primary.RefuseSuperseded(t.Context(), query.Status{Current: wal.Position{Timeline: 4}})
 		assert.Equal(t, c.shutDown, err != nil, name)
 		assert.Equal(t, c.shutDown, db.shutDown, name)
 	}

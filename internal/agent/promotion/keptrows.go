@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/record"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/unlogged"
 )
 
@@ -21,7 +21,7 @@ type RowDiscarder struct {
 const unloggedWait = time.Second
 
 // DiscardOutdated frees the disk space of the kept files of unlogged tables, once no promotion can use them.
-func (d *RowDiscarder) DiscardOutdated(ctx context.Context, status pg.Status) {
+func (d *RowDiscarder) DiscardOutdated(ctx context.Context, status query.Status) {
 	kept := d.kept(ctx)
 	if !kept.IsOutdated(status) {
 		return

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A promotion may have more WAL to replay than its action has time for. If the action failed, Pacemaker would stop the instance
@@ -52,7 +53,7 @@ func (p *Promoter) StillPromoting(ctx context.Context) (bool, error) {
 	a := &Attempt{Before: m.PromotingFrom}
 	a.Conn, _ = p.DB.Connect(wait) // without a connection its files are read
 	defer a.Close()
-	if err := p.AwaitWrites(wait, a); err == nil || !pg.IsTimeout(err) {
+	if err := p.AwaitWrites(wait, a); err == nil || !query.IsTimeout(err) {
 		return err == nil, nil
 	}
 	if a.startupActivity.title != m.Promoting {

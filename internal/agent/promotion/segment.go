@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A diverged instance that somebody starts by hand connects to the primary, and no agent is there to refuse it. Its WAL receiver
@@ -19,7 +19,7 @@ import (
 const switchTimeout = time.Second
 
 // NoteHalfSegment records, before a promotion, whether the standby's WAL may end in the middle of a record.
-func (p *Promoter) NoteHalfSegment(status pg.Status) {
+func (p *Promoter) NoteHalfSegment(status query.Status) {
 	p.State.Update(func(m *State) { m.AtHalf = status.MayHavePartialRecord() })
 }
 
@@ -31,7 +31,7 @@ func (p *Promoter) NoteFork() {
 }
 
 // SwitchSegment makes a new primary begin the next WAL segment, if NoteFork found that necessary. With AtHalf, the other standbys
-// ask for that segment before they stream at all; see pg.Status.MayHavePartialRecord. Without a connection, or after a failure,
+// ask for that segment before they stream at all; see query.Status.MayHavePartialRecord. Without a connection, or after a failure,
 // it is left to a monitor.
 func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
 	if conn == nil || !p.State.Get().AtFork {

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // The primary stops answering while logical slots are synchronized from it. PostgreSQL 17.9 and 18.3 would wait for its answer.
@@ -26,7 +27,7 @@ func TestRealPromotionDoesNotWaitForSlotSync(t *testing.T) {
 	} {
 		t.Run(waiter, func(t *testing.T) {
 			a := agenttest.RealAgent(t, "wal_level = logical\nhot_standby_feedback = on\nprimary_slot_name = 'b'\n")
-			a.Since(t, pg.SlotSyncMajor, "logical slots are copied")
+			a.Since(t, query.SlotSyncMajor, "logical slots are copied")
 			a.Promoted(t) // from 19 on, slots are copied only if the WAL says that logical decoding is on
 			a.Down(t, pg.Fast)
 			start(a, t)

@@ -9,7 +9,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/wal"
 )
@@ -30,7 +31,7 @@ const (
 func (rk *Keeper) Held() wal.LSN { return max(rk.State.Get().Held, rk.Stored().Held) }
 
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
-func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
+func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	if rk.Stored().IsEmpty() { // only the record can tell whether this node should have stored something
 		if _, err := rk.ReconcileBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
 			return // the file stays empty, so that the next read of the record decides
@@ -54,7 +55,7 @@ func (rk *Keeper) CheckData(ctx context.Context, control pg.ControlData) {
 }
 
 // isReplaced reports whether the data is of another system, or lacks WAL that it has had.
-func (rk *Keeper) isReplaced(ctx context.Context, control pg.ControlData) bool {
+func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) bool {
 	held := rk.Held()
 	switch {
 	case held == election.HeldUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
@@ -104,7 +105,7 @@ func (rk *Keeper) lowerHeld(ctx context.Context, to wal.LSN) {
 }
 
 // NoteHeld notes how much WAL a monitor has found.
-func (rk *Keeper) NoteHeld(ctx context.Context, status pg.Status) {
+func (rk *Keeper) NoteHeld(ctx context.Context, status query.Status) {
 	switch {
 	case status.Flushed() >= rk.Held():
 	case !status.InRecovery && rk.Req.RolePromoted():

@@ -11,7 +11,9 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -21,30 +23,30 @@ type data struct {
 	end      wal.LSN
 	isBackup bool
 	rewound  bool
-	upstream pg.Server
+	upstream remote.Server
 }
 
 func (d *data) BackupLabel() (bool, error) { return d.isBackup, nil }
 
 func (d *data) IsRejoined() bool { return d.rewound }
 
-func (d *data) FirstServer(context.Context) (pg.Server, error) { return d.upstream, nil }
+func (d *data) FirstServer(context.Context) (remote.Server, error) { return d.upstream, nil }
 
-func (d *data) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: wal.Position{Timeline: 2, LSN: d.end}, Read: true}, nil
+func (d *data) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: wal.Position{Timeline: 2, LSN: d.end}, Read: true}, nil
 }
 
-func streaming(at wal.LSN) pg.Status {
-	return pg.Status{InRecovery: true, Receive: &at, Receiver: &pg.Receiver{Status: "streaming"}}
+func streaming(at wal.LSN) query.Status {
+	return query.Status{InRecovery: true, Receive: &at, Receiver: &query.Receiver{Status: "streaming"}}
 }
 
 // standbyOfSystem7 has been started, and a monitor has found its WAL at 500.
 func standbyOfSystem7(t *testing.T) (*agenttest.Agent, *agenttest.FakeCluster, *data) {
 	a, c, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=2 node=b revision=1 sync=b:1:a,c", nil)
-	d := &data{end: 500, upstream: pg.Server{System: "7", Timeline: 2, End: 900, Primary: true}}
+	d := &data{end: 500, upstream: remote.Server{System: "7", Timeline: 2, End: 900, Primary: true}}
 	a.DB = d
 	a.UseRunDir(t.TempDir())
-	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	a.Records.NoteHeld(t.Context(), streaming(500))
 	return a, c, d
 }
@@ -67,7 +69,7 @@ func TestAStartFindsReplacedData(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
 			c.change(a, d)
 			reboot(t, a)
-			a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: c.system})
+			a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: c.system})
 			reboot(t, a)
 			assert.Equal(t, c.want, a.Records.Held())
 		})
@@ -78,7 +80,7 @@ func TestAStartFindsReplacedData(t *testing.T) {
 func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
 	for label, want := range map[string]wal.LSN{" system=7": election.HeldUnknown, "": 0} {
 		for name, first := range map[string]func(*agenttest.Agent){
-			"a start":          func(a *agenttest.Agent) { a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"}) },
+			"a start":          func(a *agenttest.Agent) { a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"}) },
 			"a running server": func(*agenttest.Agent) {},
 		} {
 			a, c, _ := standbyOfSystem7(t)
@@ -99,25 +101,25 @@ func TestTheLastMonitorCountsUntilAReboot(t *testing.T) {
 	a.Next()
 	d.end = 550
 	a.Disk.(*agenttest.FakeDisk).Fail(errors.New("read-only file system"))
-	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	a.Killed()
 	assert.Equal(t, election.HeldUnknown, a.Records.Held())
 }
 
 func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(*pg.Server)
+		change func(*remote.Server)
 		want   wal.LSN
 	}{
-		"that primary":   {func(*pg.Server) {}, 900},
-		"a standby":      {func(s *pg.Server) { s.Primary = false }, election.HeldUnknown},
-		"an old primary": {func(s *pg.Server) { s.Timeline = 1 }, election.HeldUnknown},
-		"another system": {func(s *pg.Server) { s.System = "8" }, election.HeldUnknown},
+		"that primary":   {func(*remote.Server) {}, 900},
+		"a standby":      {func(s *remote.Server) { s.Primary = false }, election.HeldUnknown},
+		"an old primary": {func(s *remote.Server) { s.Timeline = 1 }, election.HeldUnknown},
+		"another system": {func(s *remote.Server) { s.System = "8" }, election.HeldUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
 			d.isBackup = true
-			a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+			a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 			c.change(&d.upstream)
 			a.Records.NoteHeld(t.Context(), streaming(700))
 			assert.Equal(t, c.want, a.Records.Held())
@@ -130,7 +132,7 @@ func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
 func TestAnOutdatedRecordIsReadAgainToBoundWhatWasAcknowledged(t *testing.T) {
 	a, c, d := standbyOfSystem7(t)
 	d.isBackup = true
-	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	d.upstream.Timeline, c.Record = 3, "serial=7 timeline=3 node=c from=2@0/200 revision=1 sync=c:1:a,b"
 	a.Records.NoteHeld(t.Context(), streaming(700))
 	assert.Equal(t, wal.LSN(900), a.Records.Held())
@@ -140,7 +142,7 @@ func TestAnOutdatedRecordIsReadAgainToBoundWhatWasAcknowledged(t *testing.T) {
 func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
 	a, c, d := standbyOfSystem7(t)
 	d.end, c.Record = 100, ""
-	a.Records.CheckData(t.Context(), pg.ControlData{SystemIdentifier: "7"})
+	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	a.Records.BoundHeld(t.Context())
 	assert.Zero(t, a.Records.Held())
 }
@@ -148,7 +150,7 @@ func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
 func TestAPromotedNodeHoldsWhatItHasFlushed(t *testing.T) {
 	a, _, _ := standbyOfSystem7(t)
 	a.Remember(func(m *assembly.ActionState) { m.Held = election.HeldUnknown })
-	primary := pg.Status{Current: wal.Position{Timeline: 3, LSN: 400}, Flush: 300}
+	primary := query.Status{Current: wal.Position{Timeline: 3, LSN: 400}, Flush: 300}
 	a.Records.NoteHeld(t.Context(), primary)
 	assert.Equal(t, election.HeldUnknown, a.Records.Held(), "started by hand")
 	a.Req.Request = agenttest.PromotedMonitor()

@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -31,7 +31,7 @@ func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 // OutsideServer returns the server in primary_conninfo, and whether it is outside the cluster. The cluster must have no primary,
 // so any primary is outside. If this node is on an unrecorded timeline, so is any server that answers and is not on a member,
 // such as a standby at another site.
-func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s pg.Server, outside bool) {
+func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s remote.Server, outside bool) {
 	s, _ = rk.DB.FirstServer(ctx)
 	if s.Primary || !unrecorded || s.Address == "" {
 		return s, s.Primary

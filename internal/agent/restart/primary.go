@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
@@ -68,7 +68,7 @@ func (p *Planner) fallbackAdvice(ctx context.Context) string {
 		return ""
 	}
 	var earlier []string
-	for _, name := range pg.SmallerSettings(next, report.Sizes) {
+	for _, name := range query.SmallerSettings(next, report.Sizes) {
 		earlier = append(earlier, fmt.Sprintf("%s=%d", name, report.Sizes[name]))
 	}
 	if len(earlier) == 0 {

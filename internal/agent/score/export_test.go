@@ -4,14 +4,14 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 func (k *Keeper) KeepOrder(m *State, wanted map[string]int) map[string]int {
 	return k.keepOrder(m, wanted)
 }
 
-func (k *Keeper) Refresh(ctx context.Context, m *State, status pg.Status) (bool, error) {
+func (k *Keeper) Refresh(ctx context.Context, m *State, status query.Status) (bool, error) {
 	return k.refresh(ctx, m, status)
 }
 

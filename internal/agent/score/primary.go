@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -22,7 +22,7 @@ const connectGrace = 10 * time.Second
 
 // Update computes the scores from the primary's status, and writes those that differ. leftovers reports that an earlier agent
 // may have left attributes to clean up.
-func (k *Keeper) Update(ctx context.Context, self string, status pg.Status, h wal.History) (leftovers bool, err error) {
+func (k *Keeper) Update(ctx context.Context, self string, status query.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
 	newPrimary := m.Verified.IsZero() && !k.Server.PromotedAt().IsZero()
 	err = parallel.Beside(
@@ -78,7 +78,7 @@ func (k *Keeper) refreshNodes(ctx context.Context) {
 }
 
 // refresh reads the cluster's nodes and their scores into m, if the remembered ones may be out of date.
-func (k *Keeper) refresh(ctx context.Context, m *State, status pg.Status) (leftovers bool, err error) {
+func (k *Keeper) refresh(ctx context.Context, m *State, status query.Status) (leftovers bool, err error) {
 	ready := readyNames(status)
 	same := slices.Equal(ready, m.Ready) || k.Server.RestartedWithin(timing.NewPrimaryWarmup) // the standbys are about to reconnect
 	m.Ready = ready
@@ -114,7 +114,7 @@ func anyJoined(before, now []string) bool {
 }
 
 // readyNames returns the names of the standbys that stream or catch up.
-func readyNames(status pg.Status) []string {
+func readyNames(status query.Status) []string {
 	var names []string
 	for _, s := range status.Standbys {
 		if (s.State == "streaming" || s.State == "catchup") && !slices.Contains(names, s.ApplicationName) {
@@ -126,7 +126,7 @@ func readyNames(status pg.Status) []string {
 
 // input returns what election.Scores needs to know. After a promotion or a restart, standbys keep their scores while they
 // reconnect.
-func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) election.ScoreInput {
+func (k *Keeper) input(self string, status query.Status, m State, h wal.History) election.ScoreInput {
 	s := election.ScoreInput{
 		Primary: self, Current: status.Current.LSN, MaxLag: k.Conf.MaxLag,
 		Nodes: m.Nodes, Previous: m.Scores, NeverPrimary: k.Nodes.Last().NeverPrimary(), Priority: k.Nodes.Last().Priorities(),
@@ -149,7 +149,7 @@ func (k *Keeper) input(self string, status pg.Status, m State, h wal.History) el
 // A connection in state startup or backup is not ready. Nor is one that was sent nothing of the primary's own timeline: a
 // standby that diverged on the previous timeline requests that one again and again, and looks healthy between two attempts.
 // Its write LSN proves nothing, since that may be its own WAL.
-func Standby(b pg.Standby, begin wal.LSN) election.Standby {
+func Standby(b query.Standby, begin wal.LSN) election.Standby {
 	s := election.Standby{Node: b.ApplicationName, Sync: b.SyncState == "sync" || b.SyncState == "quorum"}
 	if b.Write == nil || b.Sent == nil {
 		return s

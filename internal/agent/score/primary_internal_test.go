@@ -5,7 +5,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -14,15 +14,15 @@ import (
 func TestStandbyThatDivergedIsNotReady(t *testing.T) {
 	at := func(l wal.LSN) *wal.LSN { return &l }
 	cases := map[string]struct {
-		row   pg.Standby
+		row   query.Standby
 		ready bool
 	}{
-		"streams the primary's timeline": {pg.Standby{State: "streaming", Sent: at(600), Write: at(600)}, true},
-		"catches up on it":               {pg.Standby{State: "catchup", Sent: at(501), Write: at(400)}, true},
-		"diverged on the one before":     {pg.Standby{State: "streaming", Sent: at(500), Write: at(900)}, false},
-		"not sent anything":              {pg.Standby{State: "streaming", Write: at(900)}, false},
-		"starting":                       {pg.Standby{State: "startup", Sent: at(600), Write: at(600)}, false},
-		"a base backup":                  {pg.Standby{State: "backup"}, false},
+		"streams the primary's timeline": {query.Standby{State: "streaming", Sent: at(600), Write: at(600)}, true},
+		"catches up on it":               {query.Standby{State: "catchup", Sent: at(501), Write: at(400)}, true},
+		"diverged on the one before":     {query.Standby{State: "streaming", Sent: at(500), Write: at(900)}, false},
+		"not sent anything":              {query.Standby{State: "streaming", Write: at(900)}, false},
+		"starting":                       {query.Standby{State: "startup", Sent: at(600), Write: at(600)}, false},
+		"a base backup":                  {query.Standby{State: "backup"}, false},
 	}
 	for name, c := range cases {
 		assert.Equal(t, c.ready, Standby(c.row, 500).Ready, name)

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -23,7 +23,7 @@ func TestAPartialReadIsNotRemembered(t *testing.T) {
 	cluster.Failing = errors.New("could not connect to the cluster")
 	before := assembly.ActionState{ScoreState: score.State{Nodes: []string{"b", "c"}, Scores: map[string]int{"b": 1001, "c": 1000}, Ready: []string{"c"}}}
 	a.Remember(func(m *assembly.ActionState) { *m = before })
-	_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 2})
+	_, err := a.Scores.Update(t.Context(), "b", query.Status{}, wal.History{Timeline: 2})
 	assert.ErrorContains(t, err, "could not connect")
 	assert.Equal(t, before.ScoreState, a.Remembered().ScoreState)
 }
@@ -39,11 +39,11 @@ func TestAScoreThatTheCIBHasLostIsWrittenAgain(t *testing.T) {
 	assert.NoError(t, err)
 	var m score.State
 	m.Nodes, m.Verified = []string{"b", "c"}, time.Now().Add(-timing.VerifyInterval/2)
-	_, err = a.Scores.Refresh(t.Context(), &m, pg.Status{})
+	_, err = a.Scores.Refresh(t.Context(), &m, query.Status{})
 	assert.NoError(t, err)
 	assert.Equal(t, "c", cluster.Unstored, "it was looked at a moment ago")
 	m.Verified = time.Now().Add(-2 * timing.VerifyInterval)
-	_, err = a.Scores.Refresh(t.Context(), &m, pg.Status{})
+	_, err = a.Scores.Refresh(t.Context(), &m, query.Status{})
 	assert.NoError(t, err)
 	assert.Empty(t, cluster.Unstored)
 }
@@ -82,7 +82,7 @@ func TestScoresAreVerifiedOnceSoonAfterAPromotion(t *testing.T) {
 
 func TestASwitchoverEndsBeforeItsTargetIsPromotableAgain(t *testing.T) {
 	lsn, mark := wal.LSN(1<<24), "c "+crm.TargetAttribute("pgsqld")
-	status := pg.Status{Standbys: []pg.Standby{{ApplicationName: "c", State: "streaming", Sent: &lsn, Write: &lsn}}}
+	status := query.Status{Standbys: []query.Standby{{ApplicationName: "c", State: "streaming", Sent: &lsn, Write: &lsn}}}
 	for before, stays := range map[int]bool{election.ScoreBanned: false, election.ScoreNotConnected: false, 990: true, election.ScoreBest: true} {
 		a, cluster := agenttest.New(nil)
 		cluster.ScoreOf, cluster.Attributes[mark] = map[string]int{"b": election.ScorePrimary, "c": before}, "true"
@@ -101,7 +101,7 @@ func TestAPromotionEndsASwitchoverToAnotherNode(t *testing.T) {
 		a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-ago) })
 		for monitor, stays := range []bool{false, true} {
 			cluster.Attributes[mark] = "true"
-			_, err := a.Scores.Update(t.Context(), "b", pg.Status{}, wal.History{Timeline: 1})
+			_, err := a.Scores.Update(t.Context(), "b", query.Status{}, wal.History{Timeline: 1})
 			assert.NoError(t, err)
 			assert.Equal(t, stays, cluster.Attributes[mark] != "", "monitor %d, promoted %s ago", monitor+1, ago)
 		}

@@ -4,10 +4,12 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
-// A standby that has replayed its local WAL may still accept no connections, until a primary has sent it more; see pg.Closed. It is a
+// A standby that has replayed its local WAL may still accept no connections, until a primary has sent it more; see datadir.Closed. It is a
 // standby like any other. Status, WALPosition and AskPrimary answer for it from its files and processes, so that their callers need
 // no rules of their own.
 
@@ -16,35 +18,35 @@ const closedWait = time.Second
 
 // closedStatus returns the status of a standby that accepts no connections. The end of its WAL may not be flushed yet, so the only LSN
 // that counts as held is the minimum recovery point.
-func (v *View) closedStatus(ctx context.Context) (pg.Status, error) {
+func (v *View) closedStatus(ctx context.Context) (query.Status, error) {
 	s, err := v.Replay.Closed(ctx)
 	if err != nil {
-		return pg.Status{}, err
+		return query.Status{}, err
 	}
 	status, err := v.DB.ConfiguredStatus(ctx)
 	if err != nil {
-		return pg.Status{}, err
+		return query.Status{}, err
 	}
-	if status.Closed = s.Closed; s.Closed != pg.Inconsistent {
+	if status.Closed = s.Closed; s.Closed != datadir.Inconsistent {
 		status.Replay = &s.Control.MinRecovery.LSN
 	}
 	if s.Streams {
-		status.Receiver = &pg.Receiver{Status: "streaming", Timeline: s.Replayed.Timeline, End: &s.Replayed.LSN}
+		status.Receiver = &query.Receiver{Status: "streaming", Timeline: s.Replayed.Timeline, End: &s.Replayed.LSN}
 	}
 	return status, nil
 }
 
 // AskPrimary asks the primary what this standby's WAL receiver would ask; see pg.Instance.AskPrimary.
-func (v *View) AskPrimary(ctx context.Context) (pg.Upstream, error) {
+func (v *View) AskPrimary(ctx context.Context) (remote.Upstream, error) {
 	up, err := v.DB.AskPrimary(ctx)
-	if !pg.IsStartingUp(err) || !v.isStartingUp(ctx) { // the primary may have said that
+	if !query.IsStartingUp(err) || !v.isStartingUp(ctx) { // the primary may have said that
 		return up, err
 	}
 	s, closedErr := v.Replay.Closed(ctx)
 	if closedErr != nil {
 		return up, err
 	}
-	if s.Closed == pg.LacksSnapshot {
+	if s.Closed == datadir.LacksSnapshot {
 		s.End = s.Replayed // the beginning of a record is no divergence
 	}
 	return v.DB.AskPrimaryClosed(ctx, s.WALPosition)
@@ -55,5 +57,5 @@ func (v *View) isStartingUp(ctx context.Context) bool {
 	if err == nil {
 		conn.Close()
 	}
-	return pg.IsStartingUp(err)
+	return query.IsStartingUp(err)
 }

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // listenTimeout is how long a running postmaster may take to listen and to write its status into postmaster.pid. A monitor can
@@ -25,7 +26,7 @@ func (v *View) retryWhileStarting(ctx context.Context, ask func() error) error {
 // has little time, and can fall back on pg_control.
 func (v *View) RetryWhileFull(ctx context.Context, ask func() error) error {
 	isStarting := v.startupErrors()
-	return retryWhile(ctx, func(err error) bool { return isStarting(err) || pg.IsTooManyConnections(err) }, ask)
+	return retryWhile(ctx, func(err error) bool { return isStarting(err) || query.IsTooManyConnections(err) }, ask)
 }
 
 // retryBriefly calls ask, and retries while PostgreSQL starts up, and for freeSlotTimeout while all its connection slots are
@@ -35,7 +36,7 @@ func (v *View) retryBriefly(ctx context.Context, ask func(context.Context) error
 	defer cancel()
 	began, isStarting := time.Now(), v.startupErrors()
 	return retryWhile(ctx, func(err error) bool {
-		return isStarting(err) || pg.IsTooManyConnections(err) && time.Since(began) < freeSlotTimeout
+		return isStarting(err) || query.IsTooManyConnections(err) && time.Since(began) < freeSlotTimeout
 	}, func() error { return ask(ctx) })
 }
 
@@ -44,8 +45,8 @@ func (v *View) retryBriefly(ctx context.Context, ask func(context.Context) error
 func (v *View) startupErrors() (isTransient func(error) bool) {
 	began := time.Now()
 	return func(err error) bool {
-		return pg.IsStartingUp(err) && !v.Replay.IsRecorded() ||
-			pg.IsRefused(err) && time.Since(began) < listenTimeout && v.DB.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
+		return query.IsStartingUp(err) && !v.Replay.IsRecorded() ||
+			query.IsRefused(err) && time.Since(began) < listenTimeout && v.DB.PostmasterStatus() == pg.StatusNone && v.PostmasterRuns()
 	}
 }
 
@@ -58,12 +59,12 @@ func retryWhile(ctx context.Context, isTransient func(error) bool, ask func() er
 		if err == nil || !isTransient(err) {
 			return true, err
 		}
-		if !pg.IsRefused(err) {
+		if !query.IsRefused(err) {
 			lastTransient = err
 		}
 		return false, nil
 	})
-	if lastTransient != nil && pg.IsTimeout(err) {
+	if lastTransient != nil && query.IsTimeout(err) {
 		err = lastTransient
 	}
 	return err

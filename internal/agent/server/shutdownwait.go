@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is left and
@@ -37,10 +38,10 @@ const (
 // shutdownWait tracks the processes and programs that a shutdown waits for.
 type shutdownWait struct {
 	began       time.Time
-	senders     map[int]pg.WALSender // by PID
-	nodes       []string             // of the cluster
-	startsAgain bool                 // the same action starts the instance again, so its WAL stays available
-	leastWait   time.Duration        // no process is ended before this
+	senders     map[int]query.WALSender // by PID
+	nodes       []string                // of the cluster
+	startsAgain bool                    // the same action starts the instance again, so its WAL stays available
+	leastWait   time.Duration           // no process is ended before this
 	activities  map[int]activity
 	attempts    map[int]int // to end a process, by PID
 }
@@ -52,16 +53,16 @@ type activity struct {
 }
 
 // WALSenders returns the walsenders by PID, or none if the server does not answer in time.
-func (v *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
+func (v *View) WALSenders(ctx context.Context) map[int]query.WALSender {
 	ctx, cancel := timing.Part(ctx, walSendersShare)
 	defer cancel()
 	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
 	defer cancelWait()
-	found, err := command.Within(ctx, 0, func() ([]pg.WALSender, error) { return v.DB.WALSenders(ctx) })
+	found, err := command.Within(ctx, 0, func() ([]query.WALSender, error) { return v.DB.WALSenders(ctx) })
 	if err != nil {
 		v.Log.Debugf("it is not known who receives WAL: %v", err)
 	}
-	senders := map[int]pg.WALSender{}
+	senders := map[int]query.WALSender{}
 	for _, sender := range found {
 		senders[sender.PID] = sender
 	}
@@ -69,13 +70,13 @@ func (v *View) WALSenders(ctx context.Context) map[int]pg.WALSender {
 }
 
 // WALSendersTo returns the walsenders that serve the standbys of these nodes, in the order of their PIDs.
-func (v *View) WALSendersTo(ctx context.Context, nodes []string) []pg.WALSender {
-	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b pg.WALSender) int { return a.PID - b.PID })
-	return slices.DeleteFunc(senders, func(s pg.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
+func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSender {
+	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b query.WALSender) int { return a.PID - b.PID })
+	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
 // newShutdownWait returns the wait of a shutdown that begins now.
-func (s *Server) newShutdownWait(senders map[int]pg.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
+func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	return &shutdownWait{
 		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
 		activities: map[int]activity{}, attempts: map[int]int{},
@@ -165,7 +166,7 @@ func (w *shutdownWait) describe(worker pg.Worker) string {
 	}
 }
 
-func describeSender(sender pg.WALSender) string {
+func describeSender(sender query.WALSender) string {
 	text := fmt.Sprintf("%q (user %s, from %s", sender.Name, sender.User, cmp.Or(sender.Address, "this node"))
 	if sender.Slot != "" {
 		text += ", slot " + sender.Slot

@@ -7,13 +7,14 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // want is the number of seconds after which a worker that makes no progress is overdue; -1 for not within a minute.
 func TestHowLongAShutdownWaits(t *testing.T) {
 	archiver := pg.Worker{PID: 1, Kind: pg.Archiver, Programs: []pg.Program{{PID: 9, Name: "cp"}}}
 	sender := func(pid int) pg.Worker { return pg.Worker{PID: pid, Kind: pg.Walsender} }
-	senders := map[int]pg.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
+	senders := map[int]query.WALSender{2: {Name: "b"}, 3: {Name: "pg_receivewal"}, 4: {Name: "b", Logical: true}}
 	for _, c := range []struct {
 		name        string
 		worker      pg.Worker

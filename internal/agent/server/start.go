@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -222,7 +223,7 @@ func (l Launch) exitError() error {
 	if !ended {
 		return nil
 	}
-	if startup := (*pg.StartupError)(nil); errors.As(how, &startup) {
+	if startup := (*datadir.StartupError)(nil); errors.As(how, &startup) {
 		return fmt.Errorf("%w; PostgreSQL's messages are in %s", how, l.logPath)
 	}
 	if how == nil {

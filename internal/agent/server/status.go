@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // roleTimeout bounds the query for the role before a demotion. A primary that hangs does not answer, and is shut down anyway.
@@ -17,15 +17,15 @@ const roleTimeout = 3 * time.Second
 const startupPollInterval = 500 * time.Millisecond
 
 // Status connects once and returns the server's status. That of a closed standby is taken from its files.
-func (v *View) Status(ctx context.Context) (pg.Status, error) {
+func (v *View) Status(ctx context.Context) (query.Status, error) {
 	conn, err := v.DB.Connect(ctx)
-	if pg.IsStartingUp(err) {
+	if query.IsStartingUp(err) {
 		if status, closedErr := v.closedStatus(ctx); closedErr == nil {
 			return status, nil
 		}
 	}
 	if err != nil {
-		return pg.Status{}, err
+		return query.Status{}, err
 	}
 	defer conn.Close()
 	return conn.Status(ctx)
@@ -33,7 +33,7 @@ func (v *View) Status(ctx context.Context) (pg.Status, error) {
 
 // AwaitStatus returns the server's status. It retries while the server starts up, shuts down or does not listen yet, for
 // timing.AnswerShare of the remaining time.
-func (v *View) AwaitStatus(ctx context.Context) (status pg.Status, err error) {
+func (v *View) AwaitStatus(ctx context.Context) (status query.Status, err error) {
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
 	err = v.retryWhileStarting(ctx, func() error {
@@ -50,24 +50,24 @@ func (v *View) AwaitEndOfStartup(ctx context.Context) error {
 		if err != nil && !v.PostmasterRuns() {
 			return false, err
 		}
-		return !pg.IsStartingUp(err), nil
+		return !query.IsStartingUp(err), nil
 	})
 }
 
 // StatusOrRole returns the status of a running server. If that refuses the agent's connection, the result has only the role,
 // taken from pg_control: a start does not fail for that reason.
-func (v *View) StatusOrRole(ctx context.Context) (pg.Status, error) {
-	var status pg.Status
+func (v *View) StatusOrRole(ctx context.Context) (query.Status, error) {
+	var status query.Status
 	err := v.retryBriefly(ctx, func(ctx context.Context) (err error) { status, err = v.Status(ctx); return err })
-	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
+	if err == nil || query.IsTimeout(err) || query.IsStartingUp(err) {
 		return status, err
 	}
 	standby, filesErr := v.DB.IsStandbyByFiles(ctx)
 	if filesErr != nil {
-		return pg.Status{}, errors.Join(err, filesErr)
+		return query.Status{}, errors.Join(err, filesErr)
 	}
 	v.Log.Warnf("PostgreSQL runs and refuses the agent's connection, its role is taken from pg_control: %v", err)
-	return pg.Status{InRecovery: standby}, nil
+	return query.Status{InRecovery: standby}, nil
 }
 
 // IsStandby reports whether there is nothing to demote.
@@ -79,7 +79,7 @@ func (v *View) IsStandby(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, roleTimeout)
 	defer cancel()
 	if v.Req.StoppedNext() {
-		if _, err := v.Status(ctx); pg.IsStartingUp(err) {
+		if _, err := v.Status(ctx); query.IsStartingUp(err) {
 			return false // it is in crash recovery, which it need not finish
 		}
 	}
@@ -106,12 +106,12 @@ func (v *View) inRecovery(ctx context.Context) bool {
 // IsPromoting reports whether the standby has been told to promote. If it refuses the agent's connection, its files are read.
 func (v *View) IsPromoting(ctx context.Context) (promoting bool, err error) {
 	err = v.retryBriefly(ctx, func(ctx context.Context) (err error) {
-		if promoting, err = v.DB.Promoting(ctx); pg.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
+		if promoting, err = v.DB.Promoting(ctx); query.IsStartingUp(err) && v.Replay.HasEnded(ctx) {
 			promoting, err = v.DB.PromotingByFiles()
 		}
 		return err
 	})
-	if err == nil || pg.IsTimeout(err) || pg.IsStartingUp(err) {
+	if err == nil || query.IsTimeout(err) || query.IsStartingUp(err) {
 		return promoting, err
 	}
 	return v.DB.PromotingByFiles()

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // step is a shutdown mode, and the share of the remaining time that it gets.
@@ -55,7 +56,7 @@ func (s *Server) stopInstance(ctx context.Context) error {
 }
 
 // ShutDownForDemotion shuts the primary down cleanly. senders is the result of WALSenders.
-func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]pg.WALSender) error {
+func (s *Server) ShutDownForDemotion(ctx context.Context, senders map[int]query.WALSender) error {
 	return s.shutDown(ctx, cleanSteps, s.newShutdownWait(senders, !s.Req.StoppedNext(), s.leastWait(ctx)))
 }
 

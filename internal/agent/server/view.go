@@ -10,6 +10,8 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -60,8 +62,8 @@ func (v *View) StartupProcess() (pg.Worker, bool) {
 
 // WasPrimary reports whether the instance, which is down, was a primary when it last ran. A base backup was not, although it has
 // the pg_control of the primary that it was taken from. An unreadable backup_label counts as a backup.
-func (v *View) WasPrimary(state pg.State) bool {
-	return !v.MayBeBackup() && state != pg.StateShutDownRecovery && state != pg.StateArchiveRecovery
+func (v *View) WasPrimary(state datadir.State) bool {
+	return !v.MayBeBackup() && state != datadir.StateShutDownRecovery && state != datadir.StateArchiveRecovery
 }
 
 // MayBeBackup reports whether pg_control may be that of the server from which the data were copied: there is a backup_label, or
@@ -73,12 +75,12 @@ func (v *View) MayBeBackup() bool {
 
 // WALPosition returns how much WAL the instance holds. It reads the files of a standby that does not answer: it may be closed, or its
 // socket, the agent's role or its line in pg_hba.conf may be gone. For a vote, the WAL receiver must be halted first.
-func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
+func (v *View) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
 	pos, err := v.DB.WALPosition(ctx)
 	if err == nil {
 		return pos, nil
 	}
-	if pg.IsStartingUp(err) {
+	if query.IsStartingUp(err) {
 		if s, closedErr := v.Replay.Closed(ctx); closedErr == nil {
 			return s.WALPosition, nil
 		}
@@ -96,7 +98,7 @@ func (v *View) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 }
 
 // WALPositionOnDisk returns how much WAL this node's files hold, and the history of that timeline.
-func (v *View) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, wal.History, error) {
+func (v *View) WALPositionOnDisk(ctx context.Context) (datadir.WALPosition, wal.History, error) {
 	pos, err := v.DB.WALPositionOnDisk(ctx)
 	if err != nil {
 		v.Log.Infof("what this node holds cannot be read from its files: %v", err)

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -16,13 +16,13 @@ import (
 const attrCascade = "cascade"
 
 // cascadeTask publishes the position of a standby that streams from another one, and then runs a task.
-func (sl *Manager) cascadeTask(status pg.Status, then task) task {
+func (sl *Manager) cascadeTask(status query.Status, then task) task {
 	if status.Route.Upstream == "" || status.Replay == nil {
 		return then
 	}
 	return func(ctx context.Context, ss *session) error {
 		// A WAL receiver that is led elsewhere asks for the WAL from the replay position on.
-		p := positions{timeline: status.Receiver.Timeline, from: map[string]wal.LSN{pg.MemberSlot(ss.self): *status.Replay}}
+		p := positions{timeline: status.Receiver.Timeline, from: map[string]wal.LSN{query.MemberSlot(ss.self): *status.Replay}}
 		if err := sl.CRM.SetPrivate(ctx, ss.self, sl.Req.Attribute(attrCascade), p.String()); err != nil {
 			return err
 		}
@@ -38,8 +38,8 @@ func (ss *session) addCascading(ctx context.Context, t wal.Timeline, streaming m
 	}
 	values, err := ss.sl.CRM.PrivateOfAll(ctx, ss.sl.Req.Attribute(attrCascade))
 	for _, node := range slices.Sorted(maps.Keys(values)) {
-		name := pg.MemberSlot(node)
-		p, err := parsePositions(values[node], pg.IsMemberSlot)
+		name := query.MemberSlot(node)
+		p, err := parsePositions(values[node], query.IsMemberSlot)
 		at, published := p.from[name]
 		_, direct := streaming[name]
 		stale := ss.slots.ByName[name].Lost && at < ss.slots.Redo

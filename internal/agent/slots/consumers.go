@@ -11,8 +11,8 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/metadata"
 )
@@ -71,7 +71,7 @@ func (k *ConsumerKeeper) inSession(ctx context.Context, task func(context.Contex
 	case err == nil:
 		defer s.conn.Close()
 		s.found, err = s.conn.LogicalSlots(ctx)
-	case pg.IsStartingUp(err) && k.Req.Action == metadata.Promote: // the monitors' tasks need SQL
+	case query.IsStartingUp(err) && k.Req.Action == metadata.Promote: // the monitors' tasks need SQL
 		s.conn = nil
 		s.found, err = k.DB.ConfiguredSlots(ctx)
 	}
@@ -93,7 +93,7 @@ func (k *ConsumerKeeper) otherNodes(ctx context.Context, self string) (others []
 	}
 	for _, n := range all {
 		if n.Name != self && !n.OnlyVotes {
-			others = append(others, standby{name: n.Name, slot: pg.MemberSlot(n.Name), candidate: n.MayBePrimary()})
+			others = append(others, standby{name: n.Name, slot: query.MemberSlot(n.Name), candidate: n.MayBePrimary()})
 		}
 	}
 	return others, nil

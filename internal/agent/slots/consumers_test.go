@@ -16,8 +16,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -110,7 +110,7 @@ func TestSettingBeforeAPromotion(t *testing.T) {
 func TestAClosedCandidateGetsTheSettingByItsFile(t *testing.T) {
 	a, db := newAgent()
 	db.refusal = &pgconn.PgError{Code: "57P03"}
-	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 	assert.Equal(t, "before", db.found.Setting, "the files do not show who streams")
 	a.Req.Action = metadata.Promote
 	a.Consumers.BeforePromotion(t.Context())
@@ -135,7 +135,7 @@ func TestAFormerPrimaryDropsOnlyWhatThePrimaryHas(t *testing.T) {
 	} {
 		a, db := newAgent()
 		db.found.Slots, db.primary.Slots, db.primaryErr = []logical.Slot{c.here}, []logical.Slot{c.there}, c.err
-		a.Consumers.MonitorStandby(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}})
+		a.Consumers.MonitorStandby(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming"}})
 		assert.Equal(t, c.dropped, db.dropped, name)
 	}
 }
@@ -149,9 +149,9 @@ func TestAStalledStandbyLeavesAndRejoins(t *testing.T) {
 		}
 		monitor := func(current, onC wal.LSN) string {
 			time.Sleep(3 * time.Second)
-			a.Consumers.MonitorPrimary(t.Context(), pg.Status{
+			a.Consumers.MonitorPrimary(t.Context(), query.Status{
 				Current: wal.Position{LSN: current}, SynchronousStandbyNames: "ANY 1 (a, c)",
-				Standbys: []pg.Standby{{ApplicationName: "a", State: "streaming", Flush: &current}, {ApplicationName: "c", State: "streaming", Flush: &onC}},
+				Standbys: []query.Standby{{ApplicationName: "a", State: "streaming", Flush: &current}, {ApplicationName: "c", State: "streaming", Flush: &onC}},
 			})
 			return db.found.Setting
 		}
@@ -168,7 +168,7 @@ func TestConsumersWaitForANodeWhoseStateIsUnknown(t *testing.T) {
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Unclean: true}, {Name: "c"}}
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
-	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 	assert.Equal(t, "pgsqlms_a", db.found.Setting)
 }
 
@@ -178,7 +178,7 @@ func TestConsumersDoNotWaitForANodeWhosePacemakerIsStopped(t *testing.T) {
 	cluster := a.CRM.(*agenttest.FakeCluster)
 	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Online: true, Standby: true, Pending: true}, {Name: "c"}}
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
-	a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 	assert.Empty(t, db.found.Setting)
 }
 
@@ -200,7 +200,7 @@ func TestConsumersDoNotWaitForAStandbyThatCannotStream(t *testing.T) {
 			</instance_attributes></transient_attributes></node_state></status></cib>`)
 		require.NoError(t, err)
 		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
-		a.Consumers.MonitorPrimary(t.Context(), pg.Status{})
+		a.Consumers.MonitorPrimary(t.Context(), query.Status{})
 		assert.Equal(t, want, db.found.Setting, status)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -26,7 +26,7 @@ type flush struct {
 }
 
 // MonitorPrimary has the consumers wait for the right standbys. It must come before the monitor's work on the record.
-func (k *ConsumerKeeper) MonitorPrimary(ctx context.Context, status pg.Status) {
+func (k *ConsumerKeeper) MonitorPrimary(ctx context.Context, status query.Status) {
 	k.run(ctx, func(ctx context.Context, s *consumerSession) error {
 		rule, err := s.commitRule(status)
 		if err != nil {
@@ -50,7 +50,7 @@ func (k *ConsumerKeeper) MonitorPrimary(ctx context.Context, status pg.Status) {
 }
 
 // commitRule returns the rule by which commits wait now.
-func (s *consumerSession) commitRule(status pg.Status) (election.Rule, error) {
+func (s *consumerSession) commitRule(status query.Status) (election.Rule, error) {
 	var names []string
 	for _, other := range s.others {
 		names = append(names, other.name)
@@ -63,7 +63,7 @@ func (s *consumerSession) commitRule(status pg.Status) (election.Rule, error) {
 }
 
 // streaming returns the names of the receivers that have caught up and have not stalled, and notes where the others stand.
-func (k *ConsumerKeeper) streaming(status pg.Status) (names []string) {
+func (k *ConsumerKeeper) streaming(status query.Status) (names []string) {
 	before, behind := k.State.Get().ConsumersBehind, map[string]flush{}
 	for _, row := range status.Standbys {
 		if row.State != "streaming" || row.Flush == nil {

@@ -8,15 +8,15 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 )
 
 // copyCheckInterval is the time between two checks on a standby.
 const copyCheckInterval = 10 * time.Second
 
 // MonitorStandby prepares a streaming standby for its promotion, and lets PostgreSQL copy the primary's slots.
-func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status pg.Status) {
+func (k *ConsumerKeeper) MonitorStandby(ctx context.Context, status query.Status) {
 	if !k.Req.Recurring() || !status.Streams() || system.Within(k.Host, k.State.Get().ConsumersCheckedAt, copyCheckInterval) {
 		return
 	}

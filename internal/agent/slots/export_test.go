@@ -4,12 +4,12 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
 // CheckNow does what a monitor does when a check is due, and returns the error that the monitor would log.
-func (sl *Manager) CheckNow(ctx context.Context, status pg.Status) error {
+func (sl *Manager) CheckNow(ctx context.Context, status query.Status) error {
 	if status.InRecovery {
 		return sl.withSlots(ctx, sl.cascadeTask(status, sl.standbyTask))
 	}
@@ -22,7 +22,7 @@ func (sl *Manager) MakeDue() {
 }
 
 // Cascading returns the published positions on timeline 1 that a primary with these slots takes over.
-func (sl *Manager) Cascading(ctx context.Context, slots pg.MemberSlots) (map[string]wal.LSN, error) {
+func (sl *Manager) Cascading(ctx context.Context, slots query.MemberSlots) (map[string]wal.LSN, error) {
 	found := map[string]wal.LSN{}
 	return found, (&session{sl: sl, self: sl.Req.Node(), slots: slots}).addCascading(ctx, 1, found)
 }

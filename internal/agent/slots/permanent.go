@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
@@ -56,7 +56,7 @@ func (sl *Manager) monitorPermanent(ctx context.Context, run task) {
 // withPermanentSlots is withSlots for a session that sees only the permanent slots.
 func (sl *Manager) withPermanentSlots(ctx context.Context, run task) error {
 	return sl.withSession(ctx, func(ctx context.Context, ss *session) error {
-		ss.slots.ByName = map[string]pg.MemberSlotState{}
+		ss.slots.ByName = map[string]query.MemberSlotState{}
 		for _, name := range sl.State.Get().Permanent.Names {
 			if slot, exists := ss.slots.Others[name]; exists {
 				slot.Lost = slot.Lost || slot.Restart == 0 // it was never used: it keeps nothing, and cannot be advanced
@@ -91,7 +91,7 @@ func (sl *Manager) permanentOnPrimary(timeline wal.Timeline) task {
 
 // permanentOnStandby creates the slots, advances them to the primary's positions, and drops those that are no longer wanted.
 func (sl *Manager) permanentOnStandby(ctx context.Context, ss *session) error {
-	latest, err := sl.readLatest(ctx, attrPermanent, pg.IsSlotName)
+	latest, err := sl.readLatest(ctx, attrPermanent, query.IsSlotName)
 	ss.releaseXmin(ctx, func(string) bool { return false }) // left from this node's time as the primary
 	wanted := sl.Conf.PermanentSlots
 	if sl.Conf.RemotePrimary != "" { // no node of a standby site publishes positions

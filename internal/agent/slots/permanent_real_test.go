@@ -10,14 +10,14 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // monitorUntilChecked runs monitors until one has checked the permanent slots to the end. A slow machine may need more than one.
-func monitorUntilChecked(t *testing.T, i agenttest.RealInstance, status pg.Status) {
+func monitorUntilChecked(t *testing.T, i agenttest.RealInstance, status query.Status) {
 	require.Eventually(t, func() bool {
 		if i.Slots.MakeDue(); status.InRecovery {
-			i.Slots.MonitorStandby(t.Context(), pg.Status{})
+			i.Slots.MonitorStandby(t.Context(), query.Status{})
 		} else {
 			i.Slots.MonitorPrimary(t.Context(), status)
 		}

@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -65,7 +65,7 @@ func (sl *Manager) publish(ctx context.Context, self string, p positions) error 
 
 // readPositions returns the positions of the members' slots.
 func (sl *Manager) readPositions(ctx context.Context) (positions, error) {
-	return sl.readLatest(ctx, attrSlots, pg.IsMemberSlot)
+	return sl.readLatest(ctx, attrSlots, query.IsMemberSlot)
 }
 
 // readLatest returns the positions that the primary with the highest timeline has published in an attribute.

@@ -6,12 +6,12 @@ import (
 	"strings"
 
 	"pgsqlms/internal/agent/score"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
 // primaryTask keeps a slot for each member that streams, and publishes from where each member needs WAL.
-func (sl *Manager) primaryTask(status pg.Status) task {
+func (sl *Manager) primaryTask(status query.Status) task {
 	return func(ctx context.Context, ss *session) error {
 		h, err := sl.Server.History(status.Current.Timeline)
 		if err != nil {
@@ -28,7 +28,7 @@ func (sl *Manager) primaryTask(status pg.Status) task {
 		if ss.slots, err = ss.conn.MemberSlots(ctx); err != nil {
 			return err
 		}
-		p := positions{timeline: status.Current.Timeline, from: map[string]wal.LSN{pg.MemberSlot(ss.self): ss.slots.Redo}}
+		p := positions{timeline: status.Current.Timeline, from: map[string]wal.LSN{query.MemberSlot(ss.self): ss.slots.Redo}}
 		for name, slot := range ss.slots.ByName {
 			if !slot.Lost && slot.Restart != 0 {
 				p.from[name] = slot.Restart
@@ -58,13 +58,13 @@ func (ss *session) noteInvalidated() {
 
 // neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's timeline began.
 // A standby that has not followed it there reports positions in its own WAL, and is left out.
-func neededFrom(standbys []pg.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
+func neededFrom(standbys []query.Standby, nodes []string, begin wal.LSN) map[string]wal.LSN {
 	lsns := map[string]wal.LSN{}
 	for _, s := range standbys {
 		if !slices.Contains(nodes, s.ApplicationName) || s.Flush == nil || !score.Standby(s, begin).Ready {
 			continue
 		}
-		name := pg.MemberSlot(s.ApplicationName)
+		name := query.MemberSlot(s.ApplicationName)
 		if before, found := lsns[name]; !found || *s.Flush < before {
 			lsns[name] = *s.Flush
 		}

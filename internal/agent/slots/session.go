@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,7 +18,7 @@ type session struct {
 	sl    *Manager
 	conn  system.Conn
 	self  string
-	slots pg.MemberSlots
+	slots query.MemberSlots
 }
 
 // noteLimit warns once if no slot is created because max_slot_wal_keep_size sets no limit.
@@ -123,7 +123,7 @@ func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error
 		return err
 	}
 	for _, node := range action.Without(cib.NodeNames, ss.self) {
-		unknown = action.Without(unknown, pg.MemberSlot(node))
+		unknown = action.Without(unknown, query.MemberSlot(node))
 	}
 	return ss.dropInactive(ctx, unknown, "its node has left the cluster")
 }

@@ -9,7 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -21,8 +21,8 @@ func TestRealAStandbySiteDropsTheAgentsSlots(t *testing.T) {
 	a.SQL(t, "SELECT pg_create_physical_replication_slot(name, true) FROM unnest('{barman,by_hand,pgsqlms_c}'::name[]) AS name")
 	slotsAfterAMonitor := func() string {
 		a.Slots.MakeDue()
-		a.Slots.MonitorStandby(t.Context(), pg.Status{})
-		require.NoError(t, a.Slots.CheckNow(t.Context(), pg.Status{InRecovery: true}))
+		a.Slots.MonitorStandby(t.Context(), query.Status{})
+		require.NoError(t, a.Slots.CheckNow(t.Context(), query.Status{InRecovery: true}))
 		return a.SQL(t, "SELECT string_agg(slot_name, ' ' ORDER BY slot_name) FROM pg_replication_slots")
 	}
 	require.Equal(t, "barman by_hand pgsqlms_c", slotsAfterAMonitor())
@@ -34,6 +34,6 @@ func TestRealAStandbySiteDropsTheAgentsSlots(t *testing.T) {
 
 	*a.Conf = right
 	a.Conf.RemotePrimary = "far"
-	monitorUntilChecked(t, a, pg.Status{InRecovery: true})
+	monitorUntilChecked(t, a, query.Status{InRecovery: true})
 	require.Equal(t, "by_hand", slotsAfterAMonitor())
 }

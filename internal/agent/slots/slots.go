@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 const (
@@ -46,13 +46,13 @@ type State struct {
 }
 
 // MonitorPrimary maintains a primary's slots and publishes their positions, if a check is due.
-func (sl *Manager) MonitorPrimary(ctx context.Context, status pg.Status) {
+func (sl *Manager) MonitorPrimary(ctx context.Context, status query.Status) {
 	sl.monitor(ctx, sl.primaryTask(status))
 	sl.monitorPermanent(ctx, sl.permanentOnPrimary(status.Current.Timeline))
 }
 
 // MonitorStandby makes a streaming standby's slots follow the primary's, if a check is due.
-func (sl *Manager) MonitorStandby(ctx context.Context, status pg.Status) {
+func (sl *Manager) MonitorStandby(ctx context.Context, status query.Status) {
 	sl.monitor(ctx, sl.cascadeTask(status, sl.standbyTask))
 	sl.monitorPermanent(ctx, sl.permanentOnStandby)
 }

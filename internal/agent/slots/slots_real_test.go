@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // slotCluster has three instances with slots=true: a is the primary, b and c stream from it.
@@ -85,7 +86,7 @@ func (s *slotCluster) slots(i agenttest.RealInstance) string {
 
 // restartLSN returns the LSN from which an instance keeps WAL for a node.
 func (s *slotCluster) restartLSN(i agenttest.RealInstance, node string) string {
-	return i.SQL(s.t, "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = '"+pg.MemberSlot(node)+"'")
+	return i.SQL(s.t, "SELECT restart_lsn FROM pg_replication_slots WHERE slot_name = '"+query.MemberSlot(node)+"'")
 }
 
 func (s *slotCluster) before(one, other string) bool {
@@ -173,7 +174,7 @@ func TestRealStandbyLeavesASlotThatKeepsItFromStreaming(t *testing.T) {
 	require.NoError(t, s.b.Server.StartStandby(t.Context()))
 	s.cluster.ScoreOf["c"] = 1001       // a monitor asks the primary only if some node has a score
 	require.Eventually(t, func() bool { // each attempt has a short timeout
-		_, err := s.b.Standby.Monitor(t.Context(), pg.Status{InRecovery: true})
+		_, err := s.b.Standby.Monitor(t.Context(), query.Status{InRecovery: true})
 		return err == nil && s.b.SQL(t, "SHOW primary_slot_name") == ""
 	}, time.Minute, timing.PollInterval)
 	s.stream(s.b)
@@ -293,7 +294,7 @@ func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 	s.stream(s.b)
 	s.c.Configure(t, "restore_command = 'cp "+s.b.Conf.DataDir+"/pg_wal/%f %p'\n")
 	require.NoError(t, s.c.Server.StartStandby(t.Context()))
-	if major, _ := s.a.DB.Version(); major >= pg.SlotRefusedMajor {
+	if major, _ := s.a.DB.Version(); major >= query.SlotRefusedMajor {
 		s.check(s.a, s.c)
 	}
 	s.stream(s.c)

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -21,7 +21,7 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 	if err != nil {
 		return err
 	}
-	own := pg.MemberSlot(ss.self)
+	own := query.MemberSlot(ss.self)
 	_, exists := latest.from[own]
 	sl.State.Update(func(st *State) { st.SlotsCheckSoon = !exists && ss.slots.Bounded() })
 	if latest.timeline == 0 {
@@ -39,7 +39,7 @@ func (sl *Manager) standbyTask(ctx context.Context, ss *session) error {
 // keep WAL.
 func (ss *session) leaveMemberSlots(ctx context.Context) error {
 	ss.sl.State.Update(func(st *State) { st.SlotsCheckSoon = false })
-	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool { return !pg.IsMemberSlot(name) })
+	names := slices.DeleteFunc(slices.Sorted(maps.Keys(ss.slots.ByName)), func(name string) bool { return !query.IsMemberSlot(name) })
 	if err := ss.dropInactive(ctx, names, "the cluster follows another site"); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (ss *session) useSlot(ctx context.Context, own string, exists bool) error {
 		own = ""
 	}
 	ss.sl.managedSlot().CheckOverwritten(ss.slots.Used)
-	if ss.slots.Used == own || ss.slots.Used != "" && !pg.IsMemberSlot(ss.slots.Used) {
+	if ss.slots.Used == own || ss.slots.Used != "" && !query.IsMemberSlot(ss.slots.Used) {
 		return nil
 	}
 	ss.sl.Log.Infof("primary_slot_name is set to '%s'", own)
@@ -67,17 +67,17 @@ func (sl *Manager) managedSlot() server.ManagedSetting {
 
 // LeaveSlot clears primary_slot_name if the primary refuses this standby because of its slot. The standby streams without a slot
 // until the primary has one. left means that the setting has changed, so the primary's answer is out of date.
-func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
+func (sl *Manager) LeaveSlot(ctx context.Context, why query.Cause) (left bool) {
 	if !sl.Conf.Slots || !why.OfSlot() {
 		return false
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
 	defer cancel()
 	err := sl.withSlots(ctx, func(ctx context.Context, ss *session) error {
-		left = pg.IsMemberSlot(ss.slots.Used)
+		left = query.IsMemberSlot(ss.slots.Used)
 		return ss.useSlot(ctx, "", false)
 	})
-	if pg.IsStartingUp(err) {
+	if query.IsStartingUp(err) {
 		left, err = sl.leaveSlotClosed(ctx)
 	}
 	if err != nil {
@@ -90,7 +90,7 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why pg.Cause) (left bool) {
 func (sl *Manager) leaveSlotClosed(ctx context.Context) (left bool, err error) {
 	slot := sl.managedSlot()
 	found, err := sl.DB.Settings(ctx, slot.Name)
-	if err != nil || !pg.IsMemberSlot(found[slot.Name]) {
+	if err != nil || !query.IsMemberSlot(found[slot.Name]) {
 		return false, err
 	}
 	sl.Log.Infof("primary_slot_name is set to ''")

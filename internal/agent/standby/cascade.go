@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // If the old primary of a switchover is started before the virtual IP leaves it, other nodes may reconnect to it. Neither end
@@ -47,7 +48,7 @@ func (sb *Monitor) AfterPromote(context.Context) error {
 // It gets the time that the monitor's other queries have left until deadline. While no node has the virtual IP, each query times
 // out, and Pacemaker's transition waits for the monitor. It always gets a short time, because a slow CIB may use up the rest in
 // every monitor.
-func (sb *Monitor) endCascade(ctx context.Context, status pg.Status, deadline time.Time) {
+func (sb *Monitor) endCascade(ctx context.Context, status query.Status, deadline time.Time) {
 	st := sb.State.Get()
 	if !sb.Req.Recurring() || !system.Within(sb.Host, st.Switched, cascadeWindow) {
 		return
@@ -109,7 +110,7 @@ func (sb *Monitor) AfterStop() {
 //
 // It asks only when the standby has begun to stream again. Until the last primary has voted, the sender may be a standby of another
 // site: then, as without an answer, settled is false, and the next monitor has to ask again.
-func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) (without, settled bool) {
+func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Status) (without, settled bool) {
 	if sb.State.Get().Health() == Streaming && !sb.Voter.HasCandidacy() {
 		return false, true
 	}
@@ -131,7 +132,7 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status pg.Status) 
 	if len(promoted) > 0 {
 		return false, true
 	}
-	if answered && server.Address == "" && pg.IsTransient(err) {
+	if answered && server.Address == "" && query.IsTransient(err) {
 		sb.endDeadConnection(ctx, err)
 	}
 	without = err == nil && sb.Voter.HasVoted(ctx, last)

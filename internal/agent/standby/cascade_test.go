@@ -14,6 +14,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -23,8 +25,8 @@ type sender struct {
 	primary bool
 }
 
-func (s sender) FirstServer(context.Context) (pg.Server, error) {
-	return pg.Server{Primary: s.primary}, nil
+func (s sender) FirstServer(context.Context) (remote.Server, error) {
+	return remote.Server{Primary: s.primary}, nil
 }
 
 func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
@@ -50,7 +52,7 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 		if c.started {
 			a.Standby.BeforeStart()
 		}
-		status := pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: c.timeline}}
+		status := query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: c.timeline}}
 		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), status)
 		assert.Equal(t, c.want, without, name)
 		assert.Equal(t, !c.silent, settled, "%s: the former primary may vote later", name)
@@ -63,12 +65,12 @@ type silentAddress struct {
 	queries *int
 }
 
-func (s silentAddress) FirstServer(ctx context.Context) (pg.Server, error) {
-	return pg.Server{}, s.wait(ctx)
+func (s silentAddress) FirstServer(ctx context.Context) (remote.Server, error) {
+	return remote.Server{}, s.wait(ctx)
 }
 
-func (s silentAddress) AskPrimary(ctx context.Context) (pg.Upstream, error) {
-	return pg.Upstream{}, s.wait(ctx)
+func (s silentAddress) AskPrimary(ctx context.Context) (remote.Upstream, error) {
+	return remote.Upstream{}, s.wait(ctx)
 }
 
 func (s silentAddress) RestartReceiver(context.Context) (bool, error) { return false, nil }
@@ -93,7 +95,7 @@ func TestAMonitorsSecondQueryWaitsBrieflyForASilentAddress(t *testing.T) {
 		a.Standby.BeforeStart()
 
 		began := time.Now()
-		_, err := a.Standby.Monitor(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}})
+		_, err := a.Standby.Monitor(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
 		require.NoError(t, err)
 		assert.Greater(t, queries, 1)
 		assert.Equal(t, timing.StandbyQueryTimeout+timing.SilentPrimaryTimeout, time.Since(began), "the last query gets a short time")
@@ -108,8 +110,8 @@ type lostSender struct {
 	ended   *bool
 }
 
-func (s lostSender) FirstServer(context.Context) (pg.Server, error) {
-	return pg.Server{Address: s.address}, s.err
+func (s lostSender) FirstServer(context.Context) (remote.Server, error) {
+	return remote.Server{Address: s.address}, s.err
 }
 
 func (s lostSender) RestartReceiver(context.Context) (bool, error) {
@@ -139,7 +141,7 @@ func TestAConnectionToALostPrimaryIsEnded(t *testing.T) {
 		a.UseRunDir(t.TempDir())
 		a.Wire()
 		a.Standby.AfterStop()
-		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}})
+		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
 		assert.False(t, without, "%s: it votes only when PostgreSQL has stopped streaming", name)
 		assert.Equal(t, c.want, ended, name)
 	}

@@ -2,16 +2,17 @@ package standby
 
 import (
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // ClosedWarning returns the status of a standby that accepts no connections, and nothing for any other instance.
-func ClosedWarning(status pg.Status) string {
+func ClosedWarning(status query.Status) string {
 	switch status.Closed {
-	case pg.LacksSnapshot:
+	case datadir.LacksSnapshot:
 		return election.StatusClosed.Text(
 			" until a transaction with more than 64 subtransactions has ended on the primary, or this standby is promoted")
-	case pg.Inconsistent:
+	case datadir.Inconsistent:
 		return election.StatusInconsistent.Text(": it accepts no connections and cannot be promoted until a primary has sent it more WAL")
 	default:
 		return ""

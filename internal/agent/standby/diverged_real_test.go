@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 )
 
 // A primary that died before the first checkpoint after its promotion starts as the standby that it was, and accepts connections
@@ -59,6 +60,6 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 	require.NoError(t, err)
 	old.CRM.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
 	old.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, old.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
-	require.ErrorContains(t, old.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 2 at ")
+	require.NoError(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.ErrorContains(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "diverged: left timeline 2 at ")
 }

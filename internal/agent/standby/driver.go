@@ -8,7 +8,8 @@ import (
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -17,7 +18,7 @@ const electionShare = 0.7
 
 // check examines a standby that is up. It returns an error if the standby has diverged, because it then serves data that never were
 // the cluster's and will not recover by itself, or if it needs a restart.
-func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
+func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 	sb.followRecord(ctx, status)
 	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
@@ -36,7 +37,7 @@ func (sb *Monitor) check(ctx context.Context, status pg.Status) error {
 	sb.Status.PublishVersion(ctx)
 	sb.List.PrepareStandby(ctx, status)
 	sb.List.NoteContact()
-	if status.Closed == pg.NotClosed {
+	if status.Closed == datadir.NotClosed {
 		sb.Restarts.Monitor(ctx)
 		sb.Slots.MonitorStandby(ctx, status)
 	}

@@ -3,14 +3,18 @@ package standby
 import (
 	"context"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 var Unreachable = unreachable
 
-func (sb *Monitor) Check(ctx context.Context, status pg.Status) error { return sb.check(ctx, status) }
+func (sb *Monitor) Check(ctx context.Context, status query.Status) error {
+	return sb.check(ctx, status)
+}
 
-func (sb *Monitor) FollowRecord(ctx context.Context, status pg.Status) { sb.followRecord(ctx, status) }
+func (sb *Monitor) FollowRecord(ctx context.Context, status query.Status) {
+	sb.followRecord(ctx, status)
+}
 
 func (sb *Monitor) UseArchive(ctx context.Context) error { return sb.useArchive(ctx) }
 
@@ -18,6 +22,6 @@ func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
 	return sb.writesWaitForThisNode(ctx)
 }
 
-func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status pg.Status) (without, settled bool) {
+func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status query.Status) (without, settled bool) {
 	return sb.streamsWithoutPrimary(ctx, status)
 }

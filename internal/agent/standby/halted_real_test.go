@@ -15,23 +15,24 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // A WAL receiver stays halted if the standby has diverged WAL that is not replayed yet, or if the record cannot be read.
 func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Conf.SyncGuard = true
-	for record, d := range map[string]pg.Divergence{"": {Pending: true}, "garbage": {}} {
+	for record, d := range map[string]remote.Divergence{"": {Pending: true}, "garbage": {}} {
 		a.CRM.(*agenttest.FakeCluster).Record = record
 		given := hold.Marker{Since: time.Now()}
 		require.NoError(t, a.Receiver.Write(given))
 		require.Eventually(t, func() bool { _, err := a.DB.HaltReceiver(t.Context()); return err == nil && a.Halted(t) }, time.Minute, timing.PollInterval)
-		a.Receiver.ResumeOnNewPrimary(t.Context(), given, pg.Upstream{Divergence: &d})
+		a.Receiver.ResumeOnNewPrimary(t.Context(), given, remote.Upstream{Divergence: &d})
 		assert.True(t, a.Receiver.StaysHalted() && a.Halted(t), "record %q", record)
 	}
 	a.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming"}}))
+	require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming"}}))
 	assert.True(t, a.Remembered().NotStreaming, "whatever the halted receiver has last said of itself")
 }
 

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -295,7 +296,7 @@ func (s State) notice(a diverge.Answer, interval time.Duration) (why nodestatus.
 // hasLasted reports whether it is time to show why the primary could not be asked. A mistake in primary_conninfo does not pass by
 // itself, and a failover does not explain an unknown name.
 func (s State) hasLasted(err error, interval time.Duration) bool {
-	return pg.IsConninfoRefused(err) || pg.IsUnknownHost(err) && hasSettled(s.NotStreamingCount, interval) ||
+	return pg.IsConninfoRefused(err) || query.IsUnknownHost(err) && hasSettled(s.NotStreamingCount, interval) ||
 		s.NotStreamingCount >= unreachable.MonitorsAt(interval)
 }
 

@@ -14,14 +14,15 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 var (
 	noAnswer = diverge.Answer{Err: syscall.ECONNREFUSED}
-	refusal  = diverge.Answer{Upstream: pg.Upstream{Timeline: 3, Refusal: "the WAL is gone"}}
-	accepted = diverge.Answer{Upstream: pg.Upstream{Timeline: 3}}
+	refusal  = diverge.Answer{Upstream: remote.Upstream{Timeline: 3, Refusal: "the WAL is gone"}}
+	accepted = diverge.Answer{Upstream: remote.Upstream{Timeline: 3}}
 
 	// examples has a state for each Health, in the order of the constants.
 	examples = []State{
@@ -93,7 +94,7 @@ func TestStep(t *testing.T) {
 
 // A standby that has kept the virtual IP is refused by its own pg_hba.conf.
 func TestARefusedConnectionIsNoSignOfAPrimary(t *testing.T) {
-	for want, a := range map[bool]diverge.Answer{true: {Upstream: pg.Upstream{Refusal: "pg_hba.conf rejects"}}, false: refusal} {
+	for want, a := range map[bool]diverge.Answer{true: {Upstream: remote.Upstream{Refusal: "pg_hba.conf rejects"}}, false: refusal} {
 		s := State{NotStreaming: true}
 		for range 5 {
 			asked(&s, time.Minute, a, 0)
@@ -200,7 +201,7 @@ func TestReplayThatStands(t *testing.T) {
 }
 
 func TestAStuckReplayIsRestartedOncePerTimeline(t *testing.T) {
-	stale := diverge.Answer{Upstream: pg.Upstream{Timeline: 3, StaleTargetTimeline: 2}}
+	stale := diverge.Answer{Upstream: remote.Upstream{Timeline: 3, StaleTargetTimeline: 2}}
 	s := State{NotStreaming: true}
 	assert.False(t, asked(&s, time.Minute, stale, 1).Restart)
 	assert.False(t, asked(&s, time.Minute, stale, 2).Restart, "it still replays")
@@ -218,7 +219,7 @@ func TestAStuckReplayIsRestartedOncePerTimeline(t *testing.T) {
 }
 
 func TestRemovedWALIsRepairedOnlyAfterAWhile(t *testing.T) {
-	removed := diverge.Answer{Upstream: pg.Upstream{Refusal: "removed", Cause: pg.CauseRemoved}}
+	removed := diverge.Answer{Upstream: remote.Upstream{Refusal: "removed", Cause: query.CauseRemoved}}
 	s := State{NotStreaming: true}
 	assert.Equal(t, Remedies{UseArchive: true}, asked(&s, time.Minute, removed, 0))
 	assert.True(t, asked(&s, time.Minute, removed, 0).Repair)
@@ -237,7 +238,7 @@ func TestWhyItDoesNotStreamIsShownAfterAWhile(t *testing.T) {
 func TestTheEndOfADelayIsNoFault(t *testing.T) {
 	var s State
 	for range 10 {
-		assert.Empty(t, asked(&s, time.Minute, diverge.Answer{Upstream: pg.Upstream{Delayed: true}}, 1).Notice.Text)
+		assert.Empty(t, asked(&s, time.Minute, diverge.Answer{Upstream: remote.Upstream{Delayed: true}}, 1).Notice.Text)
 	}
 	assert.Empty(t, asked(&s, time.Minute, accepted, 2).Notice.Text)
 	assert.NotEmpty(t, asked(&s, time.Minute, accepted, 2).Notice.Text)
@@ -256,10 +257,10 @@ func TestThePrimaryCanReadWhyAStandbyDoesNotStream(t *testing.T) {
 		lasts  bool
 	}{
 		"no answer":    {noAnswer, true},
-		"refused":      {diverge.Answer{Upstream: pg.Upstream{Refusal: "no entry"}}, true},
-		"unread WAL":   {diverge.Answer{Upstream: pg.Upstream{Divergence: &pg.Divergence{Unread: true}}}, true},
+		"refused":      {diverge.Answer{Upstream: remote.Upstream{Refusal: "no entry"}}, true},
+		"unread WAL":   {diverge.Answer{Upstream: remote.Upstream{Divergence: &remote.Divergence{Unread: true}}}, true},
 		"no obstacle":  {accepted, true},
-		"replays only": {diverge.Answer{Upstream: pg.Upstream{Replaying: true}}, false},
+		"replays only": {diverge.Answer{Upstream: remote.Upstream{Replaying: true}}, false},
 	} {
 		text := State{NotStreamingCount: 100}.notice(c.answer, time.Minute).Text
 		require.NotEmpty(t, text, name)

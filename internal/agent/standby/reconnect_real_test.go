@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A WAL receiver has connected to a server that never answers, as happens while the primary's address moves, and waits forever.
@@ -45,9 +46,9 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 
 	standby.Req.Request = agenttest.RecurringMonitor()
 	standby.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
-	require.NoError(t, standby.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "the first one that does not find it streaming")
+	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
-	require.NoError(t, standby.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 	require.Eventually(t, func() bool {
 		return standby.SQL(t, "SELECT status FROM pg_stat_wal_receiver") == "streaming"
 	}, time.Minute, timing.PollInterval)

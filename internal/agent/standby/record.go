@@ -4,11 +4,11 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // followRecord stores the record if it may have changed, and has the primary confirm that it is current.
-func (sb *Monitor) followRecord(ctx context.Context, status pg.Status) {
+func (sb *Monitor) followRecord(ctx context.Context, status query.Status) {
 	if !sb.Req.Recurring() {
 		return
 	}

@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
 	a.Host = justSavedCIB{a.Host}
 	a.Wire()
 	c.Record = "serial=5 timeline=1 node=b revision=3 sync=b:1:a,c"
-	a.Standby.FollowRecord(t.Context(), pg.Status{InRecovery: true})
+	a.Standby.FollowRecord(t.Context(), query.Status{InRecovery: true})
 	assert.Equal(t, "stored=5.3 unbroken=yes agent=", c.Attributes["a stored-pgsqld"])
 }
 

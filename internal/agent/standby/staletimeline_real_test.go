@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -42,7 +43,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	stale.Req.Request = agenttest.RecurringMonitor()
 	stale.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
 	monitor := func(replayed wal.LSN) error {
-		return stale.Standby.Check(t.Context(), pg.Status{InRecovery: true, Replay: &replayed})
+		return stale.Standby.Check(t.Context(), query.Status{InRecovery: true, Replay: &replayed})
 	}
 	for n, replayed := range []wal.LSN{held - 2, held - 1, held} {
 		require.NoError(t, monitor(replayed), "monitor %d: it replays", n)

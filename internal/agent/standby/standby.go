@@ -20,7 +20,8 @@ import (
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 // Monitor finds out why a standby does not stream, and applies a remedy or takes part in an election.
@@ -42,18 +43,18 @@ type Monitor struct {
 }
 
 // Monitor returns a monitor's result for an instance in recovery.
-func (sb *Monitor) Monitor(ctx context.Context, status pg.Status) (ocf.ExitCode, error) {
+func (sb *Monitor) Monitor(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
 	deadline := time.Now().Add(sb.State.Get().askTimeout(sb.Req.Interval))
 	if err := sb.check(ctx, status); err != nil {
 		return reason.Refuse(err)
 	}
 	sb.endCascade(ctx, status, deadline)
-	if status.Closed != pg.NotClosed && sb.Req.Recurring() {
+	if status.Closed != datadir.NotClosed && sb.Req.Recurring() {
 		sb.Status.ShowWarning(ctx)
 	}
 	switch _, halted := sb.Receiver.Current(); {
 	case halted:
-	case status.Closed != pg.NotClosed: // an upstream is judged by SQL
+	case status.Closed != datadir.NotClosed: // an upstream is judged by SQL
 		sb.Upstream.Leave(ctx, "this standby accepts no connections")
 	default:
 		sb.Upstream.Monitor(ctx, status)

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A primary that only this node cannot reach keeps acknowledging commits, so the node does not vote. If Pacemaker has promoted no
@@ -27,16 +27,16 @@ func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	cluster.ScoreOf["c"], cluster.ClusterState.Instances = 1001, []crm.Instance{{Resource: a.Req.Instance, Node: "c", Role: crm.RolePromoted}}
 	vote := "b " + a.Req.Attribute("lsn_location")
 	for range 2 * standby.Unreachable.Monitors {
-		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
+		require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 		require.NotContains(t, cluster.Attributes, vote)
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: /nowhere")
 
 	cluster.ClusterState.Instances = nil
-	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
+	require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 	require.Contains(t, cluster.Attributes, vote)
 
-	require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true, Receiver: &pg.Receiver{Status: "streaming", Timeline: 1}}))
+	require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}}))
 	require.NotContains(t, cluster.Attributes, vote)
 	require.NotContains(t, cluster.Attributes, "b ballot-pgsqld")
 }
@@ -58,7 +58,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	cluster.ScoreOf["c"] = 1001
 	a.Req.Request = agenttest.RecurringMonitor()
 	for range timing.Settled.Monitors + 1 {
-		require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
+		require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 	}
 	require.Contains(t, cluster.Status["b"], "does not stream: Peer authentication failed", "it has not diverged yet")
 
@@ -69,5 +69,5 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	require.Equal(t, election.ScoreNotConnected, cluster.ScoreOf["b"])
 
 	cluster.PromotedNodes = []string{"c"}
-	require.ErrorContains(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}), "diverged: left timeline 1 at ")
+	require.ErrorContains(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}), "diverged: left timeline 1 at ")
 }

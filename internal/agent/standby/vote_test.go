@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Without the virtual IP the query to the primary would time out, and Pacemaker starts the address only after this monitor.
@@ -33,7 +33,7 @@ func TestAMonitorLeavesTheNewPrimaryToTheVotesProcess(t *testing.T) {
 			cluster.ScoreOf["c"] = election.ScoreBest
 			a.Remember(func(m *assembly.ActionState) { m.NotStreaming = true })
 			require.NoError(t, a.Receiver.Write(c.halted))
-			require.NoError(t, a.Standby.Check(t.Context(), pg.Status{InRecovery: true}))
+			require.NoError(t, a.Standby.Check(t.Context(), query.Status{InRecovery: true}))
 			assert.Equal(t, c.asks, a.Remembered().PrimaryUnreachableCount > 0)
 		})
 	}

@@ -10,7 +10,7 @@ import (
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -23,7 +23,7 @@ type plan struct {
 
 // keepList brings the record and the setting up to date, in an order that loses no commit.
 func (sy *Keeper) keepList(
-	ctx context.Context, self string, status pg.Status, h wal.History, present *election.Record, stopped []string,
+	ctx context.Context, self string, status query.Status, h wal.History, present *election.Record, stopped []string,
 ) error {
 	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {

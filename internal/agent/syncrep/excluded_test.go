@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/metadata"
 )
@@ -22,7 +22,7 @@ func TestAnExcludedStandbyLeavesTheList(t *testing.T) {
 	a.Conf.Sync, cluster.ClusterState = metadata.SyncStrict, agenttest.ThreeNodes(func(*crm.State) {})
 	a.Remember(func(m *assembly.ActionState) { m.Topology = topology.Topology{{Name: "c", NoSync: true}} })
 	have := election.Rule{Primary: "b", Need: 1, Of: []string{"a", "c"}}
-	want, err := a.List.WantedRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a", "c")}, nil, have, nil)
+	want, err := a.List.WantedRule(t.Context(), "b", query.Status{Standbys: standbys(1, "a", "c")}, nil, have, nil)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"a"}, want.Of)
 }

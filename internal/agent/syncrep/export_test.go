@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -34,7 +34,7 @@ func (sy *Keeper) ContinueProposed(ctx context.Context, record election.Record, 
 	return sy.runChange(ctx, Proposed, &plan{Change: Change{Have: have, Want: want}, record: record})
 }
 
-func (sy *Keeper) WantedRule(ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
+func (sy *Keeper) WantedRule(ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule, stopped []string) (election.Rule, error) {
 	return sy.wantedRule(ctx, self, status, record, have, stopped)
 }
 
@@ -47,5 +47,5 @@ func (sy *Keeper) NeedsReorder(setting string, want election.Rule) bool {
 }
 
 func (sy *Keeper) KeepMajority(ctx context.Context, record *election.Record) bool {
-	return sy.keepMajority(ctx, record, pg.Status{})
+	return sy.keepMajority(ctx, record, query.Status{})
 }

@@ -8,14 +8,14 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 )
 
 // keepMajority sets election.Record.Majority, and reports whether it has changed. It is set where every quorum has at least half of
 // the nodes that can store a record, and where each of them keeps to the rule when it is the primary. So there must be three or more
 // nodes, all with data and with this version of the agent. With wait_for_all a primary may go on alone beside a qdevice.
-func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status pg.Status) bool {
+func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status query.Status) bool {
 	nodes, before := sy.Nodes.Last(), record.Majority
 	switch {
 	case len(nodes) == 0: // not read yet
@@ -33,7 +33,7 @@ func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, sta
 }
 
 // isMajorityCheckDue spaces the checks, each of which starts two programs. They come sooner while the majority is about to be set.
-func (sy *Keeper) isMajorityCheckDue(isSet bool, status pg.Status) bool {
+func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
 	pause := timing.VerifyInterval
 	if !isSet && len(caughtUp(status)) >= len(sy.Nodes.Last())-1 && !sy.State.Get().MajorityRuledOut {
 		pause = 0

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Pacemaker knows nothing of an outsider (the parameter sync_outsiders), so its connection decides whether commits wait for it.
@@ -39,7 +40,7 @@ func (sy *Keeper) withOutsiders(self string, nodes []string) []string {
 }
 
 // confirming returns the standbys that are ready to confirm commits.
-func (sy *Keeper) confirming(status pg.Status) []string {
+func (sy *Keeper) confirming(status query.Status) []string {
 	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
 		row, _ := rowOf(status, name)
 		return row.LeavesUnflushed() && slices.ContainsFunc(sy.Conf.SyncOutsiders, isName(name))
@@ -50,7 +51,7 @@ func isName(name string) func(string) bool {
 	return func(other string) bool { return strings.EqualFold(name, other) }
 }
 
-func rowOf(status pg.Status, name string) (row pg.Standby, connected bool) {
+func rowOf(status query.Status, name string) (row query.Standby, connected bool) {
 	for _, row := range status.Standbys {
 		if strings.EqualFold(row.ApplicationName, name) && row.State != "backup" {
 			return row, true
@@ -60,7 +61,7 @@ func rowOf(status pg.Status, name string) (row pg.Standby, connected bool) {
 }
 
 // addOutsiders adds the outsiders to what is known of the nodes.
-func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, status pg.Status, ready []string) {
+func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, status query.Status, ready []string) {
 	var seen map[string]Outsider
 	for _, name := range sy.withOutsiders(c.Primary, c.Others)[len(c.Others):] {
 		row, connected := rowOf(status, name)

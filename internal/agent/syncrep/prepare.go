@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared its setting.
@@ -46,7 +46,7 @@ func (sy *Keeper) withLostWAL(ctx context.Context, c election.StandbySet) []stri
 
 // PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
 // The new primary may shorten it then. Only the first monitor has work to do, and one after a change of the nodes.
-func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
+func (sy *Keeper) PrepareStandby(ctx context.Context, status query.Status) {
 	if !sy.Records.KeepsList() || !sy.Req.Recurring() {
 		return
 	}
@@ -65,7 +65,7 @@ func (sy *Keeper) PrepareStandby(ctx context.Context, status pg.Status) {
 }
 
 // prepareList sets a standby's list and publishes keeps-list.
-func (sy *Keeper) prepareList(ctx context.Context, status pg.Status, excluded []string) error {
+func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded []string) error {
 	self, err := sy.Req.NodeName(ctx)
 	if err != nil {
 		return err

@@ -10,13 +10,13 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
 // KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes the setting.
-func (sy *Keeper) KeepRecord(ctx context.Context, self string, status pg.Status, h wal.History) error {
+func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Status, h wal.History) error {
 	if !sy.Req.RolePromoted() {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 
 // staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does not support
 // it yet. Otherwise the record would show this primary as alone, and no other node could be promoted.
-func (sy *Keeper) staysAsynchronous(ctx context.Context, status pg.Status, record *election.Record) bool {
+func (sy *Keeper) staysAsynchronous(ctx context.Context, status query.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
@@ -129,7 +129,7 @@ func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (el
 
 // flushed returns how much of this primary's WAL each standby has flushed. It leaves out a standby that has been sent nothing past
 // begin, the start of the primary's timeline, because its position may be in WAL of its own.
-func flushed(standbys []pg.Standby, begin wal.LSN) map[string]wal.LSN {
+func flushed(standbys []query.Standby, begin wal.LSN) map[string]wal.LSN {
 	at := map[string]wal.LSN{}
 	for _, s := range standbys {
 		if s.Flush != nil && s.Sent != nil && *s.Sent > begin {

@@ -10,7 +10,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -27,7 +27,7 @@ func TestAnOlderRuleIsNotDroppedForOtherWAL(t *testing.T) {
 			m.Record, m.Recorded, m.RuleHeldAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
 		})
 		far := wal.LSN(900)
-		status := pg.Status{SynchronousStandbyNames: "c", Standbys: []pg.Standby{
+		status := query.Status{SynchronousStandbyNames: "c", Standbys: []query.Standby{
 			{ApplicationName: "c", State: "streaming", SyncState: "sync", Sent: &sent, Write: &far, Flush: &far},
 		}}
 		h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
@@ -46,7 +46,7 @@ func TestARecordThatMayBeWrittenIsTheOneToKeep(t *testing.T) {
 		m.Record, m.Recorded, m.Nodes = present, time.Now(), []string{"a", "b", "c"}
 	})
 	cluster.Failing = context.DeadlineExceeded
-	status := pg.Status{SynchronousStandbyNames: "c"}
+	status := query.Status{SynchronousStandbyNames: "c"}
 	h := wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 500}}}
 	require.ErrorIs(t, a.List.KeepRecord(t.Context(), "b", status, h), context.DeadlineExceeded)
 	wanted := cluster.Record // the fake writes it, and reports a failure

@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -26,7 +26,7 @@ func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
 // setSetting changes the setting of this node's instance to a value.
 func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 	conn, err := sy.DB.Connect(ctx)
-	if pg.IsStartingUp(err) && sy.Server.Replay.HasEnded(ctx) {
+	if query.IsStartingUp(err) && sy.Server.Replay.HasEnded(ctx) {
 		return sy.managedList().Change(ctx, sy.DB, value)
 	}
 	if err != nil {
@@ -37,7 +37,7 @@ func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 }
 
 // CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so anyway.
-func (sy *Keeper) CheckOverwritten(status pg.Status) {
+func (sy *Keeper) CheckOverwritten(status query.Status) {
 	switch {
 	case !sy.Records.KeepsList():
 		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })

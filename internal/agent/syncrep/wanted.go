@@ -10,13 +10,13 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby has just been
 // stopped and will not be started again.
 func (sy *Keeper) wantedRule(
-	ctx context.Context, self string, status pg.Status, record *election.Record, have election.Rule, stopped []string,
+	ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule, stopped []string,
 ) (election.Rule, error) {
 	st := sy.State.Get()
 	ready, excluded := sy.confirming(status), sy.excluded(ctx)
@@ -48,7 +48,7 @@ func (sy *Keeper) wantedRule(
 }
 
 // caughtUp returns the standbys that stream and have flushed nearly everything.
-func caughtUp(status pg.Status) (names []string) {
+func caughtUp(status query.Status) (names []string) {
 	for _, s := range status.Standbys {
 		if s.State == "streaming" && s.Flush != nil && *s.Flush+maxJoinLag >= status.Current.LSN &&
 			!slices.Contains(names, s.ApplicationName) {

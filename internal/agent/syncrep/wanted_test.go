@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
@@ -47,9 +47,9 @@ func banned(nodes ...string) (bans []crm.Ban) {
 	return bans
 }
 
-func standbys(at wal.LSN, names ...string) (all []pg.Standby) {
+func standbys(at wal.LSN, names ...string) (all []query.Standby) {
 	for _, name := range names {
-		all = append(all, pg.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: &at, Write: &at, Flush: &at})
+		all = append(all, query.Standby{ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: &at, Write: &at, Flush: &at})
 	}
 	return all
 }
@@ -103,7 +103,7 @@ func TestWhomCommitsWaitFor(t *testing.T) {
 				cluster.ClusterState, cluster.QuorumState.Flags = agenttest.ThreeNodes(c.change), []string{c.quorum}
 				a.Conf.Sync = mode
 				record := (*election.Record)(nil).Promoted("b", wal.History{Timeline: 1}, c.have)
-				status := pg.Status{Standbys: standbys(1000, c.streams...)}
+				status := query.Status{Standbys: standbys(1000, c.streams...)}
 				status.Current.LSN = 1000
 				got, err := a.List.WantedRule(t.Context(), "b", status, &record, c.have, c.stopped)
 				require.NoError(t, err)
@@ -123,7 +123,7 @@ func TestAStoppedStandbyLeavesTheList(t *testing.T) {
 		checks := 0
 		for ; have.WaitsFor("c"); checks++ {
 			var err error
-			have, err = a.List.WantedRule(t.Context(), "b", pg.Status{Standbys: standbys(1, "a")}, nil, have, nil)
+			have, err = a.List.WantedRule(t.Context(), "b", query.Status{Standbys: standbys(1, "a")}, nil, have, nil)
 			require.NoError(t, err)
 			require.Less(t, checks, 10)
 			time.Sleep(time.Second)
@@ -139,7 +139,7 @@ func TestReplicationStaysAsynchronousUntilAllAgentsKnowTheParameter(t *testing.T
 	a.Req.Request, a.Conf.Sync, a.Conf.Host = agenttest.PromotedMonitor(), metadata.SyncStrict, t.TempDir()
 	a.UseInstance()
 	a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
-	status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
+	status := query.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c")}
 	record := func() *election.Record {
 		_ = a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}) // there is no server whose list could be changed
 		r, err := election.ParseRecord(cluster.Record)
@@ -159,7 +159,7 @@ func TestAWrongValueOfSyncChangesNothing(t *testing.T) {
 		a.Req.Request, a.Conf.Host = agenttest.PromotedMonitor(), t.TempDir()
 		a.UseInstance()
 		a.Remember(func(m *assembly.ActionState) { m.Nodes = []string{"a", "b", "c"} })
-		status := pg.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
+		status := query.Status{Current: wal.Position{Timeline: 1, LSN: 1000}, Standbys: standbys(1000, "a", "c"), SynchronousStandbyNames: setting}
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
 		before := a.Records.Stored().Record.Sync
 

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 )
 
 // Host is the operating system.
@@ -25,7 +25,7 @@ type Host interface {
 	// CIBSaved returns when Pacemaker last saved the CIB on this node.
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.
-	IsOn(ctx context.Context, server pg.Server, name string) bool
+	IsOn(ctx context.Context, server remote.Server, name string) bool
 }
 
 // Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed to another

@@ -16,7 +16,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/recordfile"
 )
 
@@ -55,7 +55,7 @@ func (localHost) CIBSaved() (time.Time, error) {
 	return info.ModTime(), nil
 }
 
-func (localHost) IsOn(ctx context.Context, server pg.Server, name string) bool {
+func (localHost) IsOn(ctx context.Context, server remote.Server, name string) bool {
 	return server.IsOn(ctx, name)
 }
 

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/settings"
@@ -97,7 +98,7 @@ type localWatched struct{ *pg.Watched }
 func (w localWatched) Pid() int { return w.PID }
 
 type localConn struct {
-	*pg.Conn
+	*query.Conn
 	instance *pg.Instance
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/wal"
 )
@@ -18,6 +19,6 @@ func (l localPostgres) SetRoute(ctx context.Context, r pg.Route) error {
 	return err
 }
 
-func (l localPostgres) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (pg.Source, error) {
-	return command.Within(ctx, 0, func() (pg.Source, error) { return route.Ask(ctx, l.Instance, r, end) })
+func (l localPostgres) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error) {
+	return command.Within(ctx, 0, func() (remote.Source, error) { return route.Ask(ctx, l.Instance, r, end) })
 }

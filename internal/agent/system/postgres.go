@@ -6,8 +6,11 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
@@ -32,11 +35,11 @@ type Postgres interface {
 	Connect(ctx context.Context) (Conn, error)
 	OpenRestorer(ctx context.Context) (Restorer, error)
 	WithSetting(name, value string) Postgres
-	WALSenders(ctx context.Context) ([]pg.WALSender, error)
-	Checkup(ctx context.Context) (pg.Checkup, error)
+	WALSenders(ctx context.Context) ([]query.WALSender, error)
+	Checkup(ctx context.Context) (query.Checkup, error)
 	NextSizes(ctx context.Context) (map[string]int, error)
 	ReleaseXmin(ctx context.Context, slot string, catalogXmin uint64) error
-	Report(ctx context.Context) (pg.Report, error)
+	Report(ctx context.Context) (query.Report, error)
 
 	// SelfTest is readiness.Test. It, too, returns soon after ctx has ended.
 	SelfTest(ctx context.Context, nodes []string) (readiness.SelfTest, error)
@@ -46,7 +49,7 @@ type Postgres interface {
 type Installation interface {
 	CheckBinaries() error
 	CheckVersion(ctx context.Context) error
-	ConfiguredStatus(ctx context.Context) (pg.Status, error)
+	ConfiguredStatus(ctx context.Context) (query.Status, error)
 	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
 	InstalledVersion(ctx context.Context) (string, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
@@ -58,24 +61,24 @@ type Installation interface {
 
 // DataDirectory accesses the instance's files, whether or not a server runs.
 type DataDirectory interface {
-	Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error)
+	Backlog(ctx context.Context, c datadir.ControlData) (end wal.Position, bytes uint64, err error)
 	BackupLabel() (bool, error)
 	CheckDataDir() error
-	Control(ctx context.Context) (pg.ControlData, error)
-	CrashEnd(ctx context.Context, c pg.ControlData) (found pg.CrashEnd, err error)
+	Control(ctx context.Context) (datadir.ControlData, error)
+	CrashEnd(ctx context.Context, c datadir.ControlData) (found pg.CrashEnd, err error)
 	EndAfter(ctx context.Context, from wal.Position, theirs wal.History) wal.Position
 	EndsWithShutdown(ctx context.Context, end wal.Position) (shutdown bool, err error)
 	History(t wal.Timeline) (wal.History, error)
 	IsRejoined() bool
 	NewestTimeline() (newest wal.Timeline, err error)
 	RemoveHistory(ctx context.Context, t wal.Timeline) error
-	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
+	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
 	SetStandby(ctx context.Context) error
-	ShutdownEnd(ctx context.Context, c pg.ControlData) (end wal.Position, ok bool)
+	ShutdownEnd(ctx context.Context, c datadir.ControlData) (end wal.Position, ok bool)
 	SkipTimeline(ctx context.Context, t wal.Timeline) error
 	StandbySignal() (bool, error)
-	WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error)
-	WithCopiedWAL(ctx context.Context, c pg.ControlData, whole wal.Position) (end wal.Position, unreplayed bool)
+	WALPositionOnDisk(ctx context.Context) (datadir.WALPosition, error)
+	WithCopiedWAL(ctx context.Context, c datadir.ControlData, whole wal.Position) (end wal.Position, unreplayed bool)
 	UnfinishedRejoin() (found string, err error)
 	HasWayBack() bool // see rejoin.DataDir.HasWayBack
 	CheckWritable() error
@@ -125,20 +128,20 @@ type Recovery interface {
 	Restoring(lately time.Duration) (yes bool)
 	ResumeReceiver() error
 	IsStandbyByFiles(ctx context.Context) (bool, error)
-	WALPosition(ctx context.Context) (pg.WALPosition, error)
+	WALPosition(ctx context.Context) (datadir.WALPosition, error)
 	UnreadSender() (from string, err error)
 	ToReplay(ctx context.Context, file string, segment uint64) (bytes uint64, err error)
 }
 
 // Upstream queries other servers with the instance's primary_conninfo.
 type Upstream interface {
-	AskPrimary(ctx context.Context) (pg.Upstream, error)
-	AskPrimaryClosed(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
-	AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error)
-	AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error)
-	AwaitPrimary(ctx context.Context) (u pg.Upstream, found bool, err error)
+	AskPrimary(ctx context.Context) (remote.Upstream, error)
+	AskPrimaryClosed(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
+	AskPrimaryOrUseFiles(ctx context.Context) (remote.Upstream, error)
+	AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
+	AwaitPrimary(ctx context.Context) (u remote.Upstream, found bool, err error)
 	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error // see walcopy.FromStandby
-	FirstServer(ctx context.Context) (pg.Server, error)
+	FirstServer(ctx context.Context) (remote.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
 	IsPrimaryAt(ctx context.Context, c pg.Conninfo, system string) bool
 	PrimarySlots(ctx context.Context) (logical.State, error) // see logical.ReadPrimary
@@ -148,7 +151,7 @@ type Upstream interface {
 	// These are route.Read, route.Set and route.Ask. They return soon after ctx has ended, even if the storage hangs.
 	Route(ctx context.Context) (pg.Route, error)
 	SetRoute(ctx context.Context, r pg.Route) error
-	AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (pg.Source, error)
+	AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error)
 }
 
 // WALArchive covers the archiver and the files in archive_status.
@@ -156,9 +159,9 @@ type WALArchive interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
 	MarkUnarchivedReady(names []string) error
 	IsArchived(name string) (bool, error)
-	WALFiles(h wal.History) (files []pg.WALFile, err error)
-	MarkWALFile(name string, mark pg.ArchiveMark) error
-	MarkWALFiles(names []string, mark pg.ArchiveMark) error
+	WALFiles(h wal.History) (files []datadir.WALFile, err error)
+	MarkWALFile(name string, mark datadir.ArchiveMark) error
+	MarkWALFiles(names []string, mark datadir.ArchiveMark) error
 	WakeArchiver() error
 }
 
@@ -170,25 +173,25 @@ type UnloggedTables interface {
 	DiscardUnlogged(ctx context.Context) error
 }
 
-// Conn is a connection to the instance. pg.Conn documents each method.
+// Conn is a connection to the instance. query.Conn documents each method.
 type Conn interface {
 	AdvanceSlot(ctx context.Context, name string, to wal.LSN) error
-	Archived(ctx context.Context) (a pg.Archived, err error)
+	Archived(ctx context.Context) (a query.Archived, err error)
 	Archives(ctx context.Context) (bool, error)
 	ChangeSetting(ctx context.Context, name, value string) error
 	Checkpoint(ctx context.Context) error
 	Close()
-	Conflicts(ctx context.Context, waited time.Duration) ([]pg.Session, error)
+	Conflicts(ctx context.Context, waited time.Duration) ([]query.Session, error)
 	DropSlot(ctx context.Context, name string) error
-	EndConflict(ctx context.Context, s pg.Session, session bool) error
+	EndConflict(ctx context.Context, s query.Session, session bool) error
 	EndFirstSegment(ctx context.Context, began wal.LSN) error
 	EndSlotSyncSessions(ctx context.Context) (bool, error)
 	InRecovery(ctx context.Context) (bool, error)
 	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read
 	MakeSlot(ctx context.Context, name string) error
-	MemberSlots(ctx context.Context) (m pg.MemberSlots, err error)
+	MemberSlots(ctx context.Context) (m query.MemberSlots, err error)
 	RequestCheckpoint(ctx context.Context) error
-	Status(ctx context.Context) (pg.Status, error)
+	Status(ctx context.Context) (query.Status, error)
 	SwitchSegment(ctx context.Context) error
 	WaitsAtBarrier(ctx context.Context) (bool, error)
 	SwitchSegmentIfSynchronous(ctx context.Context) error

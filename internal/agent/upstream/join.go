@@ -6,11 +6,13 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 // join leads a standby that streams from the primary to its upstream, if it has one and nothing speaks against it.
-func (r *Router) join(ctx context.Context, status pg.Status) {
+func (r *Router) join(ctx context.Context, status query.Status) {
 	route := status.Route
 	if route.Upstream = r.wanted(ctx); route.Upstream == "" || !r.lookIsDue() {
 		return
@@ -61,7 +63,7 @@ func (r *Router) whyUnfit(ctx context.Context, route pg.Route, end wal.Position)
 }
 
 // objection returns what an upstream's answer has against streaming from it. Its texts have no LSN, so that each is logged once.
-func objection(s pg.Source, end wal.Position) string {
+func objection(s remote.Source, end wal.Position) string {
 	switch {
 	case !s.Standby:
 		return isPrimary

@@ -4,12 +4,12 @@ import (
 	"context"
 
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
 // whyLeave returns why an instance that is led to an upstream should go back to the primary; empty if it should stay.
-func (r *Router) whyLeave(ctx context.Context, status pg.Status) string {
+func (r *Router) whyLeave(ctx context.Context, status query.Status) string {
 	switch {
 	case !status.InRecovery:
 		return "this node is the primary"

@@ -6,6 +6,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // SiteFollower leads a standby to the primary of another site while the parameter remote_primary names one, and back afterwards. It
@@ -26,7 +27,7 @@ func (f *SiteFollower) BeforeStart(ctx context.Context) {
 
 // Monitor corrects the route of a running instance. It also renews that of a standby which does not stream, because the route hides
 // the administrator's corrections of primary_conninfo.
-func (f *SiteFollower) Monitor(ctx context.Context, status pg.Status) {
+func (f *SiteFollower) Monitor(ctx context.Context, status query.Status) {
 	if status.Route.Primary == f.Conf.RemotePrimary && (f.Conf.RemotePrimary == "" || status.Streams()) {
 		return
 	}

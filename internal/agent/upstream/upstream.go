@@ -12,6 +12,8 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -39,7 +41,7 @@ type Router struct {
 }
 
 // Monitor chooses where an instance streams from. Its WAL receiver must not be halted. No failure here fails the monitor.
-func (r *Router) Monitor(ctx context.Context, status pg.Status) {
+func (r *Router) Monitor(ctx context.Context, status query.Status) {
 	switch {
 	case !r.Req.Recurring():
 	case status.Route.Primary != r.Conf.RemotePrimary: // SiteFollower is changing the route
@@ -116,7 +118,7 @@ func (r *Router) wanted(ctx context.Context) string {
 }
 
 // askPrimary returns the server that the standby would stream from without its upstream, and whether that is the source of its WAL.
-func (r *Router) askPrimary(ctx context.Context, timeout time.Duration) (s pg.Server, found bool) {
+func (r *Router) askPrimary(ctx context.Context, timeout time.Duration) (s remote.Server, found bool) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := r.DB.FirstServer(ctx)
@@ -129,7 +131,7 @@ func (r *Router) followsOutside() bool {
 }
 
 // endOf returns where the WAL of a standby that streams ends. After a restart it has replayed more than it has received.
-func endOf(status pg.Status) wal.Position {
+func endOf(status query.Status) wal.Position {
 	end := wal.Position{Timeline: status.Receiver.Timeline}
 	for _, lsn := range []*wal.LSN{status.Receive, status.Replay} {
 		if lsn != nil {

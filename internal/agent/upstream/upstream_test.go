@@ -15,6 +15,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -26,9 +28,9 @@ type servers struct {
 	t       *testing.T
 
 	route           pg.Route
-	status          pg.Status
-	upstream        pg.Source
-	primary         pg.Server
+	status          query.Status
+	upstream        remote.Source
+	primary         remote.Server
 	silent, refused error // the primary; a change of the route
 	resumedOn       []string
 }
@@ -43,11 +45,11 @@ func (s *servers) SetRoute(_ context.Context, r pg.Route) error {
 	return s.refused
 }
 
-func (s *servers) AskUpstream(context.Context, pg.Route, wal.Position) (pg.Source, error) {
+func (s *servers) AskUpstream(context.Context, pg.Route, wal.Position) (remote.Source, error) {
 	return s.upstream, nil
 }
 
-func (s *servers) FirstServer(context.Context) (pg.Server, error) { return s.primary, s.silent }
+func (s *servers) FirstServer(context.Context) (remote.Server, error) { return s.primary, s.silent }
 
 func (s *servers) ResumeReceiver() error {
 	s.resumedOn = append(s.resumedOn, s.route.Upstream)
@@ -58,9 +60,9 @@ func newServers(t *testing.T, rule string) *servers {
 	end := wal.Position{Timeline: 2, LSN: 0x5000}
 	s := &servers{
 		t:        t,
-		status:   pg.Status{InRecovery: true, Receive: &end.LSN, Receiver: &pg.Receiver{Status: "streaming", Timeline: 2}},
-		upstream: pg.Source{Standby: true, Compared: true, End: end},
-		primary:  pg.Server{Primary: true, Timeline: 2, End: end.LSN},
+		status:   query.Status{InRecovery: true, Receive: &end.LSN, Receiver: &query.Receiver{Status: "streaming", Timeline: 2}},
+		upstream: remote.Source{Standby: true, Compared: true, End: end},
+		primary:  remote.Server{Primary: true, Timeline: 2, End: end.LSN},
 	}
 	s.Agent, s.cluster, _ = agenttest.MonitoredWith(t, "c", "serial=3 timeline=2 node=a from=1@0/1000 revision=1 sync="+rule, nil)
 	s.DB, s.cluster.PromotedNodes = s, []string{"a"}
@@ -103,7 +105,7 @@ func TestWhatKeepsAStandbyOnThePrimary(t *testing.T) {
 		"it does not stream":           func(s *servers) { s.status.Receiver = nil },
 		"the upstream is a primary":    func(s *servers) { s.upstream.Standby = false },
 		"all have left its timeline":   func(s *servers) { s.upstream.End.Timeline, s.primary.Timeline = 3, 3 },
-		"the upstream has diverged":    func(s *servers) { s.upstream.Divergence = &pg.Divergence{} },
+		"the upstream has diverged":    func(s *servers) { s.upstream.Divergence = &remote.Divergence{} },
 		"it could not be compared":     func(s *servers) { s.upstream.Compared = false },
 		"the sites are being changed":  func(s *servers) { s.Conf.RemotePrimary = "far" },
 		"the upstream is behind":       func(s *servers) { s.upstream.End.LSN-- },
@@ -141,7 +143,7 @@ func TestWhatLeadsAStandbyBackToThePrimary(t *testing.T) {
 		"no new timeline arrives": {func(s *servers) { s.primary.Timeline++ }, 3},
 		"no node is promoted":     {func(s *servers) { s.silent, s.cluster.PromotedNodes = errors.New("timeout"), nil }, 3},
 		"it does not stream":      {func(s *servers) { s.status.Receiver = nil }, 1},
-		"it is the primary":       {func(s *servers) { s.status = pg.Status{} }, 1},
+		"it is the primary":       {func(s *servers) { s.status = query.Status{} }, 1},
 		"the attribute is gone":   {func(s *servers) { s.name("", "") }, 1},
 		"commits need it":         {func(s *servers) { delete(s.cluster.ScoreOf, "b") }, 1},
 		"a password was added":    {func(s *servers) { s.refused = errors.New("password"); s.pauseEnds() }, 1},

@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // checkRejoin refuses data that `pgsqlms rejoin` is working on or has left half-done, which its work directory shows. It runs
@@ -34,8 +35,8 @@ func (v *Validator) checkDataDir() error {
 	if refusal := v.checkMounted(err); refusal != nil {
 		return refusal
 	}
-	if errors.Is(err, pg.ErrDataDirAccess) {
-		return reason.DataDirPerm.Because(trimmedError{err, pg.ErrDataDirAccess})
+	if errors.Is(err, datadir.ErrDataDirAccess) {
+		return reason.DataDirPerm.Because(trimmedError{err, datadir.ErrDataDirAccess})
 	}
 	return reason.DataDir.Because(err)
 }
@@ -43,11 +44,11 @@ func (v *Validator) checkDataDir() error {
 // checkMounted returns the refusal for a missing or empty directory whose volume is not mounted, and otherwise nil. found is
 // what is wrong with the directory. An empty mount point usually belongs to root, and changing its owner would not help.
 func (v *Validator) checkMounted(found error) error {
-	if !errors.Is(found, pg.ErrDataDirMissing) {
+	if !errors.Is(found, datadir.ErrDataDirMissing) {
 		if v.exists(filepath.Join(v.Conf.DataDir, "PG_VERSION")) {
 			return nil
 		}
-		found = fmt.Errorf("%w in %s", pg.ErrVersionMissing, v.Conf.DataDir)
+		found = fmt.Errorf("%w in %s", datadir.ErrVersionMissing, v.Conf.DataDir)
 	}
 	if point := v.DB.MissingVolume(); point != "" {
 		return reason.DataNotMounted.Because(found, point)

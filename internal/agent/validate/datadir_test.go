@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // dataDir is a data directory with something wrong.
@@ -25,7 +25,7 @@ type dataDir struct {
 func (d dataDir) CheckDataDir() error   { return d.wrong }
 func (d dataDir) CheckBinaries() error  { return nil }
 func (d dataDir) MissingVolume() string { return d.unmounted }
-func (d dataDir) Version() (int, error) { return 0, pg.ErrVersionMissing }
+func (d dataDir) Version() (int, error) { return 0, datadir.ErrVersionMissing }
 
 func (d dataDir) FileType(string) (fs.FileMode, error) {
 	if d.hasData {
@@ -35,7 +35,7 @@ func (d dataDir) FileType(string) (fs.FileMode, error) {
 }
 
 func TestVolumeThatIsNotMounted(t *testing.T) {
-	missing, ofRoot := fmt.Errorf("%w: /data/15", pg.ErrDataDirMissing), fmt.Errorf("%w: /data belongs to uid 0", pg.ErrDataDirAccess)
+	missing, ofRoot := fmt.Errorf("%w: /data/15", datadir.ErrDataDirMissing), fmt.Errorf("%w: /data belongs to uid 0", datadir.ErrDataDirAccess)
 	for name, c := range map[string]struct {
 		dataDir
 		reason       string

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 func (v *Validator) checkInstalled(ctx context.Context) error {
@@ -19,14 +19,14 @@ func (v *Validator) checkInstalled(ctx context.Context) error {
 		return err
 	}
 	if err := v.DB.CheckVersion(ctx); err != nil {
-		return reason.Version.Because(trimmedError{err, pg.ErrVersionMismatch}, v.Conf.BinDir, v.Conf.DataDir)
+		return reason.Version.Because(trimmedError{err, datadir.ErrVersionMismatch}, v.Conf.BinDir, v.Conf.DataDir)
 	}
 	return nil
 }
 
 func (v *Validator) checkBinaries() error {
 	if err := v.DB.CheckBinaries(); err != nil {
-		return reason.Binaries.Because(trimmedError{err, pg.ErrBinary}, v.Conf.BinDir)
+		return reason.Binaries.Because(trimmedError{err, datadir.ErrBinary}, v.Conf.BinDir)
 	}
 	return nil
 }
@@ -39,7 +39,7 @@ func (v *Validator) version() (int, error) {
 		return major, nil
 	case errors.Is(err, fs.ErrPermission):
 		return 0, reason.DataDirPerm.Because(err)
-	case errors.Is(err, pg.ErrVersionUnsupported):
+	case errors.Is(err, datadir.ErrVersionUnsupported):
 		return 0, reason.Version.Because(err, v.Conf.BinDir, v.Conf.DataDir)
 	}
 	return 0, cmp.Or[error](v.checkMounted(err), reason.DataDir.Because(err))

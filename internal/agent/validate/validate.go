@@ -6,7 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // Validator runs the checks of validate-all and start.
@@ -68,7 +68,7 @@ func (v *Validator) CheckInstallation() error {
 
 // IsNotInstalled reports whether an error of CheckInstallation means that the data or the programs are missing.
 func IsNotInstalled(err error) bool {
-	for _, missing := range []error{pg.ErrDataDirMissing, pg.ErrVersionMissing, pg.ErrBinary} {
+	for _, missing := range []error{datadir.ErrDataDirMissing, datadir.ErrVersionMissing, datadir.ErrBinary} {
 		if errors.Is(err, missing) {
 			return true
 		}

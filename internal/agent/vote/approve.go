@@ -13,12 +13,12 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has begun, and
 // the caller tells PostgreSQL to promote. The safety of a promotion rests on the order of these steps.
-func (v *Voter) Approve(ctx context.Context, status pg.Status) error {
+func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	ctx = command.WithPatience(ctx, v.Req.Timeout)
 	if !v.Req.Notify.Present() && v.Req.Node() == "" {
 		return v.checkManualPromotion(status)
@@ -132,7 +132,7 @@ func (v *Voter) refuseFrozenMinority(ctx context.Context, t election.Transition)
 
 // checkManualPromotion checks a crm_resource --force-promote, where no other node can be asked for a vote. It refuses while
 // WAL is streamed, since there is a primary then.
-func (v *Voter) checkManualPromotion(status pg.Status) error {
+func (v *Voter) checkManualPromotion(status query.Status) error {
 	if status.Receiver != nil && status.Receiver.Status == "streaming" {
 		return reason.ManualPromotion.With(v.Conf.DataDir)
 	}
@@ -168,7 +168,7 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (own ballot.Own, 
 			return false, nil
 		case errors.Is(last, election.ErrRecord):
 			return false, last
-		case last == nil || pg.IsTimeout(last): // without an error, attrd has not told what the nodes have stored
+		case last == nil || query.IsTimeout(last): // without an error, attrd has not told what the nodes have stored
 			patience = min(3*patience, v.Req.Timeout)
 		}
 		v.Log.Infof("this node's vote is not complete yet: %v", cmp.Or(last, ballot.ErrNoAnswer))

@@ -9,7 +9,7 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,7 +18,7 @@ import (
 // While sync_guard is on, it refuses a synchronous_standby_names that cannot be parsed. Recorded as waiting for nobody, that
 // would let a later election lose acknowledged commits, and an earlier rule may belong to another setting. An empty setting
 // always parses, so asynchronous replication is never refused for this.
-func (v *Voter) ownRule(ctx context.Context, self string, status pg.Status) (election.Rule, error) {
+func (v *Voter) ownRule(ctx context.Context, self string, status query.Status) (election.Rule, error) {
 	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, self, v.Req.Notify.Available, nil)
 	if err != nil && v.Conf.SyncGuard {
 		return rule, v.Scores.BanSelf(ctx, self, reason.SyncNames.Because(err, self))

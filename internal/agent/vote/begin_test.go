@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -90,8 +90,8 @@ type halted struct {
 	err error
 }
 
-func (h halted) WALPosition(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: h.end(), Complete: true}, h.err
+func (h halted) WALPosition(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: h.end(), Complete: true}, h.err
 }
 
 func (halted) Recovers() (bool, error) { return false, nil }

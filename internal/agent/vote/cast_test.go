@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -40,9 +40,9 @@ func (c slowOnce) Property(ctx context.Context, resource string) (string, bool, 
 // runningStandby is an instance that knows where its WAL ends.
 type runningStandby struct{ system.Postgres }
 
-func (runningStandby) WALPosition(context.Context) (pg.WALPosition, error) {
+func (runningStandby) WALPosition(context.Context) (datadir.WALPosition, error) {
 	end := wal.Position{Timeline: 1, LSN: 0x200}
-	return pg.WALPosition{End: end, Replayed: end, Read: true}, nil
+	return datadir.WALPosition{End: end, Replayed: end, Read: true}, nil
 }
 
 // After a reload Pacemaker promotes the running primary again. A standby that was just started has no record to recognize that by.

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
@@ -48,7 +49,7 @@ func write(t *testing.T, a agenttest.RealInstance) {
 	a.Down(t, pg.Fast)
 }
 
-func position(t *testing.T, a agenttest.RealInstance) pg.WALPosition {
+func position(t *testing.T, a agenttest.RealInstance) datadir.WALPosition {
 	s, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	return s

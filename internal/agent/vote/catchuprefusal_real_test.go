@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 )
 
 func TestAFetchRefusesAnotherClusterAndAPrimary(t *testing.T) {
@@ -16,5 +16,5 @@ func TestAFetchRefusesAnotherClusterAndAPrimary(t *testing.T) {
 	until := position(t, other).End
 	require.ErrorContains(t, fetch(own, other, until)(t.Context()), "found the system identifier")
 	own.Promoted(t)
-	require.ErrorIs(t, fetch(own, own, until)(t.Context()), pg.ErrPrimary)
+	require.ErrorIs(t, fetch(own, own, until)(t.Context()), remote.ErrPrimary)
 }

@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 const (
@@ -29,7 +29,7 @@ var errStuck = errors.New("PostgreSQL does not replay the fetched WAL")
 var errClosed = errors.New("PostgreSQL accepts no connections, so it is not known whether it replays the fetched WAL")
 
 // awaitReplay waits until the WAL that the standby held has been replayed.
-func (r *CatchUpRunner) awaitReplay(ctx context.Context, held pg.WALPosition) error {
+func (r *CatchUpRunner) awaitReplay(ctx context.Context, held datadir.WALPosition) error {
 	at, moved, woken := held.Replayed, time.Now(), time.Time{}
 	err := timing.Poll(ctx, replayInterval, func() (bool, error) {
 		if time.Since(woken) > wakeInterval {

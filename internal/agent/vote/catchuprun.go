@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/agent/vote/ballot"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
 
@@ -120,7 +120,7 @@ func (r *CatchUpRunner) attempt(ctx context.Context, job CatchUpJob) (fetchErr e
 	if !r.Ballots.Withdraw(wait) {
 		return errors.Join(fetchErr, ballot.ErrNoAnswer)
 	}
-	if held.Closed != pg.NotClosed {
+	if held.Closed != datadir.NotClosed {
 		return errors.Join(fetchErr, errClosed)
 	}
 	r.Receiver.Release()

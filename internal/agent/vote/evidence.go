@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -52,7 +52,7 @@ func (v *Voter) gatherFromStopped(ctx context.Context, self string, t election.T
 
 // attrdHangs reports whether reading the votes has timed out, because this node's attrd hangs. One that refuses connections is
 // only being restarted.
-func (e evidence) attrdHangs() bool { return pg.IsTimeout(e.votesErr) }
+func (e evidence) attrdHangs() bool { return query.IsTimeout(e.votesErr) }
 
 // votesWith returns the votes together with the candidate's.
 func (e evidence) votesWith(me election.Vote) []election.Vote {

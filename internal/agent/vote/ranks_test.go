@@ -16,6 +16,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
 )
@@ -32,8 +34,8 @@ type fetcher struct {
 	votesAtResume []string
 }
 
-func (f *fetcher) WALPosition(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{
+func (f *fetcher) WALPosition(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{
 		End: wal.Position{Timeline: 1, LSN: f.end}, Replayed: wal.Position{Timeline: 1, LSN: f.replayed}, Read: true, Unreplayed: f.replayed < f.end,
 	}, nil
 }
@@ -89,7 +91,7 @@ func delaying(t *testing.T, node string) crm.CIB {
 
 func (f *fetcher) prepare(t *testing.T) error {
 	defer f.Background.Wait()
-	return f.Voter.Approve(t.Context(), pg.Status{InRecovery: true})
+	return f.Voter.Approve(t.Context(), query.Status{InRecovery: true})
 }
 
 func TestANodeThatMayNotBeThePrimaryGivesUpItsPromotion(t *testing.T) {
@@ -234,6 +236,6 @@ func TestARecoveryNeedsToKnowTheQuorum(t *testing.T) {
 		f.cluster.Failing = context.DeadlineExceeded
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
-		assert.ErrorContains(t, f.Voter.Approve(ctx, pg.Status{InRecovery: true}), "whether this partition has a quorum")
+		assert.ErrorContains(t, f.Voter.Approve(ctx, query.Status{InRecovery: true}), "whether this partition has a quorum")
 	})
 }

@@ -12,7 +12,8 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender proves
@@ -44,7 +45,7 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 // refuseLivePrimary refuses the promotion if a primary answers at primary_conninfo. It asks only where the halted WAL receiver
 // cannot show that: the last primary is a standby again, there is no record, or the record lacks the winner's timeline.
 func (v *Voter) refuseLivePrimary(
-	ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status pg.Status,
+	ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status query.Status,
 ) error {
 	t, back := v.Req.Transition(), lastPrimaryVoted(last, me, votes)
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
@@ -75,7 +76,7 @@ func (v *Voter) refuseLivePrimary(
 
 // isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
 // that has outlived its fencing. The record names that one, or it is behind this node, which therefore cannot have followed it.
-func isClusterNode(server pg.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
+func isClusterNode(server remote.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
 	movedOn := last.HasLeft(server.Timeline) || last != nil && last.IsLeaving(last.History.Timeline, me.Node)
 	former := server.Timeline < me.Position.Timeline && movedOn
 	recorded := last.MayBeServedByNode(server.Timeline, append(election.NodesOf(votes), me.Node))

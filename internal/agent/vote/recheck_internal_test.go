@@ -6,7 +6,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -27,7 +27,7 @@ func TestAPrimaryBehindThisNodesOwnPromotionIsNotAnotherSites(t *testing.T) {
 	me := election.Vote{Node: "a", Position: wal.Position{Timeline: 3}}
 	begun, _ := record.Promoting(me, election.Rule{})
 	me.Position.Timeline = 7
-	require.True(t, isClusterNode(pg.Server{Primary: true, Timeline: 4}, me, nil, &begun))
-	require.False(t, isClusterNode(pg.Server{Primary: true, Timeline: 7}, me, nil, &begun), "this node may follow it")
-	require.False(t, isClusterNode(pg.Server{Primary: true, Timeline: 4}, me, nil, &record), "the cluster has not begun timeline 7")
+	require.True(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &begun))
+	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 7}, me, nil, &begun), "this node may follow it")
+	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &record), "the cluster has not begun timeline 7")
 }

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -24,8 +24,8 @@ type slowStandby struct {
 	history wal.History
 }
 
-func (s slowStandby) WALPosition(ctx context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: candidate.Position, Complete: true}, command.Pause(ctx, s.takes)
+func (s slowStandby) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: candidate.Position, Complete: true}, command.Pause(ctx, s.takes)
 }
 
 func (s slowStandby) History(wal.Timeline) (wal.History, error) { return s.history, nil }

@@ -21,9 +21,11 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -46,7 +48,7 @@ func wellSetUp(t *testing.T) Facts {
 		Survey:    operatortest.Situation(t, "healthy"), Version: "v1", AppName: "n2", Checkups: map[string]survey.Checkup{}, Replication: map[string]survey.ReplicationTest{},
 		Fencers:  map[string]probe.Result[[]string]{"n1": probe.Answered([]string{"fencing"}), "n3": probe.Answered([]string{"fencing"})},
 		Versions: probe.Answered(map[string]string{"n1": "v1", "n3": "v1"}), Hosts: "10.77.0.100", SelfTried: true, SelfErr: &pgconn.PgError{Code: "28000"},
-		Space: []pg.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}}, Units: probe.Answered(map[string]string{"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime"}),
+		Space: []datadir.Space{{Path: "/data", Free: 60 << 30, Total: 100 << 30}}, Units: probe.Answered(map[string]string{"postgresql.service": "disabled", "postgresql@15-main.service": "enabled-runtime"}),
 	}
 	f.Resource.Meta["resource-stickiness"] = "2000"
 	f.Others = maps.Clone(f.Others)
@@ -57,7 +59,7 @@ func wellSetUp(t *testing.T) Facts {
 		f.Replication[node] = survey.ReplicationTest{System: "7001"}
 	}
 	for _, node := range []string{"n1", "n2", "n3"} {
-		f.Checkups[node] = survey.Checkup{Checkup: pg.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}}
+		f.Checkups[node] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Doubt: time.Millisecond}}
 	}
 	return f
 }
@@ -84,9 +86,9 @@ func badlySetUp(t *testing.T) Facts {
 		"recovery_target_timeline": "current", "recovery_target_time": "2026-01-01", "fsync": "off", "wal_log_hints": "off", "max_wal_senders": "2",
 		"wal_keep_size": "0", "synchronous_standby_names": "*",
 	})
-	f.Checkups["n1"] = survey.Checkup{Checkup: pg.Checkup{Settings: s, Ahead: 5 * time.Second, Slots: []pg.Slot{{Name: "old", Retained: 9 << 30}}}}
+	f.Checkups["n1"] = survey.Checkup{Checkup: query.Checkup{Settings: s, Ahead: 5 * time.Second, Slots: []query.Slot{{Name: "old", Retained: 9 << 30}}}}
 	f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrPgHba}
-	f.Space = []pg.Space{{Path: "/data", Free: 1 << 30, Total: 100 << 30}, {Path: "/data/pg_wal", Free: 10 << 30, Total: 100 << 30}}
+	f.Space = []datadir.Space{{Path: "/data", Free: 1 << 30, Total: 100 << 30}, {Path: "/data/pg_wal", Free: 10 << 30, Total: 100 << 30}}
 	f.Units = probe.Answered(map[string]string{"postgresql.service": "enabled", "postgresql@15-main.service": "enabled-runtime"})
 	return f
 }
@@ -123,7 +125,7 @@ func TestCheckOfEachSituation(t *testing.T) {
 }
 
 func TestCheckWarnsOfAPostgreSQLThatIsTooNew(t *testing.T) {
-	for major, warnings := range map[int]int{pg.NewestMajor: 0, pg.NewestMajor + 1: 3} {
+	for major, warnings := range map[int]int{datadir.NewestMajor: 0, datadir.NewestMajor + 1: 3} {
 		f := wellSetUp(t)
 		f.Local.Report.Version = fmt.Sprintf("%dbeta1 (Debian)", major)
 		for node, other := range f.Others {
@@ -150,7 +152,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"sync more":     {"synchronous", diagnosis.LevelError, everywhere("synchronous_standby_names", "ANY 3 (n1, n2, n3)")},
 		"wal_level":     {"settings", diagnosis.LevelError, func(f *Facts) { f.Checkups["n3"].Settings["wal_level"] = "minimal" }},
 		"clock": {"clock", diagnosis.LevelError, func(f *Facts) {
-			f.Checkups["n3"] = survey.Checkup{Checkup: pg.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}}
+			f.Checkups["n3"] = survey.Checkup{Checkup: query.Checkup{Settings: goodSettings(), Ahead: -2 * time.Minute}}
 		}},
 		"minor": {"versions", diagnosis.LevelWarning, version("15.7")},
 		"major": {"versions", diagnosis.LevelError, version("16.1")},
@@ -161,22 +163,22 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"slot that is nowhere": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
 			f.Checkups["n2"].Settings["primary_slot_name"] = "n2"
-			withSlot(f, "n1", pg.Slot{Name: "n2", Active: true, Status: "reserved"})
+			withSlot(f, "n1", query.Slot{Name: "n2", Active: true, Status: "reserved"})
 		}},
-		"slot that is lost": {"kept WAL", diagnosis.LevelError, func(f *Facts) { withSlot(f, "n1", pg.Slot{Name: "n2", Status: "lost"}) }},
+		"slot that is lost": {"kept WAL", diagnosis.LevelError, func(f *Facts) { withSlot(f, "n1", query.Slot{Name: "n2", Status: "lost"}) }},
 		"slot far behind": {"kept WAL", diagnosis.LevelWarning, func(f *Facts) {
-			withSlot(f, "n1", pg.Slot{Name: "n2", Active: true, Status: "extended", Retained: 600 << 20})
+			withSlot(f, "n1", query.Slot{Name: "n2", Active: true, Status: "extended", Retained: 600 << 20})
 		}},
 		"slot beyond what is kept": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
-			withSlot(f, "n1", pg.Slot{Name: "n2", Active: true, Status: "unreserved", Retained: 1100 << 20})
+			withSlot(f, "n1", query.Slot{Name: "n2", Active: true, Status: "unreserved", Retained: 1100 << 20})
 		}},
 		"lag beside another's slot": {"kept WAL", diagnosis.LevelError, func(f *Facts) {
 			everywhere("wal_keep_size", "16")(f)
 			f.Others["n1"].Report.Standbys[1].Flush = operatortest.LSN(0x100000)
 			f.Others["n1"].Report.Standbys[1].Replay = operatortest.LSN(0x100000)
 			f.Checkups["n2"].Settings["primary_slot_name"] = "n2"
-			withSlot(f, "n1", pg.Slot{Name: "n2", Active: true})
-			withSlot(f, "n3", pg.Slot{Name: "n2"})
+			withSlot(f, "n1", query.Slot{Name: "n2", Active: true})
+			withSlot(f, "n3", query.Slot{Name: "n2"})
 		}},
 		"monitor disabled": {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.Enabled = "false" })},
 		"monitor ignored":  {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.OnFail = "ignore" })},
@@ -192,7 +194,7 @@ func TestCheckFindsEach(t *testing.T) {
 		}},
 		"one slot for two": {"nodes", diagnosis.LevelError, func(f *Facts) {
 			for _, node := range []string{"n1", "n2", "n3"} {
-				withSlot(f, node, pg.Slot{Name: "n1", Active: true})
+				withSlot(f, node, query.Slot{Name: "n1", Active: true})
 			}
 			f.Checkups["n1"].Settings["primary_slot_name"], f.Checkups["n3"].Settings["primary_slot_name"] = "n1", "n1"
 		}},
@@ -269,7 +271,7 @@ func TestCheckFindsEach(t *testing.T) {
 			f.Replication["n3"] = survey.ReplicationTest{Err: operatortest.ErrConnRefused}
 		}},
 		"older program": {"versions", diagnosis.LevelWarning, func(f *Facts) { operatortest.AnswerOf(t, f.Versions)["n3"] = "v0" }},
-		"unused slot":   {"kept WAL", diagnosis.LevelWarning, func(f *Facts) { withSlot(f, "n1", pg.Slot{Name: "old", Retained: 1 << 20}) }},
+		"unused slot":   {"kept WAL", diagnosis.LevelWarning, func(f *Facts) { withSlot(f, "n1", query.Slot{Name: "old", Retained: 1 << 20}) }},
 		"inodes":        {"free space", diagnosis.LevelError, func(f *Facts) { f.Space[0].Files, f.Space[0].FreeFiles = 1000000, 12 }},
 		"old data": {"free space", diagnosis.LevelWarning, func(f *Facts) {
 			f.OldData = probe.Answered([]pgrejoin.Kept{{Path: "/data.before-rejoin-20261121T175230Z"}})
@@ -281,7 +283,7 @@ func TestCheckFindsEach(t *testing.T) {
 		"no room to repair in place":               {"repair", diagnosis.LevelWarning, repairOf(true, pgrejoin.Layout{DataDir: "/data/main", Free: 16 << 20})},
 		"no right to repair":                       {"repair", diagnosis.LevelWarning, func(f *Facts) { f.Repair = RepairNeeds{Allowed: metadata.RepairRewind} }},
 		"no room to repair": {"repair", diagnosis.LevelWarning, func(f *Facts) {
-			f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}
+			f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1 << 50)}
 		}},
 		"monitor not enabled": {"operations", diagnosis.LevelError, op(2, func(o *crm.Op) { o.Enabled = "off" })},
 		"unique":              {"globally-unique", diagnosis.LevelError, meta("globally-unique", "yes")},
@@ -459,17 +461,17 @@ func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 		})
 		return ViewOf(f).Findings[n].ToDo
 	}
-	slot := pg.Slot{Name: "n3", Retained: 1 << 20}
+	slot := query.Slot{Name: "n3", Retained: 1 << 20}
 	of := func(f *Facts) {
 		f.Checkups["n3"].Settings["primary_slot_name"] = "n3"
-		withSlot(f, "n2", pg.Slot{Name: "n3"})
+		withSlot(f, "n2", query.Slot{Name: "n3"})
 	}
 	require.Contains(t, todo(func(f *Facts) { of(f); withSlot(f, "n1", slot) }), "find out why n3 does not")
 	require.Contains(t, todo(func(f *Facts) { f.Checkups["n3"] = survey.Checkup{Err: operatortest.ErrSlow}; withSlot(f, "n1", slot) }), "bring these back; only if the slot is not needed")
 	require.NotContains(t, todo(func(f *Facts) { withSlot(f, "n1", slot) }), "bring these back")
 	there := todo(func(f *Facts) {
 		f.Checkups["n3"].Settings["primary_slot_name"] = "n3"
-		withSlot(f, "n1", pg.Slot{Name: "n3", Active: true})
+		withSlot(f, "n1", query.Slot{Name: "n3", Active: true})
 		withSlot(f, "n2", slot)
 	})
 	require.Contains(t, there, "pg_drop_replication_slot('n3'); select pg_create_physical_replication_slot('n3')")
@@ -479,16 +481,16 @@ func TestCheckKeepsSlotsThatAreWanted(t *testing.T) {
 // A logical slot belongs to its consumer, and is not replaced by a physical one. One that PostgreSQL synchronizes to a
 // standby is left alone there.
 func TestCheckOfLogicalSlots(t *testing.T) {
-	said := func(node string, slot pg.Slot) (all []string) {
+	said := func(node string, slot query.Slot) (all []string) {
 		f := wellSetUp(t)
 		f.Checkups["n3"].Settings["primary_slot_name"] = "n3"
 		for _, other := range []string{"n1", "n2"} {
 			if other != node {
-				withSlot(&f, other, pg.Slot{Name: "n3", Active: true})
+				withSlot(&f, other, query.Slot{Name: "n3", Active: true})
 			}
 		}
 		if slot.Name != "n3" {
-			withSlot(&f, node, pg.Slot{Name: "n3", Active: true})
+			withSlot(&f, node, query.Slot{Name: "n3", Active: true})
 		}
 		withSlot(&f, node, slot)
 		for _, one := range ViewOf(f).Findings {
@@ -500,22 +502,22 @@ func TestCheckOfLogicalSlots(t *testing.T) {
 		return all
 	}
 	for _, node := range []string{"n1", "n2"} {
-		lost := said(node, pg.Slot{Name: "cdc", Logical: true, Status: pg.SlotLost})
+		lost := said(node, query.Slot{Name: "cdc", Logical: true, Status: query.SlotLost})
 		require.Len(t, lost, 1)
 		require.Contains(t, lost[0], "logical slot cdc is lost: its consumer has to start over / psql")
 		require.Contains(t, lost[0], "pg_drop_replication_slot('cdc')\"")
 
-		unused := said(node, pg.Slot{Name: "cdc", Logical: true, Retained: 1 << 20})
+		unused := said(node, query.Slot{Name: "cdc", Logical: true, Retained: 1 << 20})
 		require.Len(t, unused, 1)
 		require.Contains(t, unused[0], "only if the slot is not needed any more")
 
-		same := said(node, pg.Slot{Name: "n3", Logical: true, Retained: 1 << 20})
+		same := said(node, query.Slot{Name: "n3", Logical: true, Retained: 1 << 20})
 		require.Len(t, same, 2, same)
 		require.Contains(t, same[0], "only if the slot is not needed any more")
 		require.Equal(t, "a logical slot n3, by which n3 would stream from here / another primary_slot_name in postgresql.conf on n3", same[1])
 	}
-	for _, synced := range []pg.Slot{
-		{Name: "cdc", Logical: true, Synced: true, Retained: 1 << 20}, {Name: "cdc", Logical: true, Synced: true, Status: pg.SlotLost},
+	for _, synced := range []query.Slot{
+		{Name: "cdc", Logical: true, Synced: true, Retained: 1 << 20}, {Name: "cdc", Logical: true, Synced: true, Status: query.SlotLost},
 	} {
 		require.Empty(t, said("n2", synced))
 		require.Len(t, said("n1", synced), 1, "it means nothing on a primary")
@@ -568,7 +570,7 @@ func TestCheckNamesColocationSets(t *testing.T) {
 func TestCheckOfAnIdleSlot(t *testing.T) {
 	for reason, rejoins := range map[string]bool{"": true, "wal_removed": true, "idle_timeout": false} {
 		f := wellSetUp(t)
-		withSlot(&f, "n1", pg.Slot{Name: "n2", Status: pg.SlotLost, Reason: reason})
+		withSlot(&f, "n1", query.Slot{Name: "n2", Status: query.SlotLost, Reason: reason})
 		all := ViewOf(f).Findings
 		n := slices.IndexFunc(all, func(one diagnosis.Finding) bool { return one.Check == "kept WAL" && one.Level == diagnosis.LevelError })
 		require.GreaterOrEqual(t, n, 0)
@@ -596,7 +598,7 @@ func TestCheckNamesTheFile(t *testing.T) {
 }
 
 // withSlot adds a slot to a node, and sets its max_slot_wal_keep_size to 1 GB.
-func withSlot(f *Facts, node string, slot pg.Slot) {
+func withSlot(f *Facts, node string, slot query.Slot) {
 	c := f.Checkups[node]
 	c.Slots = append(c.Slots, slot)
 	c.Settings["max_slot_wal_keep_size"] = "1024"
@@ -629,7 +631,7 @@ func repairOf(inPlace bool, layout pgrejoin.Layout) func(*Facts) {
 	layout.Free = cmp.Or(layout.Free, operatortest.Gigabyte)
 	return func(f *Facts) {
 		f.Repair = RepairNeeds{
-			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout), Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
+			Allowed: metadata.RepairCopy, InPlace: inPlace, Layout: probe.Answered(layout), Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1),
 		}
 	}
 }

@@ -4,7 +4,7 @@ import (
 	"strconv"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 )
@@ -15,7 +15,7 @@ const CommitSetting = "synchronous_commit"
 // meant to be synchronous.
 func (j *checker) commitDefaults() {
 	const expected = "on or remote_apply: only such commits are safe on a standby"
-	var defaults []pg.SessionDefault
+	var defaults []query.SessionDefault
 	for _, node := range j.DatabaseNodes() {
 		c, answered := j.checkup(node)
 		if !answered || c.Settings["synchronous_standby_names"] == "" && survey.Parameters(j.Resource).Sync == "" {
@@ -39,7 +39,7 @@ func (j *checker) commitDefaults() {
 	}
 }
 
-func whoseDefault(d pg.SessionDefault) string {
+func whoseDefault(d query.SessionDefault) string {
 	who := "every role"
 	if d.Role != "" {
 		who = "role " + strconv.Quote(d.Role)

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
@@ -31,7 +32,7 @@ type Facts struct {
 	SelfErr     error // the result of that
 	Checkups    map[string]survey.Checkup
 	Replication map[string]survey.ReplicationTest
-	Space       []pg.Space
+	Space       []datadir.Space
 	SpaceErr    error
 	OldData     probe.Result[[]rejoin.Kept] // the old data directories that rejoins have kept
 	Files       probe.Result[rejoin.Files]  // of this node's instance

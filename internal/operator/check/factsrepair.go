@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -15,7 +16,7 @@ type RepairNeeds struct {
 	Allowed string                      // the value of the parameter repair
 	InPlace bool                        // the value of the parameter repair_in_place
 	Layout  probe.Result[rejoin.Layout] // of this node's data directory
-	Source  pg.RewindSource             // the primary, as this node reaches it
+	Source  remote.RewindSource         // the primary, as this node reaches it
 	Err     error                       // why Source is unknown
 	Size    probe.Result[uint64]        // the size of the primary's databases
 }

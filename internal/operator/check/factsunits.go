@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/systemd"
 )
@@ -24,7 +24,7 @@ func enabledUnits(ctx context.Context, i survey.Instance) (map[string]string, er
 		return nil, ErrNoSystemd
 	}
 	major, err := i.Version(ctx)
-	if errors.Is(err, pg.ErrDataDirMissing) || errors.Is(err, pg.ErrVersionMissing) { // a node without data, such as one that only provides quorum
+	if errors.Is(err, datadir.ErrDataDirMissing) || errors.Is(err, datadir.ErrVersionMissing) { // a node without data, such as one that only provides quorum
 		major = 0
 	} else if err != nil {
 		return nil, err

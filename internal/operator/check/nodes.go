@@ -9,19 +9,19 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // sharedSetting is something that must be the same on all nodes, because a promoted node uses its own value.
 type sharedSetting struct {
 	Name  string
-	of    func(pg.Checkup) string // returns "" if unknown; nil to read the setting called name
+	of    func(query.Checkup) string // returns "" if unknown; nil to read the setting called name
 	level diagnosis.Level
 	why   string
 	todo  string // the remedy, if it is not a single setting
 }
 
-// tooSmall is the reason why the settings in pg.Report.Sizes must be equal.
+// tooSmall is the reason why the settings in query.Report.Sizes must be equal.
 const tooSmall = "once the node with the higher value is the primary, the others stop replaying, or do not start"
 
 // SharedSettings lists what must be the same on all nodes. The time zone need not be: PostgreSQL stores absolute times.
@@ -50,7 +50,7 @@ var SharedSettings = []sharedSetting{
 }
 
 // walLevel returns wal_level for the comparison. It leaves out minimal, which is reported for each node anyway.
-func walLevel(c pg.Checkup) string {
+func walLevel(c query.Checkup) string {
 	if level := c.Settings["wal_level"]; level != "minimal" {
 		return level
 	}
@@ -58,7 +58,7 @@ func walLevel(c pg.Checkup) string {
 }
 
 // libraries returns shared_preload_libraries in a form that compares as a set.
-func libraries(c pg.Checkup) string {
+func libraries(c query.Checkup) string {
 	text, known := c.Settings["shared_preload_libraries"]
 	if !known {
 		return ""
@@ -70,7 +70,7 @@ func libraries(c pg.Checkup) string {
 
 // archiving returns whether a node would archive as the primary. The command itself is not compared: it may name the node,
 // or contain a password.
-func archiving(c pg.Checkup) string {
+func archiving(c query.Checkup) string {
 	mode, known := c.Settings["archive_mode"]
 	command := c.Settings["archive_command"]
 	switch {
@@ -92,14 +92,14 @@ func (j *checker) compareNodes() {
 	}
 	j.sameSlot()
 	j.sameName()
-	answered := j.byValue(func(pg.Checkup) string { return "yes" })["yes"]
+	answered := j.byValue(func(query.Checkup) string { return "yes" })["yes"]
 	if len(j.Cases) == before && len(answered) > 1 {
 		j.Pass(diagnosis.NodesCheck, "", diagnosis.WhoHas(answered)+" equal settings where they must be equal, and no two standbys share a slot or a name")
 	}
 }
 
 // byValue groups the nodes that answered by the value that of returns, keeping their order.
-func (j *checker) byValue(of func(pg.Checkup) string) map[string][]string {
+func (j *checker) byValue(of func(query.Checkup) string) map[string][]string {
 	found := map[string][]string{}
 	for _, node := range j.DatabaseNodes() {
 		if c, answered := j.checkup(node); answered {
@@ -114,7 +114,7 @@ func (j *checker) byValue(of func(pg.Checkup) string) map[string][]string {
 func (j *checker) compare(one sharedSetting) {
 	of, todo := one.of, one.todo
 	if of == nil {
-		of, todo = func(c pg.Checkup) string { return c.Settings[one.Name] }, j.settingToDo("", one.Name)
+		of, todo = func(c query.Checkup) string { return c.Settings[one.Name] }, j.settingToDo("", one.Name)
 	}
 	values := j.byValue(of)
 	if one.level == diagnosis.LevelWarning || one.why == tooSmall { // these matter only after a promotion
@@ -145,7 +145,7 @@ func (j *checker) noneAbovePrimary(name string) bool {
 
 // sameSlot looks for standbys that would stream from the same slot, which only one of them can.
 func (j *checker) sameSlot() {
-	slots := j.byValue(func(c pg.Checkup) string { return c.Settings[diagnosis.SlotSetting] })
+	slots := j.byValue(func(c query.Checkup) string { return c.Settings[diagnosis.SlotSetting] })
 	for _, slot := range slices.Sorted(maps.Keys(slots)) {
 		nodes := slots[slot]
 		if len(nodes) < 2 {

@@ -5,7 +5,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -23,7 +23,7 @@ func (j *checker) outsidersWAL() {
 		row, _, _ := j.OutsiderRow(name)
 		what := "the WAL of " + name + " up to " + row.Flush.String()
 		switch segment, err := tried.Get(); {
-		case pg.IsTimeout(err), errors.Is(err, survey.ErrNotAsked):
+		case query.IsTimeout(err), errors.Is(err, survey.ErrNotAsked):
 			j.unanswered("outsider-wal-unasked", diagnosis.OutsiderCheck, "whether restore_command reaches "+what, err, todo)
 		case err != nil:
 			j.Fail("outsider-wal-unreached", diagnosis.OutsiderCheck, j.Node, what+": "+console.FirstLine(err), expected, todo)

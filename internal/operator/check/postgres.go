@@ -16,6 +16,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
@@ -44,10 +46,10 @@ func (j *checker) compareVersions() {
 			l = diagnosis.LevelError
 		}
 		j.Add("postgresql-versions", check, node, text == own, l, "PostgreSQL "+text, own+" as elsewhere", "upgrade the standbys first, then switch over")
-		if major := pg.Major(r.Version); major > pg.NewestMajor {
+		if major := datadir.Major(r.Version); major > datadir.NewestMajor {
 			j.Add("postgresql-too-new", check, node, false, diagnosis.LevelWarning,
 				"PostgreSQL "+text+", whose WAL files this version of pgsqlms cannot read with certainty: a stopped node cannot vote, and a crashed primary is not restarted in place",
-				fmt.Sprintf("PostgreSQL %d or older", pg.NewestMajor), "upgrade pgsqlms")
+				fmt.Sprintf("PostgreSQL %d or older", datadir.NewestMajor), "upgrade pgsqlms")
 		}
 	}
 	j.Pass(check, j.Node, "pgsqlms "+console.OrUnknown(j.Version, false))
@@ -138,7 +140,7 @@ func (j *checker) selfTest() {
 	case j.SelfErr == nil:
 		j.Warn("replication-from-itself-accepted", check, j.Node, "a connection for replication from "+j.Node+" to itself is accepted", "refused: otherwise a standby may stream from itself once its node has the primary's address",
 			`put first into pg_hba.conf: "host replication all `+j.Node+` reject", and the same of the virtual IP; then `+diagnosis.Psql(j.Resource, j.Node, "select pg_reload_conf()"))
-	case pg.IsAuth(j.SelfErr):
+	case query.IsAuth(j.SelfErr):
 		j.Pass(check, j.Node, "a connection for replication from "+j.Node+" to itself is refused, as it should be")
 	default:
 		j.unanswered("replication-from-itself-unasked", check, "whether it accepts replication from itself", j.SelfErr, j.connectionToDo(j.Node, j.SelfErr))
@@ -154,7 +156,7 @@ func (j *checker) replicationTests() {
 		switch {
 		case !tried:
 			j.unknownOf("replication-untried", check, node, "not tried from here: it is not in the cluster, or nothing says how to connect")
-		case test.Err != nil && !pg.IsAuth(test.Err) && !j.runsOn(node):
+		case test.Err != nil && !query.IsAuth(test.Err) && !j.runsOn(node):
 			j.notAsked("replication-to-stopped", check, node, "not tried from here: PostgreSQL does not run there", j.checkOn(node))
 		case test.Err != nil:
 			j.Fail("replication-refused", check, node, "a connection for replication from "+console.OrUnknown(j.Node, false)+" fails: "+console.FirstLine(test.Err),
@@ -177,17 +179,17 @@ func (j *checker) runsOn(node string) bool {
 // connectionToDo returns the remedy for a failed connection to node.
 func (j *checker) connectionToDo(node string, err error) string {
 	switch {
-	case pg.IsCertificate(err):
+	case query.IsCertificate(err):
 		return "the certificate of " + node + ", which must be for the node's name, too; and sslrootcert, sslcert and sslkey in primary_conninfo here"
 	case errors.Is(err, pg.ErrConninfo):
 		return "correct primary_conninfo, on " + j.Node
 	case j.SelfTestOf(j.Node).Refusals[node].Cause.OfAllNodes():
 		return j.LoginToDo(diagnosis.RefusedLogin{LoginRefusal: j.SelfTestOf(j.Node).Refusals[node], From: []string{j.Node}})
-	case pg.IsAuth(err):
+	case query.IsAuth(err):
 		return "pg_hba.conf on " + node + ", and the password here; then " + diagnosis.Psql(j.Resource, node, "select pg_reload_conf()")
-	case pg.IsRefused(err):
+	case query.IsRefused(err):
 		return "correct listen_addresses in postgresql.conf, on " + node + ", and the port; then " + diagnosis.RestartOn(node)
-	case pg.IsTimeout(err):
+	case query.IsTimeout(err):
 		return "a firewall between the two; or PostgreSQL there hangs: pgsqlms status, on " + node
 	}
 	return "check where the name " + node + " leads, and pg_hba.conf there"
@@ -489,7 +491,7 @@ func (j *checker) slots(check, node string, c survey.Checkup) {
 }
 
 // slotBehind reports a slot that may soon lose the WAL that it retains.
-func (j *checker) slotBehind(check, node string, slot pg.Slot, most uint64) {
+func (j *checker) slotBehind(check, node string, slot query.Slot, most uint64) {
 	level := diagnosis.LevelWarning
 	if slot.Retained > most {
 		level = diagnosis.LevelError
@@ -500,12 +502,12 @@ func (j *checker) slotBehind(check, node string, slot pg.Slot, most uint64) {
 
 // isFine reports whether an unused slot that the agent manages needs no attention. On a standby the agent recreates a lost
 // one.
-func isFine(slot pg.Slot, onPrimary bool, most uint64) bool {
+func isFine(slot query.Slot, onPrimary bool, most uint64) bool {
 	return slot.Lost() && !onPrimary || !slot.Lost() && slot.Retained <= most/2
 }
 
 // lostSlot reports an invalidated slot.
-func (j *checker) lostSlot(check, node string, slot pg.Slot) {
+func (j *checker) lostSlot(check, node string, slot query.Slot) {
 	switch {
 	case slot.Logical:
 		j.Fail("logical-slot-lost", check, node, fmt.Sprintf("logical slot %s is lost%s: its consumer has to start over", slot.Name, diagnosis.ReasonOfSlot(slot)), "a slot that its consumer can go on by",
@@ -523,7 +525,7 @@ func (j *checker) lostSlot(check, node string, slot pg.Slot) {
 
 // unusedSlotAdvice returns the expectation and the remedy for an inactive slot. The slot of an absent standby should be dropped only
 // if that standby never comes back.
-func (j *checker) unusedSlotAdvice(node string, slot pg.Slot) (expected, todo string) {
+func (j *checker) unusedSlotAdvice(node string, slot query.Slot) (expected, todo string) {
 	drop := diagnosis.DropSlot(j.Resource, node, slot.Name)
 	var notQueried []string
 	for _, other := range j.DatabaseNodes() {
@@ -558,7 +560,7 @@ func (j *checker) slotOf(check, node string, c survey.Checkup) {
 			continue
 		}
 		found, todo := "no slot", diagnosis.MakeSlot(j.Resource, other, slot, "")
-		if slices.ContainsFunc(there.Slots, func(s pg.Slot) bool { return s.Name == slot }) {
+		if slices.ContainsFunc(there.Slots, func(s query.Slot) bool { return s.Name == slot }) {
 			found, todo = "a logical slot", "another primary_slot_name in postgresql.conf on "+node
 		}
 		j.Fail("slot-missing", check, other, fmt.Sprintf("%s %s, by which %s would stream from here", found, slot, node), "a physical slot, wherever the primary may run", todo)
@@ -567,7 +569,7 @@ func (j *checker) slotOf(check, node string, c survey.Checkup) {
 
 // hasSlot reports whether there is a physical slot of that name.
 func hasSlot(c survey.Checkup, name string) bool {
-	return slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && !s.Logical })
+	return slices.ContainsFunc(c.Slots, func(s query.Slot) bool { return s.Name == name && !s.Logical })
 }
 
 // bySlot reports whether a slot on the primary retains the WAL that a standby needs. If the standby could not be asked for
@@ -577,7 +579,7 @@ func (j *checker) bySlot(standby string, primary survey.Checkup) bool {
 		slot := c.Settings["primary_slot_name"]
 		return slot != "" && hasSlot(primary, slot)
 	}
-	return slices.ContainsFunc(primary.Slots, func(s pg.Slot) bool { return s.Active && !s.Logical })
+	return slices.ContainsFunc(primary.Slots, func(s query.Slot) bool { return s.Active && !s.Logical })
 }
 
 func (j *checker) keptFor(check, primary string, c survey.Checkup) {
@@ -675,7 +677,7 @@ func (j *checker) freeSpace() {
 	}
 	for _, s := range j.Space {
 		found := diagnosis.ReportOn(j.Node, diagnosis.Shortages(s))
-		if j.Cases = append(j.Cases, found...); !s.HasLessThan(pg.LowPercent) {
+		if j.Cases = append(j.Cases, found...); !s.HasLessThan(datadir.LowPercent) {
 			j.Pass(diagnosis.SpaceCheck, j.Node, diagnosis.SpaceText(s))
 		}
 	}
@@ -692,7 +694,7 @@ func (j *checker) agentConnection() {
 	case j.Local.OK():
 		j.Fail("address-wrong", check, j.Node, fmt.Sprintf("PostgreSQL listens at %s port %d", d.Host, d.Port), "pghost and pgport to lead there",
 			fmt.Sprintf("crm_resource -r %s -p pghost -v %s; crm_resource -r %s -p pgport -v %d", shell.Word(j.Resource.Name), shell.Word(d.Host), shell.Word(j.Resource.Name), d.Port))
-	case j.Processes.Postmaster != 0 && !pg.IsStartingUp(j.Local.Err):
+	case j.Processes.Postmaster != 0 && !query.IsStartingUp(j.Local.Err):
 		j.Fail("agent-kept-out", check, j.Node, "PostgreSQL runs and refuses the agent's connection: "+console.FirstLine(j.Local.Err),
 			"a connection as "+j.Instance.User.Name, j.agentConnectionToDo())
 	}
@@ -704,7 +706,7 @@ func (j *checker) agentConnection() {
 }
 
 func (j *checker) agentConnectionToDo() string {
-	if pg.IsAuth(j.Local.Err) {
+	if query.IsAuth(j.Local.Err) {
 		return fmt.Sprintf(`put "local all %s peer" first into pg_hba.conf; then su %s -c %s`,
 			j.Instance.User.Name, shell.Word(j.Instance.User.Name), shell.Word(shell.Line(j.Instance.BinDir+"/pg_ctl", "-D", j.Instance.DataDir, "reload")))
 	}

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	fetched "pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -41,7 +41,7 @@ func TestCheckOnStorageThatHangs(t *testing.T) {
 func everythingAnswered(t *testing.T) Facts {
 	f := wellSetUp(t)
 	operatortest.WithWaits(&f.Survey)
-	f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: pg.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1)}
+	f.Repair = RepairNeeds{Allowed: metadata.RepairCopy, Source: remote.RewindSource{Allowed: true}, Size: probe.Answered[uint64](1)}
 	f.Repair.Layout = probe.Answered(pgrejoin.Layout{Writable: true})
 	f.OutsiderWAL = map[string]probe.Result[fetched.Segment]{"barman": probe.Answered(fetched.Segment{})}
 	f.HealthSocket = probe.Answered(HealthSocket{Enabled: true, Ports: []HealthPort{{Address: "[::]:8008", Code: 200}}})

@@ -8,8 +8,9 @@ import (
 	"unicode"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/logical"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/topology"
@@ -17,7 +18,7 @@ import (
 )
 
 // lostInUse reports an invalidated slot from which a standby still streams, as PostgreSQL 16 and 17 allow.
-func (j *checker) lostInUse(check, node string, slot pg.Slot) {
+func (j *checker) lostInUse(check, node string, slot query.Slot) {
 	todo := "on its standby, empty " + diagnosis.SlotSetting + " and reload; " + diagnosis.RecreateSlot(j.Resource, node, slot.Name, diagnosis.KeepFromNow) + "; then set " + diagnosis.SlotSetting + " again"
 	if j.IsManagedSlot(slot.Name) {
 		todo = "wait three minutes: the agent re-creates it"
@@ -36,7 +37,7 @@ func (j *checker) logicalSlots() {
 	copied, left := logicalSlotNames(primary.Slots)
 	if len(left) > 0 {
 		expected, todo := "a consumer that can start over after a failover", "upgrade to PostgreSQL 17 or newer, which copies logical slots to the standbys"
-		if pg.Major(primary.Settings["server_version"]) >= pg.SlotSyncMajor {
+		if datadir.Major(primary.Settings["server_version"]) >= query.SlotSyncMajor {
 			expected, todo = "failover=true, with which the standbys have the slot, too", "on the subscriber, while the subscription is disabled: alter subscription NAME set (failover = true)"
 		}
 		j.Warn("logical-slot-not-copied", check, j.Primary, "a failover loses "+slotsText(left), expected, todo)
@@ -60,7 +61,7 @@ func (j *checker) logicalSlots() {
 }
 
 // logicalSlotNames returns the logical slots that the standbys are to copy, and those that a failover leaves behind.
-func logicalSlotNames(slots []pg.Slot) (copied, left []string) {
+func logicalSlotNames(slots []query.Slot) (copied, left []string) {
 	for _, slot := range slots {
 		switch {
 		case !slot.Logical || slot.Temporary || slot.Lost():
@@ -111,7 +112,7 @@ func (j *checker) holdsBackConsumers(check, node string, c survey.Checkup) {
 	named := slotsIn(c.Settings[logical.Setting])
 	setting := fmt.Sprintf("%s='%s'", logical.Setting, c.Settings[logical.Setting])
 	idle := func(name string) bool {
-		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s pg.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
+		return node == j.Primary && !slices.ContainsFunc(c.Slots, func(s query.Slot) bool { return s.Name == name && s.Active && !s.Logical && !s.Lost() })
 	}
 	meanwhile := "; or, until it is back, " + j.settingToDo(node, logical.Setting)
 	toList := j.settingToDo(node, logical.Setting) + "; or " + diagnosis.SetParameter(j.Resource, metadata.LogicalFailover, "true")
@@ -148,7 +149,7 @@ func (j *checker) isSlotOfAnother(node, slot string) bool {
 // slotFor returns the physical slot from which a node streams, or would with slots=true.
 func (j *checker) slotFor(node string) string {
 	c, _ := j.checkup(node)
-	return cmp.Or(c.Settings[diagnosis.SlotSetting], pg.MemberSlot(node))
+	return cmp.Or(c.Settings[diagnosis.SlotSetting], query.MemberSlot(node))
 }
 
 func slotsText(names []string) string {

@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // findingCodes returns the code and node of each finding of a check.
@@ -30,8 +30,8 @@ func TestCheckLeavesTheAgentsSlotsAlone(t *testing.T) {
 			f.Others[node] = other
 		}
 		f.Checkups["n3"].Settings["primary_slot_name"] = "pgsqlms_n3"
-		withSlot(&f, "n1", pg.Slot{Name: "pgsqlms_n3", Active: true})
-		withSlot(&f, "n2", pg.Slot{Name: "pgsqlms_n3", Retained: retained})
+		withSlot(&f, "n1", query.Slot{Name: "pgsqlms_n3", Active: true})
+		withSlot(&f, "n2", query.Slot{Name: "pgsqlms_n3", Retained: retained})
 		return f
 	}
 	before := findingCodes(wellSetUp(t))
@@ -49,7 +49,7 @@ func TestCheckOfALostSlotInUse(t *testing.T) {
 	for name, todo := range map[string]string{"pgsqlms_n3": "the agent re-creates it", "by_hand": "pg_drop_replication_slot('by_hand')"} {
 		f := wellSetUp(t)
 		f.Resource.Params["slots"] = "true"
-		withSlot(&f, "n1", pg.Slot{Name: name, Active: true, Status: pg.SlotLost, Reason: pg.SlotRemoved})
+		withSlot(&f, "n1", query.Slot{Name: name, Active: true, Status: query.SlotLost, Reason: query.SlotRemoved})
 		found := Diagnose(f).Select(func(one diagnosis.Case) bool { return one.Code == "slot-lost-in-use" })
 		require.Len(t, found, 1, name)
 		assert.Contains(t, found[0].ToDo, todo)
@@ -68,11 +68,11 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 			c.Settings["sync_replication_slots"], c.Settings["hot_standby_feedback"], c.Settings["synchronized_standby_slots"] = "on", "on", slots[node]
 			for _, other := range []string{"n1", "n2", "n3"} {
 				if other != node {
-					withSlot(&f, node, pg.Slot{Name: other, Active: true})
+					withSlot(&f, node, query.Slot{Name: other, Active: true})
 				}
 			}
 		}
-		withSlot(&f, "n1", pg.Slot{Name: "cdc", Logical: true, Failover: true, Active: true})
+		withSlot(&f, "n1", query.Slot{Name: "cdc", Logical: true, Failover: true, Active: true})
 		before := findingCodes(f)
 		change(&f)
 		return slices.DeleteFunc(findingCodes(f), func(one string) bool { return slices.Contains(before, one) })
@@ -80,7 +80,7 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 	assert.Empty(t, set(func(*Facts) {}))
 	for code, change := range map[string]func(*Facts){
 		"logical-slot-not-copied n1": func(f *Facts) {
-			withSlot(f, "n1", pg.Slot{Name: "other", Logical: true, Active: true})
+			withSlot(f, "n1", query.Slot{Name: "other", Logical: true, Active: true})
 		},
 		"logical-slots-without-sync_replication_slots n2": func(f *Facts) { f.Checkups["n2"].Settings["sync_replication_slots"] = "off" },
 		"logical-slots-without-hot_standby_feedback n3":   func(f *Facts) { f.Checkups["n3"].Settings["hot_standby_feedback"] = "off" },
@@ -88,14 +88,14 @@ func TestCheckOfFailoverSlots(t *testing.T) {
 		"logical-slots-ahead n1":                          func(f *Facts) { f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2" },
 		"logical-slots-held-up n1":                        func(f *Facts) { f.Checkups["n1"].Settings["synchronized_standby_slots"] = "n2, N3, gone" },
 		"logical-slots-wait-for-own n2":                   func(f *Facts) { f.Checkups["n2"].Settings["synchronized_standby_slots"] = "n1, n2, n3" },
-		"logical-slot-in-the-way n3":                      func(f *Facts) { withSlot(f, "n3", pg.Slot{Name: "cdc", Logical: true}) },
+		"logical-slot-in-the-way n3":                      func(f *Facts) { withSlot(f, "n3", query.Slot{Name: "cdc", Logical: true}) },
 	} {
 		assert.Equal(t, []string{code}, set(change))
 	}
 	away := func(named string) func(*Facts) {
 		return func(f *Facts) {
 			c := f.Checkups["n1"]
-			c.Slots[slices.IndexFunc(c.Slots, func(s pg.Slot) bool { return s.Name == "n3" })].Active = false
+			c.Slots[slices.IndexFunc(c.Slots, func(s query.Slot) bool { return s.Name == "n3" })].Active = false
 			c.Settings["synchronized_standby_slots"] = named
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -85,14 +85,14 @@ func TestConfigIsDoneOnlyIfEveryRunningNodeHasIt(t *testing.T) {
 	for want, change := range map[procedure.Outcome]func(*survey.Survey){
 		procedure.OutcomeDone: func(*survey.Survey) {},
 		procedure.OutcomeIncomplete: func(f *survey.Survey) {
-			operatortest.ChangeReport(f, "n3", func(r *pg.Report) { r.SettingsApplied = "" })
+			operatortest.ChangeReport(f, "n3", func(r *query.Report) { r.SettingsApplied = "" })
 		},
 		procedure.OutcomeTimeout: func(f *survey.Survey) { f.Others["n3"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
 	} {
 		f, o := configurable(t), configOptions{set: settings.List{"work_mem": "8MB"}}
 		f.Resource.Params[metadata.Settings], f.Local.Report.SettingsApplied = wanted, wanted
 		for _, node := range []string{"n1", "n3"} {
-			operatortest.ChangeReport(&f.Survey, node, func(r *pg.Report) { r.SettingsApplied = wanted })
+			operatortest.ChangeReport(&f.Survey, node, func(r *query.Report) { r.SettingsApplied = wanted })
 		}
 		change(&f.Survey)
 		v := View{Nodes: configProgressOf(&f.Survey, procedure.RunningNodes(&f.Survey), o.set, o.names())}

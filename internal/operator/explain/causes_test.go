@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/status"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -57,7 +57,7 @@ func TestHistoryNamesWhatAPersonDid(t *testing.T) {
 		{Timeline: 3, From: "n1", To: "n2", Cause: election.CauseMoved, Subject: "cli-prefer-x", Command: "restart"},
 	}
 	f.CIB.Properties[crm.PropertyName("pgsqld")] = r.String()
-	f.Files = []pg.HistoryFile{{History: wal.History{Timeline: 6}, Skipped: true}}
+	f.Files = []datadir.HistoryFile{{History: wal.History{Timeline: 6}, Skipped: true}}
 	v := HistoryOf(f)
 	text := strings.Join(strings.Fields(v.Text(console.Style{Columns: 120})), " ")
 	for _, row := range []string{"n1 n2 0/20 pgsqlms restart", "n2 was shut down or rebooted", "n3 n2 0/40 the primary had been down", "n2 n1 0/50 promote of n3 failed"} {

@@ -24,7 +24,7 @@ import (
 	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -66,7 +66,7 @@ func explanations(t *testing.T) map[string]Facts {
 	diverged := capturedWithJournal(t, "diverged", "n1", "n1-diverged")
 
 	down := Facts{Survey: operatortest.OnDisk(t, "n3"), JournalErr: os.ErrPermission}
-	down.Local, down.Control.State = operatortest.NoAnswer(operatortest.ErrConnRefused), pg.StateShutDownRecovery
+	down.Local, down.Control.State = operatortest.NoAnswer(operatortest.ErrConnRefused), datadir.StateShutDownRecovery
 	down.Others["n2"] = operatortest.PrimaryAt(operatortest.At(4, 0x175EB40), operatortest.StreamingAt("n1", 0x175EB40))
 	down.Others["n1"] = operatortest.StandbyAt(operatortest.At(4, 0x175EB40))
 

@@ -8,14 +8,14 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 )
 
 // Facts is a survey plus this node's history files and journal.
 type Facts struct {
 	survey.Survey
-	Files    []pg.HistoryFile
+	Files    []datadir.HistoryFile
 	FilesErr error
 
 	Journal     []past.Entry

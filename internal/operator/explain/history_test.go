@@ -14,12 +14,12 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
 // historyFiles returns a node's history files for a timeline and its ancestors, with the times at which they were written.
-func historyFiles(t *testing.T, last wal.Timeline, text string, written ...string) (found []pg.HistoryFile) {
+func historyFiles(t *testing.T, last wal.Timeline, text string, written ...string) (found []datadir.HistoryFile) {
 	t.Helper()
 	h, err := wal.ParseHistory(last, text)
 	require.NoError(t, err)
@@ -30,7 +30,7 @@ func historyFiles(t *testing.T, last wal.Timeline, text string, written ...strin
 		if n+1 < len(h.Ancestors) {
 			one.Timeline = h.Ancestors[n+1].Timeline
 		}
-		found = append(found, pg.HistoryFile{History: one, Modified: at})
+		found = append(found, datadir.HistoryFile{History: one, Modified: at})
 	}
 	return found
 }
@@ -66,9 +66,9 @@ func historySituations(t *testing.T) map[string]Facts {
 	// A number that was left out, a timeline begun by hand, a file that is damaged.
 	odd := Facts{Survey: operatortest.OnDisk(t, "n3")}
 	odd.Files = append(historyFiles(t, 4, three, "2026-11-21 14:03:31", "2026-11-21 14:04:37", "2026-11-21 14:04:53"),
-		pg.HistoryFile{History: wal.History{Timeline: 5}, Skipped: true, Modified: odd.Taken},
-		pg.HistoryFile{History: wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 2, End: 0x1750000}}}, Modified: odd.Taken},
-		pg.HistoryFile{History: wal.History{Timeline: 7}, Err: errors.New("not a regular file")})
+		datadir.HistoryFile{History: wal.History{Timeline: 5}, Skipped: true, Modified: odd.Taken},
+		datadir.HistoryFile{History: wal.History{Timeline: 6, Ancestors: []wal.Ancestor{{Timeline: 2, End: 0x1750000}}}, Modified: odd.Taken},
+		datadir.HistoryFile{History: wal.History{Timeline: 7}, Err: errors.New("not a regular file")})
 
 	empty := Facts{Survey: operatortest.Captured(t, "healthy", "n1"), FilesErr: os.ErrPermission, JournalErr: os.ErrPermission}
 	empty.CIB.Properties = map[string]string{}

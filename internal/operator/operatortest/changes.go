@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
@@ -49,19 +49,19 @@ func CIBWith(t *testing.T, name, old, text string) crm.CIB {
 
 func WithWaits(f *survey.Survey) {
 	f.Resolved = survey.Resolved{"n1": ResolvesTo("10.77.0.11")}
-	f.Waits = map[string]probe.Result[pg.Waits]{}
+	f.Waits = map[string]probe.Result[query.Waits]{}
 	f.Configurations = map[string]probe.Result[settings.Snapshot]{}
 	f.Readiness.Locales = map[string]probe.Result[readiness.Locales]{}
 	for _, node := range f.NodeNames() {
 		f.Readiness.Locales[node] = probe.Answered(readiness.Locales{})
 		f.Configurations[node] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{})})
-		f.Waits[node] = probe.Answered(pg.Waits{KeepsFrom: probe.Answered("")})
+		f.Waits[node] = probe.Answered(query.Waits{KeepsFrom: probe.Answered("")})
 	}
 }
 
 const Gigabyte = 1 << 30
 
-func ChangeReport(f *survey.Survey, node string, how func(*pg.Report)) {
+func ChangeReport(f *survey.Survey, node string, how func(*query.Report)) {
 	if node == f.Node {
 		how(&f.Local.Report)
 		return

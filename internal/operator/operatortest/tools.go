@@ -16,7 +16,8 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -167,22 +168,22 @@ func LSN(l wal.LSN) *wal.LSN { return &l }
 func length(d time.Duration) *time.Duration { return &d }
 
 // PrimaryAt returns the answer of a primary with these standbys.
-func PrimaryAt(p wal.Position, standbys ...pg.StandbyReport) survey.Answer {
-	return survey.Answer{Report: pg.Report{
+func PrimaryAt(p wal.Position, standbys ...query.StandbyReport) survey.Answer {
+	return survey.Answer{Report: query.Report{
 		System: "7001", End: p, Standbys: standbys, SynchronousStandbyNames: "ANY 1 (n1, n2, n3)",
 	}}
 }
 
-func StreamingAt(name string, l wal.LSN) pg.StandbyReport {
-	return pg.StandbyReport{Standby: pg.Standby{
+func StreamingAt(name string, l wal.LSN) query.StandbyReport {
+	return query.StandbyReport{Standby: query.Standby{
 		ApplicationName: name, State: "streaming", SyncState: "quorum", Sent: LSN(l), Write: LSN(l), Flush: LSN(l), Replay: LSN(l),
 	}}
 }
 
 func StandbyAt(p wal.Position) survey.Answer {
-	return survey.Answer{Report: pg.Report{
+	return survey.Answer{Report: query.Report{
 		System: "7001", InRecovery: true, End: p, Receive: p.LSN, Replay: p.LSN, Behind: length(0),
-		Receiver: &pg.ReceiverReport{Status: "streaming", Timeline: p.Timeline, Host: "10.77.0.100", Port: "5432"},
+		Receiver: &query.ReceiverReport{Status: "streaming", Timeline: p.Timeline, Host: "10.77.0.100", Port: "5432"},
 	}}
 }
 
@@ -250,7 +251,7 @@ func lostPrimary(t *testing.T) survey.Survey {
 
 func divergedOldPrimary(t *testing.T) survey.Survey {
 	f := Captured(t, "diverged", "n1")
-	f.Local, f.Control.State = NoAnswer(ErrConnRefused), pg.StateShutDown
+	f.Local, f.Control.State = NoAnswer(ErrConnRefused), datadir.StateShutDown
 	f.Others["n3"] = PrimaryAt(At(3, 0x1742340), StreamingAt("n2", 0x1742340))
 	f.Others["n2"] = StandbyAt(At(3, 0x1742340))
 	return f
@@ -258,7 +259,7 @@ func divergedOldPrimary(t *testing.T) survey.Survey {
 
 func withoutPacemaker(t *testing.T) survey.Survey {
 	f := OnDisk(t, "n3")
-	f.Local, f.Control.State = NoAnswer(ErrConnRefused), pg.StateShutDownRecovery
+	f.Local, f.Control.State = NoAnswer(ErrConnRefused), datadir.StateShutDownRecovery
 	f.Others["n1"] = StandbyAt(At(4, 0x175EB40))
 	f.Others["n2"] = PrimaryAt(At(4, 0x175EB40), StreamingAt("n1", 0x175EB40))
 	return f

@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -20,7 +20,7 @@ func unarchived(f assess.Facts) (shared, diverged []string) {
 	if !f.Archives {
 		return nil, nil
 	}
-	log := pg.ClusterWAL{History: f.Upstream.History, Segment: cmp.Or(f.Disk.Segment, f.DataDirState.Segment)}
+	log := datadir.ClusterWAL{History: f.Upstream.History, Segment: cmp.Or(f.Disk.Segment, f.DataDirState.Segment)}
 	if d := cmp.Or(f.Upstream.Divergence, f.Asked.Divergence); d != nil {
 		log.Left = d.Left
 	}
@@ -80,7 +80,7 @@ func (v View) archiveText(e *console.Ending) {
 }
 
 // lastWALFile returns the path of the segment that contains the end of WAL.
-func lastWALFile(end wal.Position, control pg.ControlData) string {
+func lastWALFile(end wal.Position, control datadir.ControlData) string {
 	if end.IsZero() || control.Segment == 0 {
 		return ""
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // The old primary's archiver was behind. The archive gets all before the segment of the fork, also of data without pg_control.
@@ -30,7 +30,7 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			f.Archives, f.Disk.Segment = true, 1<<20
 			f.DataDirState.Unarchived, f.DataDirState.Segment = state.Unarchived, state.Segment
 			if damaged {
-				f.Disk, f.DiskErr, f.Upstream.Divergence = pg.RejoinControl{}, pg.ErrDamaged, nil
+				f.Disk, f.DiskErr, f.Upstream.Divergence = datadir.RejoinControl{}, datadir.ErrDamaged, nil
 			}
 			w.r.v.rejoinPlan = planRejoin(*f, rejoinOptions{clone: true})
 			assert.Subset(t, w.r.v.Steps, []string{

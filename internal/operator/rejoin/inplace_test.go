@@ -15,8 +15,10 @@ import (
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 )
 
@@ -45,8 +47,8 @@ func newInPlaceFixture(t *testing.T) *rejoinFixture {
 	w.Tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; --waldir=*) l=${a#--waldir=};; esac; done
 mkdir -p "$t/global" "$t/pg_tblspc" "$l"; ln -s "$l" "$t/pg_wal"; touch "$l/new"; cd "$t"
 echo 15 > PG_VERSION; head -c 8192 /dev/zero > global/pg_control; echo theirs | tee pg_hba.conf > theirs.conf`)
-	w.r.found.Disk.State = pg.StateInProduction
-	w.r.askSelf = func(context.Context) (pg.Report, error) {
+	w.r.found.Disk.State = datadir.StateInProduction
+	w.r.askSelf = func(context.Context) (query.Report, error) {
 		return operatortest.StandbyAt(operatortest.At(3, 0x1742340)).Report, nil
 	}
 	w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer {
@@ -86,7 +88,7 @@ func (w *rejoinFixture) requireRepairedInPlace() {
 	require.NoError(w.T, err)
 	kept := w.r.v.KeptWAL + "/pg_wal/"
 	require.Equal(w.T, []string{kept + "00000002.history", kept + forkSegment}, beside)
-	require.NoDirExists(w.T, w.data+pg.RejoinSuffix)
+	require.NoDirExists(w.T, w.data+datadir.RejoinSuffix)
 }
 
 func TestRejoinRewindsInPlace(t *testing.T) {
@@ -120,9 +122,9 @@ func TestRejoinInPlaceLeavesAllAsItWas(t *testing.T) {
 		"pg_rewind cannot connect": func(w *rejoinFixture) { w.setRewindScript(rewindLosesPrimary) },
 		"the primary misses one answer": func(w *rejoinFixture) {
 			ask := w.r.askSource
-			w.r.askSource = func(context.Context) (pg.Source, error) {
+			w.r.askSource = func(context.Context) (remote.Source, error) {
 				w.r.askSource = ask
-				return pg.Source{}, operatortest.ErrSlow
+				return remote.Source{}, operatortest.ErrSlow
 			}
 		},
 		"the primary would give no copy": func(w *rejoinFixture) {
@@ -151,7 +153,7 @@ func TestRejoinInPlaceIsFinishedByTheNext(t *testing.T) {
 		require.Contains(t, said, "PostgreSQL is not started on n1 until it is done")
 		require.Contains(t, said, "pgsqlms rejoin, on n1")
 		require.NotContains(t, said, "is unchanged")
-		require.DirExists(t, w.data+pg.RejoinSuffix)
+		require.DirExists(t, w.data+datadir.RejoinSuffix)
 		require.NoFileExists(t, filepath.Join(w.data, "global/pg_control"))
 
 		w.rejoinWith(next)
@@ -207,7 +209,7 @@ func TestThePlanChoosesTheSavedWAL(t *testing.T) {
 		"discarded":     {rejoinOptions{inPlace: true, discard: true}, func(*assess.Facts) {}, pgrejoin.WALSelection{}},
 		"not diverged":  {clone, func(f *assess.Facts) { f.Upstream.Divergence = nil }, pgrejoin.WALSelection{}},
 		"not compared":  {clone, func(f *assess.Facts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false }, pgrejoin.WALSelection{Diverged: true}},
-		"damaged":       {inPlace, func(f *assess.Facts) { f.Upstream.Divergence, f.DiskErr = nil, pg.ErrDamaged }, pgrejoin.WALSelection{Diverged: true}},
+		"damaged":       {inPlace, func(f *assess.Facts) { f.Upstream.Divergence, f.DiskErr = nil, datadir.ErrDamaged }, pgrejoin.WALSelection{Diverged: true}},
 		"saved already": {inPlace, halfChanged, pgrejoin.WALSelection{}},
 	} {
 		f := divergedFacts(t)

@@ -16,8 +16,10 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -32,13 +34,13 @@ func divergedFacts(t *testing.T) assess.Facts {
 			Files: pgrejoin.Files{Bytes: 3 * operatortest.Gigabyte, Complete: true},
 			Size:  3 * operatortest.Gigabyte, Sized: true, Free: 20 * operatortest.Gigabyte, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
 		},
-		Disk: pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
-		Upstream: pg.Source{
+		Disk: datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
+		Upstream: remote.Source{
 			System: "7001", Major: 15, End: operatortest.At(3, 0x1742340),
 			History:    wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x1742110}, {Timeline: 2, End: 0x1742228}}},
-			Divergence: &pg.Divergence{Left: operatortest.At(2, 0x1742228), Bytes: 162472}, Compared: true,
+			Divergence: &remote.Divergence{Left: operatortest.At(2, 0x1742228), Bytes: 162472}, Compared: true,
 		},
-		UpstreamSQL: pg.RewindSource{Allowed: true, FullPageWrites: true, Timeline: 3, Checkpoint: 3}, UpstreamSize: 2 * operatortest.Gigabyte,
+		UpstreamSQL: remote.RewindSource{Allowed: true, FullPageWrites: true, Timeline: 3, Checkpoint: 3}, UpstreamSize: 2 * operatortest.Gigabyte,
 	}
 	f.Instance.User.Name, f.Instance.BinDir = "postgres", "/usr/lib/postgresql/15/bin"
 	f.Others["n2"] = holding(f.Upstream, f.Upstream.End.LSN)
@@ -46,7 +48,7 @@ func divergedFacts(t *testing.T) assess.Facts {
 }
 
 // holding returns the answer of a standby that streams from source, and has its WAL up to lsn.
-func holding(source pg.Source, lsn wal.LSN) survey.Answer {
+func holding(source remote.Source, lsn wal.LSN) survey.Answer {
 	a := operatortest.StandbyAt(wal.Position{Timeline: source.End.Timeline, LSN: lsn})
 	a.Report.System = source.System
 	return a
@@ -65,9 +67,9 @@ func standbyFacts(t *testing.T) assess.Facts {
 	f.Survey = operatortest.Situation(t, "healthy")
 	f.Local.Report.Receiver = nil
 	f.Source, f.AskedErr, f.Asked.Compared = "n1", nil, true
-	f.Upstream = pg.Source{System: "7001", Major: 15, End: operatortest.At(2, 0x1742228), History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x1742110}}}}
+	f.Upstream = remote.Source{System: "7001", Major: 15, End: operatortest.At(2, 0x1742228), History: wal.History{Timeline: 2, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x1742110}}}}
 	f.End = wal.Position{}
-	f.Disk.State = pg.StateArchiveRecovery
+	f.Disk.State = datadir.StateArchiveRecovery
 	return f
 }
 
@@ -91,27 +93,27 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("not-rewindable", rejoinOptions{}, func(f *assess.Facts) { f.Disk.Hints = false })
 	diverged("no-rights", rejoinOptions{}, func(f *assess.Facts) { f.UpstreamSQL.Allowed = false })
 	diverged("no-sql", rejoinOptions{}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}, 0
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}, 0
 	})
 	diverged("no-rights-for-sql", rejoinOptions{}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL = serverError{errors.New("permission denied for function pg_control_checkpoint"), "42501"}, pg.RewindSource{}
+		f.SQLErr, f.UpstreamSQL = serverError{errors.New("permission denied for function pg_control_checkpoint"), "42501"}, remote.RewindSource{}
 	})
 	diverged("sql-unanswered", rejoinOptions{}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New("n3:5432: the server refuses the connection: sorry, too many clients already (SQLSTATE 53300)"), "53300"}, pg.RewindSource{}, 0
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New("n3:5432: the server refuses the connection: sorry, too many clients already (SQLSTATE 53300)"), "53300"}, remote.RewindSource{}, 0
 	})
 	diverged("sql-never-answered", rejoinOptions{}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New(`n3:5432: the server refuses the connection: database "postgres" does not exist (SQLSTATE 3D000)`), "3D000"}, pg.RewindSource{}, 0
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{errors.New(`n3:5432: the server refuses the connection: database "postgres" does not exist (SQLSTATE 3D000)`), "3D000"}, remote.RewindSource{}, 0
 	})
 	diverged("sql-unanswered-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.ErrSlow, pg.RewindSource{}, 0
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.ErrSlow, remote.RewindSource{}, 0
 	})
 	diverged("no-room", rejoinOptions{}, func(f *assess.Facts) { f.DataDirState.Free = operatortest.Gigabyte })
 	diverged("no-room-clone-discard", rejoinOptions{clone: true, discard: true}, func(f *assess.Facts) { f.DataDirState.Free = operatortest.Gigabyte })
 	diverged("no-room-no-sql-discard", rejoinOptions{clone: true, discard: true}, func(f *assess.Facts) {
-		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.Gigabyte, serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}, 0
+		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.Gigabyte, serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}, 0
 	})
 	diverged("no-room-sql-unanswered-discard", rejoinOptions{clone: true, discard: true}, func(f *assess.Facts) {
-		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.Gigabyte, serverError{errors.New("sorry, too many clients already"), "53300"}, pg.RewindSource{}, 0
+		f.DataDirState.Free, f.SQLErr, f.UpstreamSQL, f.UpstreamSize = operatortest.Gigabyte, serverError{errors.New("sorry, too many clients already"), "53300"}, remote.RewindSource{}, 0
 	})
 	inPlace := rejoinOptions{inPlace: true}
 	spread := func(f *assess.Facts) {
@@ -146,10 +148,10 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.DataDirStateErr = errors.Join(pgrejoin.ErrMountsUnknown, &os.PathError{Op: "open", Path: "/var/lib/postgresql/15/main/x", Err: os.ErrPermission})
 	})
 	diverged("strange", rejoinOptions{}, func(f *assess.Facts) {
-		f.DataDirState.Foreign, f.DataErr, f.DiskErr = true, pg.ErrDamaged, pg.ErrDamaged
+		f.DataDirState.Foreign, f.DataErr, f.DiskErr = true, datadir.ErrDamaged, datadir.ErrDamaged
 	})
 	diverged("contested", rejoinOptions{}, func(f *assess.Facts) {
-		f.DataDirState.Unfinished, f.DataDirState.Contested, f.DiskErr = true, f.DataDirState.Work+"/data", pg.ErrDamaged
+		f.DataDirState.Unfinished, f.DataDirState.Contested, f.DiskErr = true, f.DataDirState.Work+"/data", datadir.ErrDamaged
 	})
 	diverged("constraint-left", rejoinOptions{}, func(f *assess.Facts) { f.Upstream.Divergence, f.CIB.Locations = nil, leftoverBan("n1") })
 	standby("constraint-left-streaming", rejoinOptions{}, func(f *assess.Facts) {
@@ -178,19 +180,19 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("primary-by-hand", rejoinOptions{}, func(f *assess.Facts) { f.Upstream.History.Ancestors[1].End = 0x1742000 })
 	diverged("half-done", rejoinOptions{}, func(f *assess.Facts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size = false, true, 0
-		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
+		f.DiskErr, f.DataErr = datadir.ErrDamaged, datadir.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
 	diverged("left-over", rejoinOptions{}, func(f *assess.Facts) { f.DataDirState.Unfinished, f.Upstream.Divergence = true, nil })
 	diverged("follows", rejoinOptions{}, func(f *assess.Facts) { f.Upstream.Divergence = nil })
 	diverged("half-done-tablespaces", rejoinOptions{discard: true}, func(f *assess.Facts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size, f.DataDirState.Tablespaces = false, true, 0, 2 // which were noted
-		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
+		f.DiskErr, f.DataErr = datadir.ErrDamaged, datadir.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
 	diverged("half-done-no-room", rejoinOptions{}, func(f *assess.Facts) {
 		f.DataDirState.Exists, f.DataDirState.Unfinished, f.DataDirState.Size, f.DataDirState.Free, f.DataDirState.Left = false, true, 0, operatortest.Gigabyte, operatortest.Gigabyte/2
-		f.DiskErr, f.DataErr = pg.ErrDamaged, pg.ErrDamaged
+		f.DiskErr, f.DataErr = datadir.ErrDamaged, datadir.ErrDamaged
 		f.Upstream.Divergence = nil
 	})
 	diverged("moved", rejoinOptions{discard: true}, func(f *assess.Facts) {
@@ -203,19 +205,19 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("slow", rejoinOptions{discard: true}, func(f *assess.Facts) {
 		f.DiskErr = &os.PathError{Op: "run", Path: "pg_controldata", Err: context.DeadlineExceeded}
 	})
-	diverged("damaged", rejoinOptions{}, func(f *assess.Facts) { f.DiskErr = pg.ErrDamaged })
+	diverged("damaged", rejoinOptions{}, func(f *assess.Facts) { f.DiskErr = datadir.ErrDamaged })
 	diverged("not-mounted", rejoinOptions{}, func(f *assess.Facts) {
-		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
+		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = datadir.ErrDamaged, datadir.ErrDamaged, true, 0
 	})
 	diverged("not-mounted-in-fstab", rejoinOptions{}, func(f *assess.Facts) {
-		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
+		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = datadir.ErrDamaged, datadir.ErrDamaged, true, 0
 		f.DataDirState.Unmounted = []string{"/var/lib/postgresql"}
 	})
 	diverged("wal-not-mounted", rejoinOptions{}, func(f *assess.Facts) {
 		f.DataDirState.Unmounted = []string{"/var/lib/postgresql", f.DataDirState.DataDir + "/pg_wal"}
 	})
 	diverged("no-configuration", rejoinOptions{}, func(f *assess.Facts) {
-		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = pg.ErrDamaged, pg.ErrDamaged, true, 0
+		f.DiskErr, f.DataErr, f.DataDirState.Empty, f.DataDirState.Size = datadir.ErrDamaged, datadir.ErrDamaged, true, 0
 		f.FromErr = fmt.Errorf("%w: there is no /var/lib/postgresql/15/main/postgresql.conf", pgrejoin.ErrConfigurationGone)
 	})
 	diverged("own-unreadable", rejoinOptions{}, func(f *assess.Facts) {
@@ -229,17 +231,17 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("not-compared", rejoinOptions{}, func(f *assess.Facts) { f.Upstream.Divergence, f.Upstream.Compared = nil, false })
 	diverged("archive", rejoinOptions{}, func(f *assess.Facts) {
 		f.Upstream.Divergence, f.Restore = nil, "cp /archive/%f %p"
-		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, pg.CauseRemoved
+		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, query.CauseRemoved
 	})
 	diverged("archive-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
 		f.Upstream.Divergence, f.Restore = nil, "cp /archive/%f %p"
-		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, pg.CauseRemoved
+		f.Upstream.Refusal, f.Upstream.Cause = walRemoved, query.CauseRemoved
 	})
 	standby("archive-replaying", rejoinOptions{}, func(f *assess.Facts) {
-		f.Restore, f.Asked.Replaying, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", true, walRemoved, pg.CauseRemoved
+		f.Restore, f.Asked.Replaying, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", true, walRemoved, query.CauseRemoved
 	})
 	standby("archive-lost", rejoinOptions{}, func(f *assess.Facts) {
-		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", walRemoved, pg.CauseRemoved
+		f.Restore, f.Asked.Refusal, f.Asked.Cause = "cp /archive/%f %p", walRemoved, query.CauseRemoved
 	})
 	standby("alone-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.AskedErr = operatortest.ErrSlow })
 	hasBackups := func(f *assess.Facts) { f.Restore = "pgbackrest --stanza=main archive-get %f %p" }
@@ -248,12 +250,12 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("backup-clone-discard", rejoinOptions{clone: true, discard: true, fromBackup: true}, hasBackups)
 	diverged("backup-unknown", rejoinOptions{clone: true, fromBackup: true}, func(f *assess.Facts) { f.Restore = "cp /archive/%f %p" })
 	diverged("own-files-apart", rejoinOptions{}, func(f *assess.Facts) {
-		f.DiskErr = pg.ErrDamaged
+		f.DiskErr = datadir.ErrDamaged
 		f.DataDirState.Unfinished, f.DataDirState.OwnApart = true, "/var/lib/postgresql/15/main.pgsqlms-rejoin/own"
 	})
 	standby("streaming", rejoinOptions{}, func(f *assess.Facts) { f.Local = operatortest.StandbyAt(operatortest.At(2, 0x1742228)) })
 	standby("streaming-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.Local = operatortest.StandbyAt(operatortest.At(2, 0x1742228)) })
-	waitsFor := func(f *assess.Facts, names string, rows ...pg.StandbyReport) {
+	waitsFor := func(f *assess.Facts, names string, rows ...query.StandbyReport) {
 		f.Local, f.Others["n1"] = operatortest.StandbyAt(operatortest.At(2, 0x1742228)), operatortest.PrimaryAt(operatortest.At(2, 0x1742228), rows...)
 		there := f.Others["n1"]
 		there.Report.SynchronousStandbyNames = names
@@ -285,11 +287,11 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	})
 	standby("streams-another-timeline", rejoinOptions{}, func(f *assess.Facts) { f.Local = operatortest.StandbyAt(operatortest.At(1, 0x1742228)) })
 	standby("lost", rejoinOptions{}, func(f *assess.Facts) {
-		f.Asked.Refusal, f.Asked.Cause = walRemoved, pg.CauseRemoved
+		f.Asked.Refusal, f.Asked.Cause = walRemoved, query.CauseRemoved
 	})
 	slots := func(name string, o rejoinOptions, change func(f *assess.Facts)) {
 		diverged(name, o, func(f *assess.Facts) {
-			f.Slot, f.UpstreamSQL.Slots = "n1", []pg.Slot{{Name: "n1", Status: "reserved"}, {Name: "n2", Active: true}}
+			f.Slot, f.UpstreamSQL.Slots = "n1", []query.Slot{{Name: "n1", Status: "reserved"}, {Name: "n2", Active: true}}
 			change(f)
 		})
 	}
@@ -297,9 +299,9 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "cdc", Kind: pgrejoin.SlotLogical}, {Name: "n2", Kind: pgrejoin.SlotPhysical}, {Name: "n3", Kind: pgrejoin.SlotPhysical}, {Name: "x", Kind: pgrejoin.SlotUnknown}}
 	})
 	slots("slot-missing", rejoinOptions{}, func(f *assess.Facts) { f.UpstreamSQL.Slots = f.UpstreamSQL.Slots[1:] })
-	slots("slot-lost-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.UpstreamSQL.Slots[0].Status = pg.SlotLost })
+	slots("slot-lost-clone", rejoinOptions{clone: true}, func(f *assess.Facts) { f.UpstreamSQL.Slots[0].Status = query.SlotLost })
 	slots("slot-lost-18-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
-		f.UpstreamSQL.Slots[0].Status, f.Programs, f.Data, f.Upstream.Major = pg.SlotLost, 18, 18, 18
+		f.UpstreamSQL.Slots[0].Status, f.Programs, f.Data, f.Upstream.Major = query.SlotLost, 18, 18, 18
 	})
 	slots("slot-not-to-be-seen", rejoinOptions{}, func(f *assess.Facts) {
 		f.UpstreamSQL.Slots, f.UpstreamSQL.SlotsErr = nil, serverError{errors.New("permission denied for view pg_replication_slots"), "42501"}
@@ -308,38 +310,38 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	slots("slot-in-use", rejoinOptions{}, func(f *assess.Facts) { f.UpstreamSQL.Slots[0].Active = true })
 	slots("slot-misnamed", rejoinOptions{}, func(f *assess.Facts) { f.Slot = "n1'); drop" })
 	slots("slot-unseen", rejoinOptions{}, func(f *assess.Facts) {
-		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}, 0
+		f.SQLErr, f.UpstreamSQL, f.UpstreamSize = serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}, 0
 	})
 	diverged("slot-unknown", rejoinOptions{}, func(f *assess.Facts) {
 		f.SettingsErr = errors.New("cannot find out setting primary_slot_name: no such file")
 	})
 	standby("slot-refused-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}
 		f.Asked.Refusal = `replication slot "n2" does not exist`
-		f.Asked.Cause = pg.CauseSlotMissing
+		f.Asked.Cause = query.CauseSlotMissing
 	})
 	standby("slot-invalidated", rejoinOptions{}, func(f *assess.Facts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}
 		f.Asked.Refusal = `can no longer access replication slot "n2" (This replication slot has been invalidated due to "wal_removed".)`
-		f.Asked.Cause = pg.CauseSlotRemoved
+		f.Asked.Cause = query.CauseSlotRemoved
 	})
 	standby("slot-idle", rejoinOptions{}, func(f *assess.Facts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}
 		f.Asked.Refusal = `can no longer access replication slot "n2" (This replication slot has been invalidated due to "idle_timeout".)`
-		f.Asked.Cause = pg.CauseSlotInvalid
+		f.Asked.Cause = query.CauseSlotInvalid
 	})
 	standby("slot-of-a-consumer", rejoinOptions{}, func(f *assess.Facts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}
 		f.Asked.Refusal = "cannot use a logical replication slot for physical replication"
-		f.Asked.Cause = pg.CauseSlotLogical
+		f.Asked.Cause = query.CauseSlotLogical
 	})
 	standby("slot-refused-otherwise", rejoinOptions{}, func(f *assess.Facts) {
-		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, pg.RewindSource{}
+		f.Slot, f.SQLErr, f.UpstreamSQL = "n2", serverError{operatortest.ErrPgHba, "28000"}, remote.RewindSource{}
 		f.Asked.Refusal = "must be superuser or replication role to use replication slots"
-		f.Asked.Cause = pg.CauseSlotDenied
+		f.Asked.Cause = query.CauseSlotDenied
 	})
 	standby("slot-streaming-clone", rejoinOptions{clone: true}, func(f *assess.Facts) {
-		f.Local, f.Slot, f.UpstreamSQL.Slots = operatortest.StandbyAt(operatortest.At(2, 0x1742228)), "n2", []pg.Slot{{Name: "n2", Active: true, Status: "extended"}}
+		f.Local, f.Slot, f.UpstreamSQL.Slots = operatortest.StandbyAt(operatortest.At(2, 0x1742228)), "n2", []query.Slot{{Name: "n2", Active: true, Status: "extended"}}
 		f.DataDirState.Slots = []pgrejoin.OwnSlot{{Name: "n1", Kind: pgrejoin.SlotPhysical}}
 	})
 	standby("alone", rejoinOptions{}, func(f *assess.Facts) { f.AskedErr = operatortest.ErrSlow })

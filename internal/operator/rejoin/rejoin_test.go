@@ -26,7 +26,9 @@ import (
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 )
 
@@ -125,7 +127,7 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	require.False(t, v.Refused)
 	w.r = newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, f, v)
 	w.r.Every = 10 * time.Millisecond
-	w.r.askSource = func(context.Context) (pg.Source, error) { return f.Upstream, nil }
+	w.r.askSource = func(context.Context) (remote.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
 	w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return nil, nil }
 	w.r.readBackup = func(context.Context) error { return nil }
@@ -436,7 +438,7 @@ func TestRejoinedStreams(t *testing.T) {
 		}, "", "n1 has no standby of the name n2"},
 		"cascading": {func(f *assess.Facts) {
 			upstream := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
-			upstream.Report.Standbys = []pg.StandbyReport{operatortest.StreamingAt("n2", 0x1742228)}
+			upstream.Report.Standbys = []query.StandbyReport{operatortest.StreamingAt("n2", 0x1742228)}
 			f.Others["n1"], f.Others["n3"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n3", 0x1742228)), upstream
 		}, "", ""},
 		"catching up": {func(f *assess.Facts) {
@@ -471,28 +473,28 @@ func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
 	ends := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
 	receiver := *ends.Report.Receiver
 	receiver.Status, ends.Report.Receiver = "stopping", &receiver
-	refusal := pg.Upstream{Refusal: `replication slot "n2" does not exist`}
+	refusal := remote.Upstream{Refusal: `replication slot "n2" does not exist`}
 	for name, c := range map[string]struct {
 		last  survey.Answer
-		says  pg.Upstream
+		says  remote.Upstream
 		fails error
 		want  string
 	}{
 		"refused":       {idle, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
 		"refused again": {ends, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
-		"unanswered":    {idle, pg.Upstream{}, operatortest.ErrConnRefused, "; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
-		"nothing said":  {idle, pg.Upstream{}, nil, ""},
+		"unanswered":    {idle, remote.Upstream{}, operatortest.ErrConnRefused, "; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
+		"nothing said":  {idle, remote.Upstream{}, nil, ""},
 		"streams":       {streaming, refusal, nil, ""},
 		"silent":        {operatortest.NoAnswer(operatortest.ErrConnRefused), refusal, nil, ""},
 		"a primary":     {operatortest.PrimaryAt(operatortest.At(2, 0x1742228)), refusal, nil, ""},
 	} {
-		r := rejoiner{last: c.last, askUpstream: func(context.Context) (pg.Upstream, error) { return c.says, c.fails }}
+		r := rejoiner{last: c.last, askUpstream: func(context.Context) (remote.Upstream, error) { return c.says, c.fails }}
 		require.Equal(t, c.want, r.primaryRefusal(t.Context()), name)
 	}
 
 	w := newRejoinFixture(t)
-	w.r.askSelf = func(context.Context) (pg.Report, error) { return idle.Report, nil }
-	w.r.askUpstream = func(context.Context) (pg.Upstream, error) { return refusal, nil }
+	w.r.askSelf = func(context.Context) (query.Report, error) { return idle.Report, nil }
+	w.r.askUpstream = func(context.Context) (remote.Upstream, error) { return refusal, nil }
 	w.Tool("crm_mon", "exit 1")
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()

@@ -22,7 +22,7 @@ import (
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -261,7 +261,7 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 // nextPatience doubles the timeouts after a query has run out of time, so that slowness only delays a repair. Otherwise they are the
 // usual ones, or each survey would wait that long for a node that is lost.
 func nextPatience(last time.Duration, err error) time.Duration {
-	if !pg.IsTimeout(err) {
+	if !query.IsTimeout(err) {
 		return 0
 	}
 	return min(2*max(last, survey.ToolWait), longestRepairPatience)

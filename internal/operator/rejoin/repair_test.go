@@ -19,7 +19,8 @@ import (
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -59,7 +60,7 @@ func TestRepairIsBounded(t *testing.T) {
 		}
 	}
 	lost := func(f *repairSurvey) {
-		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, pg.CauseRemoved, "requested WAL segment has already been removed"
+		f.Upstream.Divergence, f.Upstream.Cause, f.Upstream.Refusal = nil, query.CauseRemoved, "requested WAL segment has already been removed"
 	}
 	for name, c := range map[string]struct {
 		allowed  string
@@ -110,7 +111,7 @@ func TestRepairIsBounded(t *testing.T) {
 			f.Journal = []past.Entry{attempt(now, past.Repair{Ended: true, Streams: true})}
 		}, false, false, "a person's pgsqlms rejoin"},
 		"data that are gone": {metadata.RepairCopy, func(f *repairSurvey) {
-			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, pg.ErrDamaged, pg.ErrDamaged
+			f.DataDirState.Exists, f.Upstream.Divergence, f.DataErr, f.DiskErr = false, nil, datadir.ErrDamaged, datadir.ErrDamaged
 		}, false, true, "gone: there is no"},
 		"lost":       {metadata.RepairRewind, lost, false, true, "pg_rewind would not bring the WAL that is missing"},
 		"lost, copy": {metadata.RepairCopy, lost, true, false, ""},
@@ -127,7 +128,7 @@ func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repair
 	t.Helper()
 	w = newRejoinFixture(t)
 	w.r.automatic = true
-	w.r.askSelf = func(context.Context) (pg.Report, error) {
+	w.r.askSelf = func(context.Context) (query.Report, error) {
 		return operatortest.StandbyAt(operatortest.At(3, 0x1742340)).Report, nil
 	}
 	w.r.askPrimary = func(context.Context, assess.Facts) survey.Answer {

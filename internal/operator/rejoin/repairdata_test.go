@@ -19,8 +19,10 @@ import (
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -33,7 +35,7 @@ func withoutOtherStandby(f *assess.Facts) {
 
 // Only a standby that is usable, and stays so, counts as the second copy.
 func TestWhichStandbyHoldsTheWALUpToTheFork(t *testing.T) {
-	report := func(change func(*pg.Report)) func(*assess.Facts) {
+	report := func(change func(*query.Report)) func(*assess.Facts) {
 		return func(f *assess.Facts) {
 			a := f.Others["n2"]
 			change(&a.Report)
@@ -46,9 +48,9 @@ func TestWhichStandbyHoldsTheWALUpToTheFork(t *testing.T) {
 			f.Others["n2"] = survey.Answer{Report: f.Others["n2"].Report, Err: operatortest.ErrSlow}
 		},
 		"is before the fork": func(f *assess.Facts) { f.Others["n2"] = holding(f.Upstream, 0x1742227) },
-		"does not stream":    report(func(r *pg.Report) { r.Receiver = nil }),
-		"has other data":     report(func(r *pg.Report) { r.System = "7002" }),
-		"has diverged, too":  report(func(r *pg.Report) { r.Receiver.Timeline = 2 }),
+		"does not stream":    report(func(r *query.Report) { r.Receiver = nil }),
+		"has other data":     report(func(r *query.Report) { r.System = "7002" }),
+		"has diverged, too":  report(func(r *query.Report) { r.Receiver.Timeline = 2 }),
 		"is under repair": func(f *assess.Facts) {
 			f.CIB.Locations = []crm.Location{{ID: crm.RejoinID("pgsqld-clone", "n2"), Resource: "pgsqld-clone", Node: "n2", Score: -crm.Infinity}}
 		},
@@ -181,7 +183,7 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			w := newSoleCopy(t, metadata.RepairCopy)
 			w.setRewindScript(requireWayBack + script)
 			ask := w.r.askSelf
-			w.r.askSelf = func(ctx context.Context) (pg.Report, error) {
+			w.r.askSelf = func(ctx context.Context) (query.Report, error) {
 				w.requireOldData(w.r.v.Kept)
 				return ask(ctx)
 			}
@@ -234,10 +236,10 @@ func TestACloneInPlaceKeepsAWayBack(t *testing.T) {
 func TestAWayBackOutlastsItsRepair(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairRewind)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.r.askSelf = func(context.Context) (pg.Report, error) { cancel(); return pg.Report{}, operatortest.ErrSlow }
+	w.r.askSelf = func(context.Context) (query.Report, error) { cancel(); return query.Report{}, operatortest.ErrSlow }
 	w.attempt(ctx)
 	found := w.survey()
-	found.Disk.State = pg.StateArchiveRecovery
+	found.Disk.State = datadir.StateArchiveRecovery
 	w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{})
 	w.requireOldData(w.r.v.Kept)
 
@@ -257,10 +259,10 @@ func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairRewind)
 	ctx, cancel := context.WithCancel(t.Context())
 	var journal []byte
-	w.r.askSelf = func(context.Context) (pg.Report, error) {
+	w.r.askSelf = func(context.Context) (query.Report, error) {
 		journal, _ = os.ReadFile(w.repairer.journal.(journalFiles).stored)
 		cancel()
-		return pg.Report{}, operatortest.ErrSlow
+		return query.Report{}, operatortest.ErrSlow
 	}
 	w.attempt(ctx)
 	require.NoError(t, os.WriteFile(w.repairer.journal.(journalFiles).stored, journal, 0o600))
@@ -289,9 +291,9 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 		w := newSoleCopy(t, metadata.RepairRewind)
 		w.setRewindScript(rewindBegins + `sed -i 's/role="Promoted"/role="Stopped"/; s/role="Master"/role="Stopped"/' "$d/mon"; touch "$d/lost"; exec sleep 60`)
 		ask := w.r.askRewind
-		w.r.askRewind = func(ctx context.Context) (pg.RewindSource, error) {
+		w.r.askRewind = func(ctx context.Context) (remote.RewindSource, error) {
 			if _, err := os.Stat(filepath.Join(w.Dir, "lost")); err == nil {
-				return pg.RewindSource{}, operatortest.ErrSlow
+				return remote.RewindSource{}, operatortest.ErrSlow
 			}
 			return ask(ctx)
 		}
@@ -336,7 +338,7 @@ func TestAFailedRewindIsNotRepeatedWhileItsCauseHolds(t *testing.T) {
 	w := newSoleCopy(t, metadata.RepairRewind)
 	w.Tool("pg_rewind", `echo "pg_rewind: error: could not find previous WAL record at 0/1742110" >&2; exit 1`)
 	w.attempt(t.Context())
-	w.r.found.Disk.State = pg.StateShutDown
+	w.r.found.Disk.State = datadir.StateShutDown
 	is := w.repairer.withoutAttempt(t.Context(), w.survey(), repair.Verdict{Repair: true})
 	require.False(t, is.Repair || is.Final)
 	require.Contains(t, is.Reason, "could not find previous WAL record")

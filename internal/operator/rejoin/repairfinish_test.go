@@ -22,7 +22,10 @@ import (
 	"pgsqlms/internal/operator/rejoin/repair"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -89,11 +92,11 @@ func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
 }
 
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
-	standby := pg.RejoinControl{ControlData: pg.ControlData{State: pg.StateShutDownRecovery, Timeline: 2}, Minimum: operatortest.At(2, 0x1742228)}
+	standby := datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 2}, Minimum: operatortest.At(2, 0x1742228)}
 	beforeCheckpoint := standby
 	beforeCheckpoint.Timeline = 1
 	for name, c := range map[string]struct {
-		control             pg.RejoinControl
+		control             datadir.RejoinControl
 		unreplayed, recover bool
 	}{
 		"a standby":                      {standby, false, false},
@@ -112,12 +115,12 @@ func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
 type controlledNode struct {
 	Node
 	InstanceQueries
-	control pg.RejoinControl
+	control datadir.RejoinControl
 }
 
 func (n controlledNode) Queries(survey.Instance) InstanceQueries { return n }
 
-func (n controlledNode) RejoinControl(context.Context) (pg.RejoinControl, error) {
+func (n controlledNode) RejoinControl(context.Context) (datadir.RejoinControl, error) {
 	return n.control, nil
 }
 
@@ -131,7 +134,7 @@ func TestWhenFailuresAreCleared(t *testing.T) {
 		"diverged":             {func(*repairSurvey) {}, false},
 		"it can follow":        {canFollow, true},
 		"diverged, for a vote": {withoutPrimary, true},
-		"its WAL is removed":   {func(f *repairSurvey) { canFollow(f); f.Upstream.Cause = pg.CauseRemoved }, false},
+		"its WAL is removed":   {func(f *repairSurvey) { canFollow(f); f.Upstream.Cause = query.CauseRemoved }, false},
 		"half changed":         {func(f *repairSurvey) { withoutPrimary(f); halfChanged(&f.Facts) }, false},
 		"not banned":           {func(f *repairSurvey) { canFollow(f); f.State.Counts, f.State.Failures = nil, nil }, false},
 		"maintenance mode":     {func(f *repairSurvey) { canFollow(f); f.State.Maintenance = true }, false},
@@ -231,7 +234,7 @@ func TestWithoutAPrimaryWholeDataAreMadeReadyToStart(t *testing.T) {
 
 func TestARejoinIsDoneWhenItsNodeIsPromoted(t *testing.T) {
 	w := newRejoinFixture(t)
-	w.r.askSelf = func(context.Context) (pg.Report, error) {
+	w.r.askSelf = func(context.Context) (query.Report, error) {
 		return operatortest.PrimaryAt(operatortest.At(4, 0x1742340)).Report, nil
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -286,7 +289,7 @@ func TestAClosedStandbyIsClonedWhenItsArchiveHasNoMore(t *testing.T) {
 		found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {
 			f.Local.Err, f.Processes = &pgconn.PgError{Code: "57P03"}, pg.Processes{Postmaster: 7}
 			f.State.Instances = append([]crm.Instance{{Resource: "pgsqld", Node: "n1", Role: crm.RoleUnpromoted, Managed: true}}, f.State.Instances...)
-			f.Upstream.Divergence, f.Upstream.Cause, f.Restore, f.AwaitsWAL = nil, pg.CauseRemoved, "cp /archive/%f %p", awaits
+			f.Upstream.Divergence, f.Upstream.Cause, f.Restore, f.AwaitsWAL = nil, query.CauseRemoved, "cp /archive/%f %p", awaits
 		})
 		is := repair.Judge(metadata.RepairCopy, found.Situation, found.Taken)
 		assert.Equal(t, awaits, is.Repair, is.Reason)
@@ -304,7 +307,7 @@ func TestANodeThatKeepsFailingBackIsNotRepaired(t *testing.T) {
 // inconsistentNode has new data whose WAL ends before their minimum recovery point.
 type inconsistentNode struct {
 	controlledNode
-	cause pg.Cause // the primary's answer for the end of that WAL
+	cause query.Cause // the primary's answer for the end of that WAL
 }
 
 func (n inconsistentNode) Queries(survey.Instance) InstanceQueries { return n }
@@ -313,15 +316,15 @@ func (inconsistentNode) Processes(context.Context) (pg.Processes, error) {
 	return pg.Processes{Postmaster: 7}, nil
 }
 
-func (n inconsistentNode) StoppedEnd(context.Context, pg.RejoinControl) (replayed, end wal.Position) {
+func (n inconsistentNode) StoppedEnd(context.Context, datadir.RejoinControl) (replayed, end wal.Position) {
 	return n.control.Minimum, n.control.Minimum
 }
 
-func (inconsistentNode) ReplayEnd(context.Context, pg.ControlData, wal.Position) (wal.Position, error) {
+func (inconsistentNode) ReplayEnd(context.Context, datadir.ControlData, wal.Position) (wal.Position, error) {
 	return operatortest.At(3, 0x1000), nil
 }
 
-func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal.Position) (s pg.Source, err error) {
+func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal.Position) (s remote.Source, err error) {
 	if end != n.control.Minimum {
 		s.Cause = n.cause
 	}
@@ -329,12 +332,12 @@ func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal
 }
 
 func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
-	control := pg.RejoinControl{ControlData: pg.ControlData{BackupStart: 0x28}, Minimum: operatortest.At(3, 0x2000)}
-	for cause, want := range map[pg.Cause]string{pg.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
+	control := datadir.RejoinControl{ControlData: datadir.ControlData{BackupStart: 0x28}, Minimum: operatortest.At(3, 0x2000)}
+	for cause, want := range map[query.Cause]string{query.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
 		r, now := newRejoinFixture(t).r, time.Now()
 		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, showing{}
 		r.Call.Now = func() time.Time { now = now.Add(time.Minute); return now }
-		r.askSelf = func(context.Context) (pg.Report, error) { return pg.Report{}, &pgconn.PgError{Code: "57P03"} }
+		r.askSelf = func(context.Context) (query.Report, error) { return query.Report{}, &pgconn.PgError{Code: "57P03"} }
 		r.askPrimary = func(context.Context, assess.Facts) survey.Answer {
 			return operatortest.PrimaryAt(operatortest.At(3, 0x3000))
 		}

@@ -18,8 +18,9 @@ import (
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 )
 
 // newNoCopyFixture returns a node whose data were not shut down cleanly, and are rewound in place.
@@ -46,7 +47,7 @@ esac`)
 	w.setRewindScript(`echo "pg_rewind: Done!"`)
 	w.r.v = View{rejoinPlan: planRejoin(w.r.found, rejoinOptions{discard: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.True(t, w.r.v.NoCopy)
-	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return w.r.found.UpstreamSQL, nil }
+	w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return w.r.found.UpstreamSQL, nil }
 	return w
 }
 
@@ -89,9 +90,9 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		w := newNoCopyFixture(t)
 		w.r.v.NoRoom = true
 		asked := 0
-		w.r.askSource = func(context.Context) (pg.Source, error) {
+		w.r.askSource = func(context.Context) (remote.Source, error) {
 			if asked++; asked > 1 { // it was there before the data were taken
-				return pg.Source{}, operatortest.ErrSlow
+				return remote.Source{}, operatortest.ErrSlow
 			}
 			return w.r.found.Upstream, nil
 		}
@@ -105,7 +106,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 	})
 	t.Run("when the primary was promoted again", func(t *testing.T) {
 		w := newNoCopyFixture(t)
-		w.r.askSource = func(context.Context) (pg.Source, error) {
+		w.r.askSource = func(context.Context) (remote.Source, error) {
 			again := w.r.found.Upstream
 			again.End.Timeline++
 			return again, nil
@@ -171,7 +172,7 @@ echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
 	require.Equal(t, pgrejoin.Elsewhere{WALLink: "/wal/15", Tablespaces: 1}, p.Elsewhere)
 	require.Positive(t, p.Left)
 	f := w.r.found
-	f.DataDirState, f.DiskErr, f.DataErr = p, pg.ErrDamaged, pg.ErrDamaged
+	f.DataDirState, f.DiskErr, f.DataErr = p, datadir.ErrDamaged, datadir.ErrDamaged
 	require.True(t, planRejoin(f, rejoinOptions{}).Refused)
 }
 
@@ -218,7 +219,7 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 	w := newNoCopyFixture(t)
 	unsettled := w.r.found.UpstreamSQL
 	unsettled.Checkpoint = 2
-	w.r.askRewind = func(context.Context) (pg.RewindSource, error) { return unsettled, nil }
+	w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return unsettled, nil }
 	w.r.found.Upstream.CheckpointTimeout = time.Hour
 	for asked, says := range map[bool]string{true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
@@ -233,26 +234,26 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 
 // The wait for the checkpoint ends if the primary is lost or replaced, because this node is kept down meanwhile.
 func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
-	unsettled := func(w *rejoinFixture) pg.RewindSource {
+	unsettled := func(w *rejoinFixture) remote.RewindSource {
 		s := w.r.found.UpstreamSQL
 		s.Checkpoint = 2
 		return s
 	}
 	for name, c := range map[string]struct {
 		says string
-		ask  func(w *rejoinFixture, times int) (pg.RewindSource, error)
+		ask  func(w *rejoinFixture, times int) (remote.RewindSource, error)
 	}{
-		"it stops answering": {"n3 has not answered for 1 m", func(w *rejoinFixture, times int) (pg.RewindSource, error) {
+		"it stops answering": {"n3 has not answered for 1 m", func(w *rejoinFixture, times int) (remote.RewindSource, error) {
 			if times > 3 {
-				return pg.RewindSource{}, operatortest.ErrSlow
+				return remote.RewindSource{}, operatortest.ErrSlow
 			}
 			return unsettled(w), nil
 		}},
-		"another one was promoted": {"n3 is no longer the primary: promoted is n2", func(w *rejoinFixture, _ int) (pg.RewindSource, error) {
+		"another one was promoted": {"n3 is no longer the primary: promoted is n2", func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
 			w.Write("mon", w.promoted("n2"))
-			return pg.RewindSource{}, errors.New("recovery is in progress")
+			return remote.RewindSource{}, errors.New("recovery is in progress")
 		}},
-		"it was promoted again": {"n3 writes timeline 4, expected 3", func(w *rejoinFixture, _ int) (pg.RewindSource, error) {
+		"it was promoted again": {"n3 writes timeline 4, expected 3", func(w *rejoinFixture, _ int) (remote.RewindSource, error) {
 			s := unsettled(w)
 			s.Timeline++
 			return s, nil
@@ -262,7 +263,7 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 			w := newNoCopyFixture(t)
 			clock, times := time.Unix(1_000_000, 0), 0
 			w.r.Call.Now = func() time.Time { return clock }
-			w.r.askRewind = func(context.Context) (pg.RewindSource, error) {
+			w.r.askRewind = func(context.Context) (remote.RewindSource, error) {
 				times++
 				clock = clock.Add(10 * time.Second)
 				return c.ask(w, times)

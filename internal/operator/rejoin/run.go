@@ -10,8 +10,9 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -49,8 +50,8 @@ type rejoiner struct {
 	last  survey.Answer // the last answer of the instance with the new data
 
 	// Queries of the primary. Tests replace them to simulate its loss.
-	askSource  func(context.Context) (pg.Source, error)
-	askRewind  func(context.Context) (pg.RewindSource, error)
+	askSource  func(context.Context) (remote.Source, error)
+	askRewind  func(context.Context) (remote.RewindSource, error)
 	askPrimary func(context.Context, assess.Facts) survey.Answer
 	tryBackup  func(context.Context) error
 	tryFiles   func(context.Context) ([]pgrejoin.Obstacle, error)
@@ -60,8 +61,8 @@ type rejoiner struct {
 	look func(context.Context) (survey.Survey, error)
 
 	// Queries of the repaired instance. Tests replace them to simulate a standby that does not stream.
-	askSelf     func(context.Context) (pg.Report, error)
-	askUpstream func(context.Context) (pg.Upstream, error)
+	askSelf     func(context.Context) (query.Report, error)
+	askUpstream func(context.Context) (remote.Upstream, error)
 
 	// replan surveys and plans again. Tests replace it to simulate a change.
 	replan func(context.Context) (assess.Facts, rejoinPlan, error)
@@ -69,21 +70,21 @@ type rejoiner struct {
 
 func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, v View) *rejoiner {
 	r := &rejoiner{Runner: procedure.NewRunner(c), crm: s.Cluster, node: s.Node, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
-	r.askSource = func(ctx context.Context) (pg.Source, error) {
+	r.askSource = func(ctx context.Context) (remote.Source, error) {
 		return r.queries().AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
 	}
-	r.askRewind = func(ctx context.Context) (pg.RewindSource, error) {
+	r.askRewind = func(ctx context.Context) (remote.RewindSource, error) {
 		return r.queries().AskRewindSource(ctx, r.found.From)
 	}
 	r.askPrimary = s.Node.AskSourceReport
 	r.tryBackup = func(ctx context.Context) error { return r.queries().TryBackup(ctx, r.found.From) }
 	r.tryFiles = func(ctx context.Context) ([]pgrejoin.Obstacle, error) { return s.Node.TrySource(ctx, &r.found).Get() }
 	r.readBackup = func(ctx context.Context) error {
-		return r.queries().RunBackupTrial(ctx, pg.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
+		return r.queries().RunBackupTrial(ctx, remote.BackupTrial{Whole: true, Stall: stallWait}, r.found.From)
 	}
 	r.look = func(ctx context.Context) (survey.Survey, error) { return s.Node.Look(ctx, c.Now()) }
-	r.askSelf = func(ctx context.Context) (pg.Report, error) { return r.queries().Report(ctx) }
-	r.askUpstream = func(ctx context.Context) (pg.Upstream, error) { return r.queries().AskPrimary(ctx) }
+	r.askSelf = func(ctx context.Context) (query.Report, error) { return r.queries().Report(ctx) }
+	r.askUpstream = func(ctx context.Context) (remote.Upstream, error) { return r.queries().AskPrimary(ctx) }
 	r.replan = func(ctx context.Context) (assess.Facts, rejoinPlan, error) {
 		o.lockFirst = false // it is held by now
 		p, err := planForRejoin(ctx, s, o, c.Now, &procedure.IdleWait{Cluster: s.Cluster, Say: func(line string) { r.say("%s", line) }})

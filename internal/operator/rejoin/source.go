@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -141,7 +141,7 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 
 // askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without
 // the right to do so asks the primary's agent.
-func (r *rejoiner) askCheckpoint(ctx context.Context, source pg.RewindSource) (complete bool, err error) {
+func (r *rejoiner) askCheckpoint(ctx context.Context, source remote.RewindSource) (complete bool, err error) {
 	hint := checkpointHint
 	switch {
 	case r.checkpoint && source.MayCheckpoint:

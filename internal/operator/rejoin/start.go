@@ -15,7 +15,8 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
@@ -119,7 +120,7 @@ func (r *rejoiner) checkStart(ctx context.Context) error {
 // refuseRemovedWAL returns an error if the new data run and can never become consistent, because the primary has removed the WAL for
 // that. Commits may wait for this standby, so the next repair should not be put off.
 func (r *rejoiner) refuseRemovedWAL(ctx context.Context) error {
-	if r.found.Restore != "" || !pg.IsStartingUp(r.last.Err) {
+	if r.found.Restore != "" || !query.IsStartingUp(r.last.Err) {
 		return nil
 	}
 	q, now := r.queries(), assess.Facts{}
@@ -129,7 +130,7 @@ func (r *rejoiner) refuseRemovedWAL(ctx context.Context) error {
 		return nil
 	}
 	held := now.ReadWAL(ctx, q)
-	source, err := survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (pg.Source, error) { return held.CompareWith(ctx, q, r.found.From) })
+	source, err := survey.Bounded(ctx, assess.SourceWait, func(ctx context.Context) (remote.Source, error) { return held.CompareWith(ctx, q, r.found.From) })
 	if err == nil && now.EndsEarly && source.Cause.Removed() {
 		return fmt.Errorf("the primary has removed WAL that the new data need (%s)", source.Refusal)
 	}
@@ -179,10 +180,10 @@ func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing er
 	now := r.found
 	now.Local.Report, now.Local.Err = r.askSelf(bounded)
 	r.last = now.Local
-	if pg.IsStartingUp(now.Local.Err) {
+	if query.IsStartingUp(now.Local.Err) {
 		now.Disk, now.DiskErr = survey.Bounded(ctx, survey.ToolWait, r.queries().RejoinControl)
 	}
-	if now.Local.OK() && now.Local.Report.Receiver != nil || pg.IsStartingUp(now.Local.Err) {
+	if now.Local.OK() && now.Local.Report.Receiver != nil || query.IsStartingUp(now.Local.Err) {
 		asked, stop := command.WithTimeout(ctx, survey.NeighbourWait)
 		defer stop()
 		now.Others, now.ByAddress = map[string]survey.Answer{now.Source: r.askPrimary(asked, now)}, survey.Answer{Err: survey.ErrNotAsked}

@@ -8,7 +8,10 @@ import (
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -56,14 +59,14 @@ type Node interface {
 type InstanceQueries interface {
 	assess.WALFiles
 	Processes(ctx context.Context) (pg.Processes, error)
-	RejoinControl(ctx context.Context) (pg.RejoinControl, error)
-	Report(ctx context.Context) (pg.Report, error)
-	AskPrimary(ctx context.Context) (pg.Upstream, error)
-	AskRewindSource(ctx context.Context, c pg.Conninfo) (pg.RewindSource, error)
+	RejoinControl(ctx context.Context) (datadir.RejoinControl, error)
+	Report(ctx context.Context) (query.Report, error)
+	AskPrimary(ctx context.Context) (remote.Upstream, error)
+	AskRewindSource(ctx context.Context, c pg.Conninfo) (remote.RewindSource, error)
 	AskSize(ctx context.Context, c pg.Conninfo) (uint64, error)
 	CheckpointAt(ctx context.Context, c pg.Conninfo) error
 	TryBackup(ctx context.Context, c pg.Conninfo) error
-	RunBackupTrial(ctx context.Context, t pg.BackupTrial, c pg.Conninfo) error
+	RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.Conninfo) error
 }
 
 // Work is the data of an instance under their lock. pgrejoin.Rejoin documents each method.

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -88,17 +88,17 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 // restartProbes returns the probes for the server before the restart and the one after it.
 func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node string, started time.Time) (probes [2]switchover.PrimaryProbe) {
 	conninfo, err := survey.Bounded(ctx, survey.LookWait, found.Instance.Conninfo)
-	ask := func(ctx context.Context) (pg.Report, error) {
+	ask := func(ctx context.Context) (query.Report, error) {
 		if node == found.Node {
 			return found.Instance.Report(ctx)
 		}
 		if err != nil {
-			return pg.Report{}, err
+			return query.Report{}, err
 		}
 		return switchover.RemoteProbe(found, conninfo.At(node))(ctx)
 	}
 	for n := range probes {
-		probes[n] = func(ctx context.Context) (pg.Report, error) {
+		probes[n] = func(ctx context.Context) (query.Report, error) {
 			report, err := ask(ctx)
 			if report.Started.Equal(started) != (n == 0) { // the other probe's server
 				err = procedure.ErrNotYet

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 func TestPlansNameLostSlots(t *testing.T) {
@@ -20,10 +20,10 @@ func TestPlansNameLostSlots(t *testing.T) {
 	before, restartBefore := switchover.NewPlan(f.Survey, "n3"), planRestart(f, restartOptions{})
 	copied := restartBefore.Target
 	other := map[string]string{"n2": "n3", "n3": "n2"}[copied]
-	operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) {
-		r.Version, r.Slots = "17.2", []pg.Slot{{Name: "cdc", Logical: true, Failover: true}}
+	operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
+		r.Version, r.Slots = "17.2", []query.Slot{{Name: "cdc", Logical: true, Failover: true}}
 	})
-	operatortest.ChangeReport(&f.Survey, copied, func(r *pg.Report) { r.Slots = []pg.Slot{{Name: "cdc", Logical: true, Synced: true}} })
+	operatortest.ChangeReport(&f.Survey, copied, func(r *query.Report) { r.Slots = []query.Slot{{Name: "cdc", Logical: true, Synced: true}} })
 	lost, warning := diagnosis.LostSlots{{Slot: "cdc", Target: other, Reason: "no copy"}}, "logical slot cdc is lost when "+other
 
 	assert.Empty(t, switchover.NewPlan(f.Survey, copied).LostSlots)

@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -229,7 +229,7 @@ func (p *restartPlanner) blocksCommits(node string) bool {
 		return false
 	}
 	without := *primary
-	without.Standbys = slices.DeleteFunc(slices.Clone(primary.Standbys), func(row pg.StandbyReport) bool { return strings.EqualFold(row.ApplicationName, node) })
+	without.Standbys = slices.DeleteFunc(slices.Clone(primary.Standbys), func(row query.StandbyReport) bool { return strings.EqualFold(row.ApplicationName, node) })
 	now, _ := switchover.MissingStandbys(*primary)
 	then, known := switchover.MissingStandbys(without)
 	return known && then > max(now, 0)

@@ -13,7 +13,7 @@ import (
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/status"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -43,7 +43,7 @@ func TestRestartOfAStandbyNeedsThePrimarysAnswer(t *testing.T) {
 	for name, change := range map[string]func(*Facts){
 		"refused": func(f *Facts) { f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrPgHba) },
 		"blind": func(f *Facts) {
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.UnprivilegedRole, r.Standbys = "replicator", nil })
 		},
 	} {
 		f := restartable(t)
@@ -63,8 +63,8 @@ func TestSwitchoverNeedsTheTargetsAnswer(t *testing.T) {
 	behind := func(t *testing.T) Facts {
 		f := restartable(t)
 		operatortest.WithWaits(&f.Survey)
-		operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) {
-			r.Backlog = probe.Answered(pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017"})
+		operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
+			r.Backlog = probe.Answered(query.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: "000000020000000000000017"})
 		})
 		return f
 	}

@@ -22,6 +22,7 @@ import (
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -34,7 +35,7 @@ func restartable(t *testing.T) Facts {
 	f := Facts{Survey: operatortest.Situation(t, "healthy"), Version: "v1", Versions: probe.Answered(map[string]string{"n1": "v1", "n2": "v1", "n3": "v1"})}
 	f.Next = probe.Answered(map[string]pg.NextStart{})
 	for _, node := range []string{"n1", "n2", "n3"} {
-		operatortest.ChangeReport(&f.Survey, node, func(r *pg.Report) {
+		operatortest.ChangeReport(&f.Survey, node, func(r *query.Report) {
 			r.Version, r.Sizes = "15.6", map[string]int{"max_connections": 100, "max_worker_processes": 8, "max_wal_senders": 10}
 		})
 	}
@@ -43,7 +44,7 @@ func restartable(t *testing.T) Facts {
 
 // pendingOn marks settings as pending a restart on a node, with new values for those that decide the order.
 func pendingOn(f *Facts, node string, next map[string]int, names ...string) {
-	operatortest.ChangeReport(&f.Survey, node, func(r *pg.Report) { r.PendingRestart = names })
+	operatortest.ChangeReport(&f.Survey, node, func(r *query.Report) { r.PendingRestart = names })
 	publishNextStart(f, node, pg.NextStart{Sizes: next})
 }
 
@@ -89,7 +90,7 @@ func TestRestartPlans(t *testing.T) {
 		"smaller on a standby alone": {func(f *Facts) { pendingOn(f, "n3", map[string]int{connections: 50}, connections) }, restartOptions{pending: true}, nil, false,
 			"max_connections would be 50, less than the 100 of the primary"},
 		"smaller where the primary has it already": {func(f *Facts) {
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.Sizes = map[string]int{connections: 50, workers: 8} })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.Sizes = map[string]int{connections: 50, workers: 8} })
 			pendingOn(f, "n3", map[string]int{connections: 50}, connections)
 		}, restartOptions{pending: true}, []string{"n3"}, false, ""},
 		"bigger on the next primary alone": {func(f *Facts) {
@@ -127,7 +128,7 @@ func TestRestartPlanText(t *testing.T) {
 			pendingOn(&f, node, map[string]int{"max_connections": 200}, "max_connections")
 		}
 		publishNextStart(&f, "n3", pg.NextStart{Version: "15.7", Sizes: map[string]int{"max_connections": 200}})
-		operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) {
+		operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
 			r.SynchronousStandbyNames = sync
 			for n := range r.Standbys {
 				r.Standbys[n].SyncState = "quorum"
@@ -215,7 +216,7 @@ func TestRestartInPlacePausesFirst(t *testing.T) {
 func TestRestartPlanSaysThatThePrimaryMayGoOnAlone(t *testing.T) {
 	f := restartable(t)
 	f.Resource.Params["sync"] = "prefer"
-	operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) {
+	operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) {
 		r.SynchronousStandbyNames, r.Standbys = "ANY 1 (n2)", r.Standbys[:1]
 		r.Standbys[0].SyncState = "quorum"
 	})

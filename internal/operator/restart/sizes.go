@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // checkSizes checks the settings that must be at least as high on a standby as on its primary, such as max_connections.
@@ -35,7 +35,7 @@ func (p *restartPlanner) checkSizes() {
 		next[i.Node] = sizes
 	}
 	after := next[p.plan.From]
-	if smaller := pg.SmallerSettings(after, primary.Sizes); len(smaller) > 0 {
+	if smaller := query.SmallerSettings(after, primary.Sizes); len(smaller) > 0 {
 		p.planDecrease(smaller, after, next)
 		return
 	}
@@ -78,7 +78,7 @@ const sizesCheck = "sizes"
 
 // checkEnough adds an error for each setting that is too low for the instance to start as a standby of another one.
 func (p *restartPlanner) checkEnough(node string, sizes, needed map[string]int, whose string) {
-	for _, name := range pg.SmallerSettings(sizes, needed) {
+	for _, name := range query.SmallerSettings(sizes, needed) {
 		p.addFinding(sizesCheck, diagnosis.LevelError, node, fmt.Sprintf("%s would be %d, less than the %d of %s: PostgreSQL would not start", name, sizes[name], needed[name], whose),
 			"the same on all nodes", "set it to the same on all nodes, and have them read it: select pg_reload_conf()")
 	}
@@ -92,7 +92,7 @@ func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, ne
 		if v.Role != diagnosis.RoleStandby || report == nil {
 			continue
 		}
-		if bigger := pg.SmallerSettings(report.Sizes, after); len(bigger) > 0 {
+		if bigger := query.SmallerSettings(report.Sizes, after); len(bigger) > 0 {
 			p.addFinding(sizesCheck, diagnosis.LevelError, p.plan.From, fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
 				strings.Join(smaller, ", "), strings.Join(bigger, ", "), v.Name), "one of both at a time", "set "+strings.Join(smaller, ", ")+" back on all nodes, restart, and make it smaller after that")
 			return

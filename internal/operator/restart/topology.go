@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
@@ -45,8 +45,8 @@ func (p *restartPlanner) unreplayedDecreases(i instanceRestart) []string {
 		return nil
 	}
 	next, _ := p.facts.NextSizes(i.Node)
-	if len(pg.SmallerSettings(next, primary.Sizes)) == 0 && p.Taken.Sub(primary.Started) > i.delay+replayMargin {
+	if len(query.SmallerSettings(next, primary.Sizes)) == 0 && p.Taken.Sub(primary.Started) > i.delay+replayMargin {
 		return nil
 	}
-	return pg.SmallerSettings(next, own.Sizes)
+	return query.SmallerSettings(next, own.Sizes)
 }

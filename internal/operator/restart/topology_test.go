@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/operatortest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 func TestRestartPlansOfUnequalNodes(t *testing.T) {
@@ -20,7 +20,7 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		f.CIB.Locations = append(f.CIB.Locations, crm.Location{ID: "off", Resource: f.Resource.Clone, Node: node, Score: -crm.Infinity})
 		f.State.Instances = slices.DeleteFunc(f.State.Instances, func(i crm.Instance) bool { return i.Resource == f.Resource.Name && i.Node == node })
 		f.Others[node] = operatortest.NoAnswer(operatortest.ErrConnRefused)
-		operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.Standbys = r.Standbys[:1] })
+		operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.Standbys = r.Standbys[:1] })
 	}
 	resize := func(f *Facts, size int, nodes ...string) {
 		for _, node := range nodes {
@@ -28,13 +28,13 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		}
 	}
 	delay := func(f *Facts) {
-		operatortest.ChangeReport(&f.Survey, "n3", func(r *pg.Report) { r.ApplyDelay = time.Hour })
+		operatortest.ChangeReport(&f.Survey, "n3", func(r *query.Report) { r.ApplyDelay = time.Hour })
 	}
 	decreased := func(ago time.Duration) func(*Facts) {
 		return func(f *Facts) {
 			delay(f)
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.Sizes[connections], r.Started = 50, f.Taken.Add(-ago) })
-			operatortest.ChangeReport(&f.Survey, "n2", func(r *pg.Report) { r.Sizes[connections] = 50 })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.Sizes[connections], r.Started = 50, f.Taken.Add(-ago) })
+			operatortest.ChangeReport(&f.Survey, "n2", func(r *query.Report) { r.Sizes[connections] = 50 })
 			resize(f, 50, "n3")
 			ban(f, "n3")
 		}
@@ -58,7 +58,7 @@ func TestRestartPlansOfUnequalNodes(t *testing.T) {
 		"delayed, change is replayed": {decreased(2 * time.Hour), all, "n2", ""},
 		"delayed, commits need it": {func(f *Facts) {
 			delay(f)
-			operatortest.ChangeReport(&f.Survey, "n1", func(r *pg.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
+			operatortest.ChangeReport(&f.Survey, "n1", func(r *query.Report) { r.SynchronousStandbyNames = "ANY 2 (n1, n2, n3)" })
 		}, all, "n2", "synchronous"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -48,7 +49,7 @@ type Following struct {
 // askFollowing queries each instance that has answered. address is that of the site in question.
 func askFollowing(ctx context.Context, s *survey.Survey, address string) map[string]probe.Result[Following] {
 	site := survey.SiteHosts(address)
-	return survey.AskEachInstance(ctx, s, func(ctx context.Context, conn *pg.Conn) (Following, error) {
+	return survey.AskEachInstance(ctx, s, func(ctx context.Context, conn *query.Conn) (Following, error) {
 		f, named, err := readFollowing(ctx, conn)
 		resolved := s.Resolved.With(ctx, survey.SiteWait, slices.Concat(site, named))
 		f.NamesSite = slices.ContainsFunc(named, func(host string) bool { return host != "" && resolved.Among(site, host) })
@@ -57,7 +58,7 @@ func askFollowing(ctx context.Context, s *survey.Survey, address string) map[str
 }
 
 // readFollowing also returns the hosts that the administrator has named.
-func readFollowing(ctx context.Context, conn *pg.Conn) (f Following, named []string, err error) {
+func readFollowing(ctx context.Context, conn *query.Conn) (f Following, named []string, err error) {
 	rows, err := conn.Rows(ctx, "SELECT pg_catalog.current_setting('primary_conninfo'), "+
 		"coalesce(extract(epoch FROM pg_catalog.pg_last_xact_replay_timestamp())::bigint, 0)", 2)
 	if err != nil || len(rows) == 0 {

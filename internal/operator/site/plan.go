@@ -14,6 +14,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
@@ -234,7 +236,7 @@ func (p *sitePlanner) checkConninfos() {
 		case p.o.address == "":
 		case f.Obstacle != nil:
 			p.add(diagnosis.LevelError, check, node, console.FirstLine(f.Obstacle), "", "correct primary_conninfo on "+node+", and reload")
-		case pg.Major(p.ReportOf(node).Version) < pg.ReloadsConninfoMajor:
+		case datadir.Major(p.ReportOf(node).Version) < pg.ReloadsConninfoMajor:
 			p.add(diagnosis.LevelError, check, node, "PostgreSQL "+p.ReportOf(node).Version, "13 or newer, where a reload changes primary_conninfo", "upgrade PostgreSQL")
 		}
 	}
@@ -300,7 +302,7 @@ func (p *sitePlanner) checkSiteIsDown() {
 
 // streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster. The other site may know a
 // server of its own by that name, so the node must show a standby from outside.
-func (p *sitePlanner) streamsFromElsewhere(r *pg.ReceiverReport) bool {
+func (p *sitePlanner) streamsFromElsewhere(r *query.ReceiverReport) bool {
 	return r != nil && r.Status == "streaming" && len(p.outsideStandbysOf(p.NodeAt(r.Host))) == 0
 }
 

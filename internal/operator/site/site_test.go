@@ -20,8 +20,8 @@ import (
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/status"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -29,10 +29,10 @@ import (
 )
 
 func siteReport(standby bool, end wal.LSN) survey.Answer {
-	return survey.Answer{Report: pg.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
+	return survey.Answer{Report: query.Report{Version: "15.6", InRecovery: standby, End: wal.Position{Timeline: 2, LSN: end}}}
 }
 
-func (f *siteFacts) change(node string, change func(*pg.Report)) {
+func (f *siteFacts) change(node string, change func(*query.Report)) {
 	if node == f.Node {
 		change(&f.Local.Report)
 		return
@@ -64,7 +64,7 @@ func siteSays(plan sitePlan) string {
 }
 
 func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
-	streams := func(r *pg.Report) { r.Receiver = &pg.ReceiverReport{Status: "streaming", Host: "far"} }
+	streams := func(r *query.Report) { r.Receiver = &query.ReceiverReport{Status: "streaming", Host: "far"} }
 	for name, change := range map[string]func(*siteFacts){
 		"it answers":            func(f *siteFacts) { f.Site.Answer = siteReport(false, 0x400) },
 		"it refuses the login":  func(f *siteFacts) { f.Site.Err = operatortest.ErrPgHba },
@@ -103,8 +103,8 @@ func TestSiteFollowPlan(t *testing.T) {
 	at := wal.LSN(1)
 	outsider := func(replay *wal.LSN) func(*siteFacts) {
 		return func(f *siteFacts) {
-			f.change("n1", func(r *pg.Report) {
-				r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: replay}})
+			f.change("n1", func(r *query.Report) {
+				r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: replay}})
 			})
 		}
 	}
@@ -120,7 +120,7 @@ func TestSiteFollowPlan(t *testing.T) {
 		"no standby outside": {"far", outsider(nil), true},
 		"is known to stream from n1": {"far", func(f *siteFacts) {
 			outsider(&at)(f)
-			f.change("n1", func(r *pg.Report) { r.Standbys[len(r.Standbys)-1].Logical = true })
+			f.change("n1", func(r *query.Report) { r.Standbys[len(r.Standbys)-1].Logical = true })
 		}, true},
 		"both sites have a primary":   {"far", func(f *siteFacts) { f.Site.Answer = siteReport(false, 1) }, false},
 		"matches n2: a failover":      {"far", listing("ANY 1 (b2, N2)"), true},
@@ -167,8 +167,8 @@ func TestSiteFollowTellsThisClusterFromAnother(t *testing.T) {
 	} {
 		f := siteFacts{Survey: operatortest.HealthyCluster(t), furtherAddresses: []string{"192.0.2.3"}}
 		f.Resolved = survey.Resolved{"vip": operatortest.ResolvesTo("10.77.0.100"), "n3": operatortest.ResolvesTo("2001:db8::3"), "ring1": operatortest.ResolvesTo("192.0.2.3")}
-		f.change("n1", func(r *pg.Report) {
-			r.Standbys = append(r.Standbys, pg.StandbyReport{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(1)}})
+		f.change("n1", func(r *query.Report) {
+			r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(1)}})
 		})
 		if c.mute != "" {
 			f.Others[c.mute] = operatortest.NoAnswer(operatortest.ErrPgHba)
@@ -187,10 +187,10 @@ func TestSitePromoteFindsOutWhetherTheOtherSiteStreamsFromThisOne(t *testing.T) 
 		f := lostSite(t, "")
 		f.Resolved = survey.Resolved{"n2": operatortest.ResolvesTo("192.0.2.2")}
 		f.Site.Answer = siteReport(true, 0x300)
-		f.Site.Report.Receiver = &pg.ReceiverReport{Status: "streaming", Host: sender}
+		f.Site.Report.Receiver = &query.ReceiverReport{Status: "streaming", Host: sender}
 		assert.True(t, planSite(f, siteOptions{}).Refused, "%s is another server there", sender)
-		f.change("n2", func(r *pg.Report) {
-			r.Standbys = []pg.StandbyReport{{Standby: pg.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(0x300)}}}
+		f.change("n2", func(r *query.Report) {
+			r.Standbys = []query.StandbyReport{{Standby: query.Standby{ApplicationName: "b1", State: "streaming", Replay: operatortest.LSN(0x300)}}}
 		})
 		assert.False(t, planSite(f, siteOptions{}).Refused, sender)
 	}

@@ -6,7 +6,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // failoverReady reports whether the loss of the primary's node would lead to an automatic promotion: the others keep a
@@ -86,7 +86,7 @@ func quorumRemains(d *diagnosis.Diagnosis) bool {
 func writable(d *diagnosis.Diagnosis) bool {
 	return d.Primary != "" && !slices.ContainsFunc(d.Nodes, func(n diagnosis.Node) bool {
 		// A server that refuses only this program, as when its socket is gone, does not hang.
-		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (pg.IsRefused(d.Local.Err) || pg.IsAuth(d.Local.Err))
+		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (query.IsRefused(d.Local.Err) || query.IsAuth(d.Local.Err))
 		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
 	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary)
 }

@@ -19,7 +19,7 @@ import (
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
@@ -189,7 +189,7 @@ func TestDashboard(t *testing.T) {
 func TestNagiosAndFailoverReadyLookAhead(t *testing.T) {
 	free := func(node string, bytes uint64) func(*survey.Survey) {
 		return func(f *survey.Survey) {
-			low := readiness.SelfTest{LowSpace: []pg.Space{{Path: "/srv/tables", Free: bytes, Total: 100 << 30}}}
+			low := readiness.SelfTest{LowSpace: []datadir.Space{{Path: "/srv/tables", Free: bytes, Total: 100 << 30}}}
 			f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{node: {SelfTest: low}})
 		}
 	}

@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/switchover"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 )
 
@@ -105,7 +105,7 @@ func TestStatusOfACrash(t *testing.T) {
 		f := operatortest.Captured(t, "healthy", "n3")
 		f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1760000), operatortest.StreamingAt("n2", 0x1760000))
 		f.Others["n2"] = operatortest.StandbyAt(operatortest.At(2, 0x1760000))
-		f.Local, f.Control.State = operatortest.NoAnswer(operatortest.ErrConnRefused), pg.StateInProduction
+		f.Local, f.Control.State = operatortest.NoAnswer(operatortest.ErrConnRefused), datadir.StateInProduction
 		change(&f)
 		for _, p := range Of(f).Problems {
 			if p.Code == "crashed" {

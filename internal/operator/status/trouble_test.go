@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -170,7 +170,7 @@ func TestStatusOfAStandbyOfAStandby(t *testing.T) {
 	notices := strings.Join(texts(Of(f).Notices), "\n")
 	require.Contains(t, notices, "the next monitor checks again", "it streams from the primary")
 	f.Others["n1"] = operatortest.PrimaryAt(operatortest.At(2, 0x1742228), operatortest.StreamingAt("n2", 0x1742228))
-	f.Local.Report.Standbys = []pg.StandbyReport{operatortest.StreamingAt("n3", 0x1742228)}
+	f.Local.Report.Standbys = []query.StandbyReport{operatortest.StreamingAt("n3", 0x1742228)}
 	require.Contains(t, strings.Join(texts(Of(f).Problems), "\n"), "n3: promotion score -1000: it streams from n2, and n1 is the primary")
 	f.Local.Report.Standbys, f.Others["n1"] = nil, operatortest.NoAnswer(operatortest.ErrPgHba) // nobody has a row of it: its receiver says an address
 	require.NotContains(t, strings.Join(texts(Of(f).Problems), "\n"), "is the primary: no commit waits")

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -180,7 +180,7 @@ func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 		found = diagnosis.Report(fmt.Sprintf("%s on %s changes with its next start, and the agent there has not reported the new value", strings.Join(untold, ", "), s.From),
 			"the new value, within 15 s of the change: if it is smaller, PostgreSQL does not start there as a standby", "run the command again; if that does not help, upgrade the agent on "+s.From)
 	}
-	smaller := pg.SmallerSettings(next, is.Sizes)
+	smaller := query.SmallerSettings(next, is.Sizes)
 	for _, name := range smaller {
 		found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d after its next start", name, s.From, is.Sizes[name], next[name]),
 			"no less than before: otherwise PostgreSQL does not start there as a standby", "pgsqlms restart --pending")...)
@@ -189,7 +189,7 @@ func loweredSettings(d *diagnosis.Diagnosis, s *Move) (found []diagnosis.Case) {
 	if target == nil {
 		return found
 	}
-	for _, name := range pg.SmallerSettings(next, target.Sizes) {
+	for _, name := range query.SmallerSettings(next, target.Sizes) {
 		if !slices.Contains(smaller, name) && !slices.Contains(untold, name) {
 			found = append(found, diagnosis.Report(fmt.Sprintf("%s on %s is %d, and %d on %s", name, s.From, next[name], target.Sizes[name], s.Target),
 				"no less than on the target: otherwise "+s.From+" cannot follow it", "set "+name+" to the same on all nodes, then pgsqlms restart --pending")...)

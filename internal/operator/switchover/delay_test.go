@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/operatortest"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 )
 
@@ -16,22 +16,22 @@ import (
 // refuses it.
 func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 	for name, c := range map[string]struct {
-		waits   map[string]pg.Waits
-		backlog pg.Backlog // of n1, the primary
-		check   string     // empty for nothing to say
+		waits   map[string]query.Waits
+		backlog query.Backlog // of n1, the primary
+		check   string        // empty for nothing to say
 		refused bool
 	}{
-		"nothing":         {nil, pg.Backlog{}, "", false},
-		"just switched":   {nil, pg.Backlog{Files: 1, Since: time.Second}, "", false},
-		"archive hangs":   {nil, pg.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
-		"archive fails":   {nil, pg.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
-		"fails for long":  {nil, pg.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
-		"silent receiver": {map[string]pg.Waits{"n1": {Silent: []pg.WALSender{{PID: 7, Name: "pg_receivewal"}}}}, pg.Backlog{}, "receivers", false},
-		"query":           {map[string]pg.Waits{"n2": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "queries", false},
-		"query elsewhere": {map[string]pg.Waits{"n3": {Queries: []pg.Session{{PID: 7, Name: "report"}}}}, pg.Backlog{}, "", false},
+		"nothing":         {nil, query.Backlog{}, "", false},
+		"just switched":   {nil, query.Backlog{Files: 1, Since: time.Second}, "", false},
+		"archive hangs":   {nil, query.Backlog{Files: 3, Since: time.Minute}, "archiving", true},
+		"archive fails":   {nil, query.Backlog{Files: 3, Since: time.Minute, Fails: true}, "archiving", false},
+		"fails for long":  {nil, query.Backlog{Files: 3, Since: time.Hour, Fails: true}, "archiving", false},
+		"silent receiver": {map[string]query.Waits{"n1": {Silent: []query.WALSender{{PID: 7, Name: "pg_receivewal"}}}}, query.Backlog{}, "receivers", false},
+		"query":           {map[string]query.Waits{"n2": {Queries: []query.Session{{PID: 7, Name: "report"}}}}, query.Backlog{}, "queries", false},
+		"query elsewhere": {map[string]query.Waits{"n3": {Queries: []query.Session{{PID: 7, Name: "report"}}}}, query.Backlog{}, "", false},
 	} {
 		f := operatortest.Situation(t, "healthy")
-		f.Waits = map[string]probe.Result[pg.Waits]{}
+		f.Waits = map[string]probe.Result[query.Waits]{}
 		for node, w := range c.waits {
 			f.Waits[node] = probe.Answered(w)
 		}
@@ -58,9 +58,9 @@ func TestSwitchoverNamesWhoHoldsItUp(t *testing.T) {
 // As a standby the old primary removes the WAL that it has not archived, so the target must have all of it.
 func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
 	const older, oldest, later = "000000020000000000000016", "000000020000000000000017", "000000020000000000000018"
-	fails := pg.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest}
+	fails := query.Backlog{Files: 9, Since: time.Hour, Fails: true, Oldest: oldest}
 	for name, c := range map[string]struct {
-		backlog       pg.Backlog
+		backlog       query.Backlog
 		target, other string // their oldest segments
 		refused       bool
 	}{
@@ -69,12 +69,12 @@ func TestSwitchoverLeavesNoGapInTheArchive(t *testing.T) {
 		"the target has it":                 {fails, oldest, older, false},
 		"only another one has removed it":   {fails, older, later, false},
 		"the target archives by itself":     {fails, "", later, false},
-		"no segment waits":                  {pg.Backlog{Files: 1, Since: time.Hour, Fails: true}, later, later, false},
-		"the shutdown gets it all archived": {pg.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later, later, false},
+		"no segment waits":                  {query.Backlog{Files: 1, Since: time.Hour, Fails: true}, later, later, false},
+		"the shutdown gets it all archived": {query.Backlog{Files: 2, Since: time.Second, Oldest: oldest}, later, later, false},
 	} {
 		f := operatortest.Situation(t, "healthy")
-		f.Waits = map[string]probe.Result[pg.Waits]{
-			"n2": probe.Answered(pg.Waits{KeepsFrom: probe.Answered(c.target)}), "n3": probe.Answered(pg.Waits{KeepsFrom: probe.Answered(c.other)}),
+		f.Waits = map[string]probe.Result[query.Waits]{
+			"n2": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.target)}), "n3": probe.Answered(query.Waits{KeepsFrom: probe.Answered(c.other)}),
 		}
 		primary := f.Others["n1"]
 		primary.Report.Backlog = probe.Answered(c.backlog)

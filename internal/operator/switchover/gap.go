@@ -10,15 +10,16 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
 // PrimaryProbe asks one instance for its report.
-type PrimaryProbe func(ctx context.Context) (pg.Report, error)
+type PrimaryProbe func(ctx context.Context) (query.Report, error)
 
 // RemoteProbe returns the probe for the instance on another node.
 func RemoteProbe(found survey.Survey, at pg.Conninfo) PrimaryProbe {
-	return func(ctx context.Context) (pg.Report, error) {
+	return func(ctx context.Context) (query.Report, error) {
 		a := found.Ask(ctx, at)
 		return a.Report, a.Err
 	}
@@ -100,7 +101,7 @@ func (g *gap) commitsWait() bool {
 }
 
 // MissingStandbys returns how many more standbys a primary's commits need, and whether its report tells that.
-func MissingStandbys(r pg.Report) (missing int, known bool) {
+func MissingStandbys(r query.Report) (missing int, known bool) {
 	names, err := election.ParseSynchronousStandbyNames(r.SynchronousStandbyNames)
 	missing = names.Need
 	for _, row := range r.Standbys {

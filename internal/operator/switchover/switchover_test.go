@@ -23,7 +23,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
 
@@ -416,7 +416,7 @@ func TestSwitchoverWithAMistake(t *testing.T) {
 		w.m.Call.RunAction(t.Context(), switchoverName, func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) {
 			if os.Getenv(where) == "asker" {
 				w.m.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: "cli-prefer-pgsqld-clone", Remove: w.m.removeOnce})
-				wrong := func(context.Context) (pg.Report, error) { panic("a mistake") }
+				wrong := func(context.Context) (query.Report, error) { panic("a mistake") }
 				StartGap(ctx, w.m.Call, [2]PrimaryProbe{wrong, wrong}).Wait()
 			}
 			return w.m.execute(ctx)

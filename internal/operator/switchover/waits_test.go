@@ -16,15 +16,15 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 func TestASwitchoverEndsWhenACommitIsPossible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g, v := &gap{}, View{Outcome: procedure.OutcomeDone}
-		answer := func(old bool, standbys ...pg.StandbyReport) {
-			g.once(t.Context(), func(context.Context) (pg.Report, error) {
-				return pg.Report{SynchronousStandbyNames: "ANY 1 (n1)", Standbys: standbys}, nil
+		answer := func(old bool, standbys ...query.StandbyReport) {
+			g.once(t.Context(), func(context.Context) (query.Report, error) {
+				return query.Report{SynchronousStandbyNames: "ANY 1 (n1)", Standbys: standbys}, nil
 			}, old)
 			time.Sleep(time.Second)
 		}

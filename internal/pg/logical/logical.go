@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Setting names the physical slots whose standbys must have flushed WAL before a slot with failover=true decodes it.
@@ -35,7 +36,7 @@ type Slot struct {
 }
 
 // Supported reports whether the version copies logical slots to standbys. If not, the other fields are empty.
-func (s State) Supported() bool { return s.Version >= pg.SlotSyncMajor*10000 }
+func (s State) Supported() bool { return s.Version >= query.SlotSyncMajor*10000 }
 
 // RefusesMissing reports whether the setting may name only slots that exist, as before 17.7 and 18.1.
 func (s State) RefusesMissing() bool { return s.Version < 170007 || s.Version == 180000 }
@@ -58,7 +59,7 @@ FROM pg_catalog.pg_replication_slots AS s LEFT JOIN pg_catalog.pg_stat_replicati
 WHERE NOT s.temporary ORDER BY s.slot_name`
 
 // Read asks a server.
-func Read(ctx context.Context, conn *pg.Conn) (s State, err error) {
+func Read(ctx context.Context, conn *query.Conn) (s State, err error) {
 	rows, err := conn.Rows(ctx, settingSQL, 3)
 	if err != nil {
 		return s, err

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // preloadedSQL lists the libraries that a database or a role loads at each login. The name of a role's database is empty.
@@ -30,7 +30,7 @@ WHERE CASE WHEN library LIKE '/%' THEN NOT (pg_stat_file(library || suffix, true
 func libraryName(file string) string { return strings.TrimSuffix(path.Base(file), ".so") }
 
 // installedLibraries returns the sorted names of the libraries that the server can load.
-func installedLibraries(ctx context.Context, conn *pg.Conn) (names []string, err error) {
+func installedLibraries(ctx context.Context, conn *query.Conn) (names []string, err error) {
 	found, err := conn.Rows(ctx, installedSQL, 1)
 	for _, r := range found {
 		names = append(names, libraryName(r[0]))

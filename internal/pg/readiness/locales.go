@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Provider is the library that implements a collation, as in pg_collation.collprovider.
@@ -44,7 +44,7 @@ const databaseVersionMajor = 15
 
 // ReadLocales asks a server of that major version, as any role. It has the session switch to each locale, which calls setlocale as
 // a login to the database does. So the role needs no access to the databases.
-func ReadLocales(ctx context.Context, conn *pg.Conn, major int) (Locales, error) {
+func ReadLocales(ctx context.Context, conn *query.Conn, major int) (Locales, error) {
 	l := Locales{Missing: map[string][]string{}, Versions: map[Provider]string{}}
 	used, err := conn.Rows(ctx, localesSQL, 2)
 	if err != nil {
@@ -54,9 +54,9 @@ func ReadLocales(ctx context.Context, conn *pg.Conn, major int) (Locales, error)
 		l.Missing[r[0]] = append(l.Missing[r[0]], r[1])
 	}
 	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
-		if _, err := conn.Rows(ctx, "SELECT set_config('lc_numeric', "+pg.Literal(locale)+", true)", 1); err == nil {
+		if _, err := conn.Rows(ctx, "SELECT set_config('lc_numeric', "+query.Literal(locale)+", true)", 1); err == nil {
 			delete(l.Missing, locale)
-		} else if !pg.IsInvalidValue(err) {
+		} else if !query.IsInvalidValue(err) {
 			return l, err
 		}
 	}

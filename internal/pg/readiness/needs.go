@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Needs are what the databases need of a node. The catalogs are the same on all nodes, so the local server can tell.
@@ -38,7 +39,7 @@ func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
 	for _, database := range databases {
 		needs.add(database[0], "", Provider(database[1]))
 		used, err := rowsIn(ctx, i, database[0], usedSQL, 2)
-		if err != nil && (!pg.IsServerError(err) || pg.IsTransient(err) || pg.IsAuth(err)) {
+		if err != nil && (!query.IsServerError(err) || query.IsTransient(err) || query.IsAuth(err)) {
 			return needs, err
 		}
 		for _, r := range used {

@@ -13,6 +13,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/remote"
 )
 
 var machine pgtest.Machine
@@ -76,7 +77,7 @@ func TestRealLoginAsAStandby(t *testing.T) {
 	require.NoError(t, os.WriteFile(passfile, []byte("127.0.0.9:*:replication:standby:first\n"), 0o600))
 	require.NoError(t, os.Chown(passfile, int(machine.User.UID), int(machine.User.GID)))
 	i, run := started(t, "listen_addresses = '127.0.0.1'", "primary_conninfo = 'host=127.0.0.9 port=5491 user=standby passfile="+passfile+"'")
-	cause := func() pg.LoginCause {
+	cause := func() remote.LoginCause {
 		found, err := Test(t.Context(), i, []string{"127.0.0.1"})
 		require.NoError(t, err)
 		return found.Refusals["127.0.0.1"].Cause
@@ -84,25 +85,25 @@ func TestRealLoginAsAStandby(t *testing.T) {
 	run("", "CREATE ROLE standby")
 	for _, c := range []struct {
 		change string
-		cause  pg.LoginCause
+		cause  remote.LoginCause
 	}{
 		{"LOGIN REPLICATION PASSWORD 'first'", ""},
-		{"NOLOGIN", pg.LoginRole},
-		{"LOGIN NOREPLICATION", pg.LoginRole},
-		{"REPLICATION VALID UNTIL '2000-01-01'", pg.LoginPassword},
-		{"VALID UNTIL 'infinity' PASSWORD 'second'", pg.LoginPassword},
+		{"NOLOGIN", remote.LoginRole},
+		{"LOGIN NOREPLICATION", remote.LoginRole},
+		{"REPLICATION VALID UNTIL '2000-01-01'", remote.LoginPassword},
+		{"VALID UNTIL 'infinity' PASSWORD 'second'", remote.LoginPassword},
 	} {
 		run("", "ALTER ROLE standby "+c.change)
 		assert.Equal(t, c.cause, cause(), c.change)
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(i.Config().DataDir, "pg_hba.conf"), []byte("local all all peer\n"), 0))
 	run("", "SELECT pg_reload_conf()")
-	pgtest.WaitFor(t, "pg_hba.conf refuses", func() bool { return cause() == pg.LoginRule })
+	pgtest.WaitFor(t, "pg_hba.conf refuses", func() bool { return cause() == remote.LoginRule })
 
 	elsewhere, err := i.ReadConninfo(t.Context(), "host=::1 port=5491 user=standby")
 	require.NoError(t, err)
 	assert.Zero(t, i.TryStandbyLogin(t.Context(), elsewhere, "127.0.0.1"), "another rule may admit the virtual IP's network")
 	usual, err := i.Conninfo(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, pg.LoginUnanswered, i.TryStandbyLogin(t.Context(), usual, "127.0.0.2").Cause)
+	assert.Equal(t, remote.LoginUnanswered, i.TryStandbyLogin(t.Context(), usual, "127.0.0.2").Cause)
 }

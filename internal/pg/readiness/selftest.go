@@ -10,21 +10,23 @@ import (
 	"sync"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 )
 
 // SelfTest is what can only be found out on an instance's own node. Agents publish its JSON.
 type SelfTest struct {
-	LowSpace  []pg.Space                 `json:"lowSpace,omitempty"`  // with rounded numbers, so that it seldom changes
-	Libraries []string                   `json:"libraries,omitempty"` // nil if the server has not answered
-	Locales   Locales                    `json:"locales,omitzero"`    // for a command that cannot ask the server
-	Refusals  map[string]pg.LoginRefusal `json:"refusals,omitempty"`  // by the node that would refuse this one as its standby
+	LowSpace  []datadir.Space                `json:"lowSpace,omitempty"`  // with rounded numbers, so that it seldom changes
+	Libraries []string                       `json:"libraries,omitempty"` // nil if the server has not answered
+	Locales   Locales                        `json:"locales,omitzero"`    // for a command that cannot ask the server
+	Refusals  map[string]remote.LoginRefusal `json:"refusals,omitempty"`  // by the node that would refuse this one as its standby
 }
 
 // Test tests the instance, and its login at other nodes. With an error it returns what it has found.
 func Test(ctx context.Context, i *pg.Instance, nodes []string) (t SelfTest, err error) {
 	spaces, spaceErr := i.Space()
 	for _, s := range spaces {
-		if s.IsLow() && !slices.ContainsFunc(t.LowSpace, func(known pg.Space) bool { return known.Device == s.Device }) {
+		if s.IsLow() && !slices.ContainsFunc(t.LowSpace, func(known datadir.Space) bool { return known.Device == s.Device }) {
 			s.Free, s.FreeFiles = roundDown(s.Free), roundDown(s.FreeFiles)
 			t.LowSpace = append(t.LowSpace, s)
 		}
@@ -68,14 +70,14 @@ func roundDown(n uint64) uint64 {
 	return n >> dropped << dropped
 }
 
-func tryLogins(ctx context.Context, i *pg.Instance, conninfo pg.Conninfo, nodes []string) map[string]pg.LoginRefusal {
-	found := make([]pg.LoginRefusal, len(nodes))
+func tryLogins(ctx context.Context, i *pg.Instance, conninfo pg.Conninfo, nodes []string) map[string]remote.LoginRefusal {
+	found := make([]remote.LoginRefusal, len(nodes))
 	var tried sync.WaitGroup
 	for n, node := range nodes {
 		tried.Go(func() { found[n] = i.TryStandbyLogin(ctx, conninfo, node) })
 	}
 	tried.Wait()
-	refusals := map[string]pg.LoginRefusal{}
+	refusals := map[string]remote.LoginRefusal{}
 	for n, node := range nodes {
 		if found[n].Cause != "" {
 			refusals[node] = found[n]

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/shellwords"
 )
 
@@ -201,11 +201,11 @@ func (d *DataDir) lookPath(name string) (string, error) {
 		return name, nil
 	}
 	for _, dir := range filepath.SplitList(command.Variable(d.cfg.ServerEnvironment(), "PATH")) {
-		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error { return pg.CheckExecutable(path) }) == nil {
+		if path := filepath.Join(dir, name); filepath.IsAbs(path) && d.asUser(func() error { return datadir.CheckExecutable(path) }) == nil {
 			return path, nil
 		}
 	}
-	return "", fmt.Errorf("%w: %s is not in the PATH", pg.ErrBinary, name)
+	return "", fmt.Errorf("%w: %s is not in the PATH", datadir.ErrBinary, name)
 }
 
 // readRestoreOutput reads a restore's output and calls alive for each line. It drops pgBackRest's progress lines, which would

@@ -7,7 +7,7 @@ import (
 
 // CloneTrial finds out whether a primary would give pg_basebackup all that it needs. It runs just before data are removed.
 type CloneTrial struct {
-	Connect     func(context.Context) error // see pg.Instance.TryBackup
+	Connect     func(context.Context) error // see remote.Client.TryBackup
 	ConnectWait time.Duration
 
 	// Files has the primary open its files, see Trial. tried is false if the role may not do that.

@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -67,11 +67,11 @@ func hasData(dir string) bool {
 	if err != nil {
 		return false
 	}
-	if _, err := pg.ParseVersionFile(string(text)); err != nil {
+	if _, err := datadir.ParseVersionFile(string(text)); err != nil {
 		return false
 	}
 	control, err := os.Lstat(filepath.Join(dir, "global", "pg_control"))
-	return err == nil && control.Mode().IsRegular() && control.Size() == pg.ControlSize
+	return err == nil && control.Mode().IsRegular() && control.Size() == datadir.ControlSize
 }
 
 // isMarkedComplete reports whether the work directory holds complete data that only need to be moved into place.
@@ -140,7 +140,7 @@ func (r *Rejoin) restoreStandbySignal() error {
 	if found, err := contentsOf(r.dir); err != nil || found < contentsDamaged {
 		return err // the marker stays
 	}
-	if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.dir, pg.StandbySignalFile), ""); err != nil {
+	if err := safefile.CreateOnce(r.data.cfg.DataDir, filepath.Join(r.dir, datadir.StandbySignalFile), ""); err != nil {
 		return err
 	}
 	return errors.Join(os.Remove(note), safefile.SyncDirectory(r.work))

@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/shell"
 )
@@ -30,7 +31,7 @@ func (d *DataDir) path(name string) string      { return filepath.Join(d.cfg.Dat
 
 // createSignal creates standby.signal. It runs as the system user.
 func (d *DataDir) createSignal() error {
-	return safefile.CreateOnce(d.cfg.DataDir, d.path(pg.StandbySignalFile), "")
+	return safefile.CreateOnce(d.cfg.DataDir, d.path(datadir.StandbySignalFile), "")
 }
 
 // ErrConfigurationGone means that the node's configuration was in the data directory and is gone, so nothing says how to reach
@@ -62,7 +63,7 @@ func (d *DataDir) changedInPlace() string {
 	return work
 }
 
-// Settings returns settings like pg.Instance.Settings. If an interrupted rejoin has removed or replaced the configuration in the
+// Settings returns settings like datadir.Dir.Settings. If an interrupted rejoin has removed or replaced the configuration in the
 // data directory, they come from the saved copies. If there is no configuration at all, the error wraps ErrConfigurationGone.
 func (d *DataDir) Settings(ctx context.Context, names ...string) (map[string]string, error) {
 	if work := d.changedInPlace(); work != "" {
@@ -107,7 +108,7 @@ func (d *DataDir) lacks(name string) bool {
 func (d *DataDir) HasTools() error {
 	return d.asUser(func() error {
 		for _, name := range []string{"pg_basebackup", "pg_rewind"} {
-			if err := pg.CheckExecutable(d.cfg.Program(name)); err != nil {
+			if err := datadir.CheckExecutable(d.cfg.Program(name)); err != nil {
 				return err
 			}
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/safefile"
 )
@@ -148,7 +149,7 @@ func (s *server) processes() pg.Processes {
 	return found
 }
 
-func (s *server) state() pg.State {
+func (s *server) state() datadir.State {
 	s.t.Helper()
 	control, err := s.Control(s.t.Context())
 	require.NoError(s.t, err)
@@ -159,9 +160,9 @@ func (s *server) state() pg.State {
 func (s *server) open() *pgconn.PgConn {
 	s.t.Helper()
 	ctx, to := s.t.Context(), s.conninfoTo(s)
-	configs, err := s.Client().Configs(ctx, to)
+	configs, err := s.Libpq().Configs(ctx, to)
 	require.NoError(s.t, err)
-	require.NoError(s.t, s.Client().ForSQL(ctx, configs[0], to))
+	require.NoError(s.t, s.Libpq().ForSQL(ctx, configs[0], to))
 	conn, err := pgconn.ConnectConfig(ctx, configs[0])
 	require.NoError(s.t, err)
 	return conn

@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // spread returns a crashed, diverged old primary and the new one. Both have a tablespace, each at a path of its own. The old one's
@@ -193,7 +194,7 @@ func TestRealFailureBeforeAChangeInPlace(t *testing.T) {
 // Root creates a directory only in its own parent of the system user's data, and never through a link.
 func TestRealRootMakesOnlyItsOwnDirectoriesBeside(t *testing.T) {
 	s := newPrimary(t)
-	d, data, work := Of(s.Instance), s.file("data"), s.file("data"+pg.RejoinSuffix)
+	d, data, work := Of(s.Instance), s.file("data"), s.file("data"+datadir.RejoinSuffix)
 	refused := func(why string, change error) {
 		t.Helper()
 		require.NoError(t, change)

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 )
@@ -66,7 +66,7 @@ func vacantPlace(dir string) string {
 	}
 	prefix := "PG_"
 	text, _ := safefile.Read(filepath.Join(dir, "PG_VERSION"), safefile.MaxSmall)
-	if major, err := pg.ParseVersionFile(string(text)); err == nil {
+	if major, err := datadir.ParseVersionFile(string(text)); err == nil {
 		prefix = volumes.TablespacePrefix(major)
 	}
 	for _, space := range slices.Sorted(maps.Values(linkedTablespaces(dir))) {

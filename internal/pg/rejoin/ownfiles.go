@@ -10,14 +10,14 @@ import (
 	"slices"
 	"syscall"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
 // isData reports whether PostgreSQL itself keeps that top-level entry. Everything else belongs to the node: its configuration, including
 // directories such as pg_hba.d, its certificates and its logs.
 func isData(name string) bool {
-	return pg.IsDataSubdirectory(name) || slices.Contains([]string{"PG_VERSION", "backup_manifest", "current_logfiles"}, name)
+	return datadir.IsDataSubdirectory(name) || slices.Contains([]string{"PG_VERSION", "backup_manifest", "current_logfiles"}, name)
 }
 
 // isStartupFile reports whether a file tells PostgreSQL or pg_ctl how to start, or how it was started. Such files from another

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // standbysOf returns a primary and two standbys that stream from it. A checkpoint after a promotion takes minutes there.
@@ -68,7 +69,7 @@ func TestRealRewindOfAPrimaryWithoutACheckpoint(t *testing.T) {
 	old.sql("CREATE TABLE public.ours AS SELECT 1 AS n")
 	old.stop(pg.Kill)
 	old.follow(first, "old")
-	old.plant(pg.StandbySignalFile, "")
+	old.plant(datadir.StandbySignalFile, "")
 	old.start().wait("replayed", func() bool { return old.sql("SELECT to_regclass('public.ours') IS NOT NULL") == "t" })
 	old.stop(pg.Fast)
 	old.follow(primary, "old")

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -35,7 +35,7 @@ const (
 	completeMarker  = "whole"
 	elsewhereMarker = "elsewhere"
 	standbyMarker   = "standby"
-	ownFiles        = pg.RejoinOwnFiles
+	ownFiles        = datadir.RejoinOwnFiles
 	ownComplete     = "own.complete"
 )
 
@@ -67,7 +67,7 @@ func (d *DataDir) Lock() (*Rejoin, error) {
 		if r.dir, err = d.cfg.RealDataDir(); err != nil {
 			return err
 		}
-		r.work = r.dir + pg.RejoinSuffix
+		r.work = r.dir + datadir.RejoinSuffix
 		if r.parent, err = safefile.OpenDirectory(filepath.Dir(r.dir)); err != nil {
 			return err
 		}

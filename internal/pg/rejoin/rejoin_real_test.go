@@ -17,7 +17,9 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/wal"
 )
@@ -60,7 +62,7 @@ func (s *server) lockRejoin() *Rejoin {
 }
 
 // compared compares this stopped instance with the server in primary_conninfo.
-func (s *server) compared() (pg.RejoinControl, pg.Source) {
+func (s *server) compared() (datadir.RejoinControl, remote.Source) {
 	s.t.Helper()
 	control, err := s.RejoinControl(s.t.Context())
 	require.NoError(s.t, err)
@@ -731,7 +733,7 @@ func TestRealServiceWithARelativePassfile(t *testing.T) {
 	require.NoError(t, err)
 	held, err := primary.WALPosition(t.Context())
 	require.NoError(t, err)
-	require.Equal(t, pg.Upstream{
+	require.Equal(t, remote.Upstream{
 		Address: primary.file("socket/.s.PGSQL.5432"), Timeline: 1, End: held.End.LSN, History: wal.History{Timeline: 1}, Compared: true,
 	}, upstream)
 	c := standby.conninfo()

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // rejoinDir is a fake data directory with a rejoin on it.
@@ -46,7 +47,7 @@ func newRejoinDir(t *testing.T) rejoinDir {
 func (w rejoinDir) makeData(dir string) {
 	w.t.Helper()
 	w.file(filepath.Join(dir, "PG_VERSION"), "15\n")
-	w.file(filepath.Join(dir, "global/pg_control"), strings.Repeat("x", pg.ControlSize))
+	w.file(filepath.Join(dir, "global/pg_control"), strings.Repeat("x", datadir.ControlSize))
 	w.file(filepath.Join(dir, "base/1/1"), "x")
 	w.file(filepath.Join(dir, "postgresql.conf"), filepath.Base(dir))
 }
@@ -266,7 +267,7 @@ func TestStandbySignalComesBack(t *testing.T) {
 		w := newRejoinDir(t)
 		w.file(filepath.Join(w.work, standbyMarker), "")
 		require.NoError(t, step(w), name)
-		require.FileExists(t, filepath.Join(w.dir, pg.StandbySignalFile), name)
+		require.FileExists(t, filepath.Join(w.dir, datadir.StandbySignalFile), name)
 		require.NoFileExists(t, filepath.Join(w.work, standbyMarker), name)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/serverlog"
 )
@@ -43,7 +44,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 
 func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) error {
 	control, err := fresh.db.Control(ctx)
-	if err != nil || control.State == pg.StateShutDown {
+	if err != nil || control.State == datadir.StateShutDown {
 		return err
 	}
 	standby, err := fresh.db.StandbySignal()
@@ -58,7 +59,7 @@ func (r *Rejoin) recover(ctx context.Context, fresh *DataDir, inPlace bool) erro
 		}
 		// Single-user mode refuses to run as a standby, every mode refuses a recovery.conf, and the process ID in
 		// postmaster.pid may have been reused.
-		for _, name := range []string{pg.StandbySignalFile, "recovery.signal", "recovery.conf", "postmaster.pid"} {
+		for _, name := range []string{datadir.StandbySignalFile, "recovery.signal", "recovery.conf", "postmaster.pid"} {
 			if err := os.Remove(fresh.path(name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return err
 			}
@@ -99,7 +100,7 @@ func (d *DataDir) RunSingleUser(ctx context.Context) error { return d.singleUser
 
 // singleUser runs PostgreSQL in single-user mode without input. fsync is off unless lasting is set.
 func (d *DataDir) singleUser(ctx context.Context, lasting bool, more ...string) error {
-	options, err := pg.SplitOptions(d.cfg.StartOpts)
+	options, err := datadir.SplitOptions(d.cfg.StartOpts)
 	if err != nil {
 		return err
 	}
@@ -168,7 +169,7 @@ func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall ti
 	if err != nil {
 		return false, err
 	}
-	dsn, env, err := r.data.db.Client().ForProgram(ctx, c, conninfo.Database, major)
+	dsn, env, err := r.data.db.Libpq().ForProgram(ctx, c, conninfo.Database, major)
 	if err != nil {
 		return false, err
 	}
@@ -221,7 +222,7 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 }
 
 // rejoinLabelFlag tells the agent that the copy has every commit that the old data had acknowledged.
-const rejoinLabelFlag = "--label=" + pg.RejoinLabel
+const rejoinLabelFlag = "--label=" + datadir.RejoinLabel
 
 // BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate
 // checkpoint instead of a spread one.
@@ -240,7 +241,7 @@ func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fas
 	if err != nil {
 		return err
 	}
-	dsn, env, err := d.db.Client().ForProgram(ctx, c, "", major)
+	dsn, env, err := d.db.Libpq().ForProgram(ctx, c, "", major)
 	if err != nil {
 		return err
 	}

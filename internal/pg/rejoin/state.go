@@ -14,7 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/pg/walfile"
@@ -95,7 +96,7 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 	if p.DataDir, err = d.cfg.RealDataDir(); err != nil {
 		return p, err
 	}
-	p.Work = p.DataDir + pg.RejoinSuffix
+	p.Work = p.DataDir + datadir.RejoinSuffix
 	parent := filepath.Dir(p.DataDir)
 	_, err = os.Lstat(p.Work)
 	p.Unfinished = err == nil
@@ -124,8 +125,8 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir), unreadableLostAndFound(dir)
 	}
 	if p.Exists && !p.Changed { // otherwise these may be the primary's
-		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), pg.Unarchived(dir), sharedTablespace(dir)
-		p.Segment = pg.SegmentSize(dir, p.Unarchived)
+		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), datadir.Unarchived(dir), sharedTablespace(dir)
+		p.Segment = datadir.SegmentSize(dir, p.Unarchived)
 	}
 	if err := p.inspectVolumes(dir, mounted, fstab); err != nil {
 		return p, err
@@ -268,7 +269,7 @@ func slotsOf(dir string) (found []OwnSlot) {
 	names, _ := safefile.ListNames(all)
 	slices.Sort(names)
 	for _, name := range names {
-		if !pg.IsSlotName(name) {
+		if !query.IsSlotName(name) {
 			continue
 		}
 		state, _ := safefile.Read(filepath.Join(all, name, "state"), safefile.MaxSmall)

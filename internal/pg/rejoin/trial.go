@@ -11,6 +11,8 @@ import (
 
 	"pgsqlms/internal/pattern"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // Trial has a primary open each of its files, with the functions and rights that pg_rewind uses. Nothing is read from them.
@@ -84,7 +86,7 @@ func (t *Trial) classify(ctx context.Context, db *pg.Instance, c pg.Conninfo, fi
 	if !slices.ContainsFunc(files, func(f emptyFile) bool { _, known := t.kinds[f]; return !known }) {
 		return nil
 	}
-	warnings, err := pg.BackupTrial{Stall: trialBackupWait}.Run(ctx, db, c)
+	warnings, err := remote.BackupTrial{Stall: trialBackupWait}.Run(ctx, db, c)
 	if err != nil {
 		return err
 	}
@@ -140,7 +142,7 @@ func (d *DataDir) hasRegular(file string) (has bool) {
 
 // sourceScan is one walk through a server's data directory.
 type sourceScan struct {
-	conn  *pg.Conn
+	conn  *query.Conn
 	found []Obstacle
 	empty []emptyFile // not opened yet
 }
@@ -218,9 +220,9 @@ func (s *sourceScan) openAll(ctx context.Context, files ...string) error {
 // refused notes the server's error about a file as an obstacle, and returns any other error.
 func (s *sourceScan) refused(file string, err error) error {
 	switch {
-	case pg.IsNoPrivilege(err):
+	case query.IsNoPrivilege(err):
 		s.found = append(s.found, Obstacle{file, Unreadable})
-	case pg.IsServerError(err) && !pg.IsTransient(err):
+	case query.IsServerError(err) && !query.IsTransient(err):
 		s.found = append(s.found, Obstacle{file, Unopenable})
 	default:
 		return err

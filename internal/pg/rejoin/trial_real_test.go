@@ -13,13 +13,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // asReplicator returns how to reach a running server as the role that init creates.
 func (s *server) asReplicator() pg.Conninfo {
 	s.t.Helper()
-	s.sql(pg.ReplicationRoleSQL)
-	c, err := s.UsableConninfo(s.t.Context(), fmt.Sprintf("host=%s user=%s", s.file("socket"), pg.ReplicationRole))
+	s.sql(query.ReplicationRoleSQL)
+	c, err := s.UsableConninfo(s.t.Context(), fmt.Sprintf("host=%s user=%s", s.file("socket"), query.ReplicationRole))
 	require.NoError(s.t, err)
 	return c
 }
@@ -67,7 +69,7 @@ func TestRealObstaclesAreFound(t *testing.T) {
 		local, err := Of(s.Instance).Files(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, found, local.Obstacles)
-		_, err = pg.BackupTrial{Whole: true, Stall: stallTest}.Run(t.Context(), other.Instance, c)
+		_, err = remote.BackupTrial{Whole: true, Stall: stallTest}.Run(t.Context(), other.Instance, c)
 		require.Equal(t, one.StopsClone(), err != nil, "%s: %v", one.Path, err)
 		require.NoError(t, os.Remove(s.data(one.Path)))
 	}

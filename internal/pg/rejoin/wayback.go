@@ -12,7 +12,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
@@ -43,7 +43,7 @@ type wayBackNote struct {
 
 // wayBackOf returns the copy that the rejoin of the data directory dir has begun; empty if there is none.
 func wayBackOf(dir string) string {
-	text, _ := safefile.Read(filepath.Join(dir+pg.RejoinSuffix, wayBackPointer), safefile.MaxSmall)
+	text, _ := safefile.Read(filepath.Join(dir+datadir.RejoinSuffix, wayBackPointer), safefile.MaxSmall)
 	if name := string(text); strings.HasPrefix(name, filepath.Base(dir)+keptSuffix) && !strings.Contains(name, "/") {
 		return filepath.Join(filepath.Dir(dir), name)
 	}

@@ -12,7 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/wal"
 )
@@ -24,7 +24,7 @@ func requireOldRows(t *testing.T, back string) {
 	out, err := exec.Command("cp", "-a", back, s.file("data")).CombinedOutput()
 	require.NoError(t, err, string(out))
 	s.configure(pgtest.Basics(s.file("socket"))...)
-	require.NoError(t, ignoreNotExist(os.Remove(s.data(pg.StandbySignalFile))))
+	require.NoError(t, ignoreNotExist(os.Remove(s.data(datadir.StandbySignalFile))))
 	require.Equal(t, "3", s.start().sql("SELECT spaced.n FROM public.spaced, public.ours"))
 }
 

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/hook"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
@@ -36,7 +36,7 @@ func Filter(ctx context.Context, name, path string) (code int, err error) {
 	if err != nil || line == "" {
 		return codeAbsent, err
 	}
-	cmd := pg.WALCommand(line, name, path)
+	cmd := datadir.WALCommand(line, name, path)
 	cmd.Dir, cmd.Inherited, cmd.Stdout, cmd.Stderr = ".", os.Environ(), os.Stdout, os.Stderr
 	result, err := command.Run(ctx, cmd)
 	if err != nil {

@@ -15,6 +15,8 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
@@ -59,7 +61,7 @@ func (s Segment) PassesForComplete() bool {
 type Archive struct {
 	config  pg.Config
 	line    string
-	control pg.ControlData
+	control datadir.ControlData
 
 	partial string // the last segment that was delivered only with partialSuffix
 }
@@ -126,7 +128,7 @@ func (a *Archive) file(ctx context.Context, name string) ([]byte, error) {
 	defer command.AsUser(c.User, func() error { return os.Remove(path) }) //nolint:errcheck // as a rule there is none after a failure
 	result, err := c.RunWALCommand(ctx, a.line, name, temporary)
 	switch {
-	case pg.IsTimeout(err):
+	case query.IsTimeout(err):
 		return nil, fmt.Errorf("restore_command has not delivered %s in time: %w", name, context.DeadlineExceeded)
 	case err != nil:
 		return nil, fmt.Errorf("restore_command, for %s: %w", name, err)

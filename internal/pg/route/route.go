@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
 )
@@ -103,22 +104,22 @@ func inEffect(ctx context.Context, i *pg.Instance) (r pg.Route, known bool) {
 }
 
 // Ask returns how a route's upstream would respond to this standby, whose WAL ends at end. It changes nothing.
-func Ask(ctx context.Context, i *pg.Instance, r pg.Route, end wal.Position) (pg.Source, error) {
+func Ask(ctx context.Context, i *pg.Instance, r pg.Route, end wal.Position) (remote.Source, error) {
 	text, err := settings.ReadAutoConf(i.Config())
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	value, err := split(text).following(ctx, i, r)
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	c, err := i.UsableConninfo(ctx, conninfo.OfReceiver(value))
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	slot, err := i.Settings(ctx, "primary_slot_name")
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	return i.AskSource(ctx, c, slot["primary_slot_name"], end, end)
 }

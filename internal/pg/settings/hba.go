@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // Rule is a line of pg_hba.conf.
@@ -24,7 +24,7 @@ SELECT type, pg_catalog.array_to_string(database, ','), pg_catalog.array_to_stri
 FROM pg_catalog.pg_hba_file_rules`
 
 // readRules returns the rules that the file has now, in their order.
-func readRules(ctx context.Context, conn *pg.Conn) (rules []Rule, err error) {
+func readRules(ctx context.Context, conn *query.Conn) (rules []Rule, err error) {
 	rows, err := conn.Rows(ctx, rulesSQL, 8)
 	for _, r := range rows {
 		rule := Rule{Type: r[0], Databases: r[1], Users: r[2], Address: r[3], Netmask: r[4], Method: r[5], Broken: r[7] == "t"}

@@ -4,12 +4,12 @@ import (
 	"maps"
 	"strings"
 
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
 
-// The custom settings in which a node notes what it has done. pg.Report reads the first two.
+// The custom settings in which a node notes what it has done. query.Report reads the first two.
 const (
 	notePrefix  = "pgsqlms."
 	appliedNote = notePrefix + "settings"
@@ -25,7 +25,7 @@ type Notes struct {
 }
 
 // NotesOf returns the notes that a running instance has loaded.
-func NotesOf(r *pg.Report) Notes { return parseNotes(r.SettingsApplied, r.SettingsRefused) }
+func NotesOf(r *query.Report) Notes { return parseNotes(r.SettingsApplied, r.SettingsRefused) }
 
 // AppliedIn returns the settings that the agent has written to a node's files.
 func AppliedIn(c conftext.Configuration) List {

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/pg/query"
 )
 
 var machine pgtest.Machine
@@ -169,7 +170,7 @@ func TestRealSnapshotWithLeastRights(t *testing.T) {
 	s.sql("ALTER SYSTEM SET shared_buffers = '8192kB'")
 	snapshot, err := s.snapshot("replicator")
 	require.NoError(t, err)
-	assert.True(t, pg.IsNoPrivilege(snapshot.FilesErr) && pg.IsNoPrivilege(snapshot.Rules.Failure()))
+	assert.True(t, query.IsNoPrivilege(snapshot.FilesErr) && query.IsNoPrivilege(snapshot.Rules.Failure()))
 
 	s.sql(`GRANT SELECT ON pg_file_settings, pg_hba_file_rules TO replicator;
 		GRANT EXECUTE ON FUNCTION pg_show_all_file_settings(), pg_hba_file_rules() TO replicator`)

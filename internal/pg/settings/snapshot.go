@@ -7,7 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/secret"
@@ -94,7 +95,7 @@ var ErrHidden = errors.New("the role may not read all settings")
 var sessionSources = []string{"global", "database", "user", "database user", "client", "session"}
 
 // Read queries an instance's configuration.
-func Read(ctx context.Context, conn *pg.Conn) (Snapshot, error) {
+func Read(ctx context.Context, conn *query.Conn) (Snapshot, error) {
 	role, err := conn.Rows(ctx, roleSQL, 3)
 	if err != nil {
 		return Snapshot{}, err
@@ -125,14 +126,14 @@ func Read(ctx context.Context, conn *pg.Conn) (Snapshot, error) {
 
 // readOptions returns the settings on the server's command line. Its file has each argument in double quotes, and escapes nothing
 // (CreateOptsFile in postmaster.c).
-func readOptions(ctx context.Context, conn *pg.Conn) (List, error) {
+func readOptions(ctx context.Context, conn *query.Conn) (List, error) {
 	rows, err := conn.Rows(ctx, optionsSQL, 1)
 	if err != nil || len(rows) == 0 {
 		return nil, err
 	}
 	text, err := hex.DecodeString(rows[0][0])
 	_, arguments, _ := strings.Cut(strings.TrimSuffix(string(text), "\"\n"), ` "`)
-	return pg.SettingsInOptions(strings.Split(arguments, `" "`)), err
+	return datadir.SettingsInOptions(strings.Split(arguments, `" "`)), err
 }
 
 // readSettings combines the rows of settingsSQL with the values in the files and on the command line, which the session's own

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/serverlog"
 	"pgsqlms/internal/secret"
 )
@@ -79,7 +80,7 @@ func try(ctx context.Context, c pg.Config, place trialPlace, file autoConf, chan
 
 // start runs the postmaster until it gives up, and returns the result of judgeTrial.
 func (s trialServer) start(ctx context.Context, run func(context.Context, command.Cmd) (command.Result, error), options []string) (uint64, error) {
-	args, err := pg.SplitOptions(s.StartOpts)
+	args, err := datadir.SplitOptions(s.StartOpts)
 	if err != nil {
 		return 0, err
 	}

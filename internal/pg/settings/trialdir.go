@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -55,7 +55,7 @@ func fillTrialDir(dir, dataDir string, file autoConf) error {
 	for _, entry := range entries {
 		switch name := entry.Name(); {
 		case beginsWithAny(name, []string{"postmaster.", tempPrefix, autoConfName}):
-		case pg.IsDataSubdirectory(name):
+		case datadir.IsDataSubdirectory(name):
 			errs = append(errs, os.Mkdir(filepath.Join(dir, name), 0o700))
 		default:
 			errs = append(errs, os.Symlink(filepath.Join(dataDir, name), filepath.Join(dir, name)))

@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
@@ -32,7 +33,7 @@ func Keep(ctx context.Context, i *pg.Instance) (needsHook bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if control.State != pg.StateShutDown { // a crashed primary, or a standby that ended before it had deleted them all
+	if control.State != datadir.StateShutDown { // a crashed primary, or a standby that ended before it had deleted them all
 		return keptEarlier(i)
 	}
 	if err := Discard(ctx, i); err != nil {
@@ -62,7 +63,7 @@ func keptEarlier(i *pg.Instance) (bool, error) {
 }
 
 // link gives the files their second names, and writes the note when all of them are on disk.
-func link(ctx context.Context, dataDir string, control pg.ControlData, found []database) error {
+func link(ctx context.Context, dataDir string, control datadir.ControlData, found []database) error {
 	if wal.SegmentSuffix(0, control.Segment) == "" {
 		return errors.New("pg_control does not say how large a WAL segment is")
 	}

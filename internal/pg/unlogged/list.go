@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // MaxListed is how many relations a List names.
@@ -56,7 +57,7 @@ func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
 	if err != nil || len(found) == 0 {
 		return List{}, err
 	}
-	connect := func(name string) (*pg.Conn, error) {
+	connect := func(name string) (*query.Conn, error) {
 		return i.InDatabase(name).Connect(ctx)
 	}
 	return list(ctx, connect, func(oid, _ string, _ bool) bool {
@@ -66,14 +67,14 @@ func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
 
 // ListAt lists the relations of another server, in each database but the closed template0.
 func ListAt(ctx context.Context, i *pg.Instance, at pg.Conninfo) (List, error) {
-	connect := func(name string) (*pg.Conn, error) {
+	connect := func(name string) (*query.Conn, error) {
 		return i.InDatabase(name).ConnectRemote(ctx, at)
 	}
 	return list(ctx, connect, func(_, name string, open bool) bool { return open || name != "template0" })
 }
 
 // connector opens a connection to a database; to the usual one if the name is empty.
-type connector func(database string) (*pg.Conn, error)
+type connector func(database string) (*query.Conn, error)
 
 func (connect connector) rows(ctx context.Context, database, sql string, columns int) ([][]string, error) {
 	conn, err := connect(database)

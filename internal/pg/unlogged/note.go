@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/wal"
 )
@@ -62,7 +63,7 @@ func (k Kept) Usable() bool { return k.End != wal.Position{} }
 
 // IsOutdated reports whether there are files that a server with this status has no use for: it is a primary, or has replayed WAL
 // of another one.
-func (k Kept) IsOutdated(s pg.Status) bool {
+func (k Kept) IsOutdated(s query.Status) bool {
 	switch {
 	case !s.InRecovery:
 		return k.Any

@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
@@ -32,13 +33,13 @@ func TestScanFindsWhatARecoveryDeletes(t *testing.T) {
 
 func TestOutdatedFiles(t *testing.T) {
 	end, later := wal.LSN(0x1000), wal.LSN(0x1008)
-	usable, standby := Kept{Any: true, End: wal.Position{Timeline: 2, LSN: end}}, pg.Status{InRecovery: true, Replay: &end}
-	assert.False(t, Kept{}.IsOutdated(pg.Status{}))
+	usable, standby := Kept{Any: true, End: wal.Position{Timeline: 2, LSN: end}}, query.Status{InRecovery: true, Replay: &end}
+	assert.False(t, Kept{}.IsOutdated(query.Status{}))
 	assert.False(t, usable.IsOutdated(standby))
-	assert.False(t, usable.IsOutdated(pg.Status{InRecovery: true}))
+	assert.False(t, usable.IsOutdated(query.Status{InRecovery: true}))
 	assert.False(t, Kept{Any: true, Moving: true}.IsOutdated(standby), "a promotion that has outlasted its action")
-	assert.True(t, usable.IsOutdated(pg.Status{InRecovery: true, Replay: &later}))
-	assert.True(t, usable.IsOutdated(pg.Status{}))
+	assert.True(t, usable.IsOutdated(query.Status{InRecovery: true, Replay: &later}))
+	assert.True(t, usable.IsOutdated(query.Status{}))
 	assert.True(t, Kept{Any: true}.IsOutdated(standby))
 }
 

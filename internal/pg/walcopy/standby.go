@@ -14,7 +14,7 @@ import (
 // FromStandby adds the WAL up to until from the standby that c names. It uses no slot, and confirms nothing.
 func FromStandby(ctx context.Context, i *pg.Instance, c pg.Conninfo, until wal.Position) error {
 	return Copy(ctx, i, func(w *Writer) error {
-		s := &source{client: i.Client(), conninfo: c}
+		s := &source{client: i.Libpq(), conninfo: c}
 		defer s.close(ctx)
 		if err := s.identify(ctx, w.system); err != nil {
 			return err

@@ -16,6 +16,8 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
@@ -38,14 +40,14 @@ type Writer struct {
 // Copy has fill add WAL to a running standby, which need not accept connections. What fill has written stays, also if it fails.
 func Copy(ctx context.Context, i *pg.Instance, fill func(*Writer) error) error {
 	held, err := i.WALPosition(ctx)
-	if pg.IsStartingUp(err) {
+	if query.IsStartingUp(err) {
 		held, err = i.WALPositionOnDisk(ctx)
 	}
 	switch {
 	case err != nil:
 		return err
 	case held.Primary:
-		return pg.ErrPrimary
+		return remote.ErrPrimary
 	case !held.EndKnown():
 		return errors.New("the end of this node's WAL is not known yet")
 	}

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -21,7 +21,7 @@ type Config struct {
 	// CIBSaved returns when Pacemaker last saved the CIB on a node.
 	CIBSaved func(*machine.Node) (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.
-	IsOn func(server pg.Server, name string) bool
+	IsOn func(server remote.Server, name string) bool
 }
 
 // Host is one node's operating system.
@@ -74,7 +74,7 @@ func (v view) CIBSaved() (saved time.Time, err error) {
 	return saved, err
 }
 
-func (v view) IsOn(ctx context.Context, server pg.Server, name string) bool {
+func (v view) IsOn(ctx context.Context, server remote.Server, name string) bool {
 	return v.p.Call(ctx, machine.Syscall, "IsOn", name) == nil && v.config.IsOn(server, name)
 }
 

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 const archiveTries = 3 // NUM_ARCHIVE_RETRIES
@@ -15,7 +16,7 @@ type archiver struct {
 	*process
 	server *server
 	busy   bool
-	stats  pg.Archived
+	stats  query.Archived
 }
 
 // store is archive_command.
@@ -30,7 +31,7 @@ func (c *Cluster) store(name string) (taken bool) {
 // ready returns the files that wait, in the order in which they are archived: history files first.
 func (a *archiver) ready() (names []string) {
 	for name, mark := range a.server.data.files {
-		if mark == pg.ArchiveReady {
+		if mark == datadir.ArchiveReady {
 			names = append(names, name)
 		}
 	}
@@ -67,7 +68,7 @@ func (a *archiver) archive(name string) bool {
 		return false
 	}
 	a.stats.Files++
-	a.server.data.files[name] = pg.ArchiveDone
+	a.server.data.files[name] = datadir.ArchiveDone
 	return true
 }
 

@@ -14,6 +14,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	pgsettings "pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/wal"
@@ -66,23 +67,23 @@ func (i *instance) Connect(ctx context.Context) (system.Conn, error) {
 	return &conn{caller: i.caller, server: s}, nil
 }
 
-func (i *instance) WALSenders(ctx context.Context) (all []pg.WALSender, err error) {
+func (i *instance) WALSenders(ctx context.Context) (all []query.WALSender, err error) {
 	s, err := i.connect(ctx, "Audience")
 	if err != nil {
 		return nil, err
 	}
 	for _, w := range s.senders {
-		all = append(all, pg.WALSender{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
+		all = append(all, query.WALSender{PID: w.pid, Name: w.name(), Address: w.name(), User: "postgres", Slot: w.slot})
 	}
 	return all, nil
 }
 
-func (i *instance) Checkup(ctx context.Context) (pg.Checkup, error) {
+func (i *instance) Checkup(ctx context.Context) (query.Checkup, error) {
 	s, err := i.connect(ctx, "Checkup")
 	if err != nil {
-		return pg.Checkup{}, err
+		return query.Checkup{}, err
 	}
-	found := pg.Checkup{Settings: maps.Clone(s.postmaster.settings), Places: map[string]string{}}
+	found := query.Checkup{Settings: maps.Clone(s.postmaster.settings), Places: map[string]string{}}
 	for name := range s.postmaster.options {
 		found.Places[name] = "start_opts"
 	}
@@ -123,29 +124,29 @@ func (i *instance) SelfTest(ctx context.Context, nodes []string) (readiness.Self
 }
 
 // Report has only what the agent reads of it.
-func (i *instance) Report(ctx context.Context) (pg.Report, error) {
+func (i *instance) Report(ctx context.Context) (query.Report, error) {
 	s, err := i.connect(ctx, "Report")
 	if err != nil {
-		return pg.Report{}, err
+		return query.Report{}, err
 	}
 	p := s.postmaster
-	report := pg.Report{
+	report := query.Report{
 		System: s.data.system, Version: serverVersion, Started: p.started, InRecovery: s.inRecovery(), End: s.standing().End,
 		Sizes: sizes(p.settings), SynchronousStandbyNames: p.settings[standbyNames],
 	}
 	if r := s.recovery; r != nil {
 		report.Receive, report.Replay = r.received.LSN, r.replayed.end
 		if r.isConnected() {
-			report.Receiver = &pg.ReceiverReport{Status: "streaming", Timeline: r.received.Timeline}
+			report.Receiver = &query.ReceiverReport{Status: "streaming", Timeline: r.received.Timeline}
 		}
 	}
 	for _, row := range s.standbys() {
-		report.Standbys = append(report.Standbys, pg.StandbyReport{Standby: row})
+		report.Standbys = append(report.Standbys, query.StandbyReport{Standby: row})
 	}
 	return report, nil
 }
 
-// conn is a session. pg.Conn documents the methods.
+// conn is a session. query.Conn documents the methods.
 type conn struct {
 	caller *machine.Process
 	server *server
@@ -188,18 +189,18 @@ func orNull(l wal.LSN) *wal.LSN {
 	return &l
 }
 
-func (c *conn) Status(ctx context.Context) (pg.Status, error) {
+func (c *conn) Status(ctx context.Context) (query.Status, error) {
 	if err := c.query(ctx, "Status", ""); err != nil {
-		return pg.Status{}, err
+		return query.Status{}, err
 	}
 	s := c.server
-	status := pg.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
+	status := query.Status{InRecovery: s.inRecovery(), SynchronousStandbyNames: s.postmaster.settings[standbyNames], Standbys: s.standbys()}
 	status.Route = s.node.route()
 	if r := s.recovery; r != nil {
 		status.ApplyDelay = r.delay()
 		status.Receive, status.Replay = orNull(r.received.LSN), orNull(r.replayed.end)
 		if r.isConnected() {
-			status.Receiver = &pg.Receiver{Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd)}
+			status.Receiver = &query.Receiver{Status: "streaming", Timeline: r.received.Timeline, End: orNull(r.senderEnd)}
 		}
 		return status, nil
 	}
@@ -212,10 +213,10 @@ func (c *conn) Status(ctx context.Context) (pg.Status, error) {
 }
 
 // standbys returns pg_stat_replication.
-func (s *server) standbys() (rows []pg.Standby) {
+func (s *server) standbys() (rows []query.Standby) {
 	synchronous := s.synchronousSenders()
 	for _, w := range s.allSenders() {
-		row := pg.Standby{
+		row := query.Standby{
 			ApplicationName: w.name(), State: string(w.state), SyncState: "potential",
 			Sent: orNull(w.sent), Write: orNull(w.written), Flush: orNull(w.flushed), Replay: orNull(w.replayed),
 		}
@@ -229,7 +230,7 @@ func (s *server) standbys() (rows []pg.Standby) {
 		}
 		rows = append(rows, row)
 	}
-	slices.SortStableFunc(rows, func(a, b pg.Standby) int { return cmp.Compare(a.ApplicationName, b.ApplicationName) })
+	slices.SortStableFunc(rows, func(a, b query.Standby) int { return cmp.Compare(a.ApplicationName, b.ApplicationName) })
 	return rows
 }
 
@@ -314,20 +315,20 @@ func (c *conn) Archives(ctx context.Context) (bool, error) {
 	return err == nil && c.server.node.cluster.config.Archive, err
 }
 
-func (c *conn) Archived(ctx context.Context) (pg.Archived, error) {
+func (c *conn) Archived(ctx context.Context) (query.Archived, error) {
 	if err := c.query(ctx, "Archived", ""); err != nil || c.server.archiver == nil {
-		return pg.Archived{}, err
+		return query.Archived{}, err
 	}
 	return c.server.archiver.stats, nil
 }
 
 // No query holds up the replay, and no session copies logical slots.
 
-func (c *conn) Conflicts(ctx context.Context, _ time.Duration) ([]pg.Session, error) {
+func (c *conn) Conflicts(ctx context.Context, _ time.Duration) ([]query.Session, error) {
 	return nil, c.query(ctx, "Conflicts", "")
 }
 
-func (c *conn) EndConflict(ctx context.Context, _ pg.Session, _ bool) error {
+func (c *conn) EndConflict(ctx context.Context, _ query.Session, _ bool) error {
 	return c.query(ctx, "EndConflict", "")
 }
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -15,21 +15,21 @@ func slotError(code, name, what string) error {
 	return &pgconn.PgError{Severity: "ERROR", Code: code, Message: fmt.Sprintf("replication slot %q %s", name, what)}
 }
 
-func (c *conn) MemberSlots(ctx context.Context) (pg.MemberSlots, error) {
+func (c *conn) MemberSlots(ctx context.Context) (query.MemberSlots, error) {
 	if err := c.query(ctx, "MemberSlots", ""); err != nil {
-		return pg.MemberSlots{}, err
+		return query.MemberSlots{}, err
 	}
 	s := c.server
-	found := pg.MemberSlots{
+	found := query.MemberSlots{
 		Limit: fmt.Sprintf("%dMB", s.node.cluster.config.SlotLimit>>20), Redo: s.data.checkpoint.begin,
-		Used: s.postmaster.settings[slotName], ByName: map[string]pg.MemberSlotState{}, Others: map[string]pg.MemberSlotState{},
+		Used: s.postmaster.settings[slotName], ByName: map[string]query.MemberSlotState{}, Others: map[string]query.MemberSlotState{},
 	}
 	for name, slot := range s.data.slots {
 		into := found.Others
-		if pg.IsMemberSlot(name) {
+		if query.IsMemberSlot(name) {
 			into = found.ByName
 		}
-		into[name] = pg.MemberSlotState{Active: slot.active(), Lost: slot.restart == 0, Restart: slot.restart}
+		into[name] = query.MemberSlotState{Active: slot.active(), Lost: slot.restart == 0, Restart: slot.restart}
 	}
 	return found, nil
 }

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -24,11 +24,11 @@ type dataDir struct {
 	system    string // its system identifier
 	wal       walLog
 	histories map[wal.Timeline]historyFile
-	files     map[string]pg.ArchiveMark // the complete segments and the history files
+	files     map[string]datadir.ArchiveMark // the complete segments and the history files
 	slots     map[string]*slot
 
 	// pg_control. A checkpoint's redo location is its own record.
-	state       pg.State
+	state       datadir.State
 	checkpoint  *record
 	minRecovery wal.Position
 	backupStart wal.LSN // zero unless the data are a copy that has yet to become consistent
@@ -59,17 +59,17 @@ func (s *slot) active() bool { return s.user != nil && !s.user.exited && !s.user
 func newDataDir(first *record, standby bool, conf settings) *dataDir {
 	d := &dataDir{
 		system: systemIdentifier, wal: walLog{records: []*record{first}, flushed: 1},
-		histories: map[wal.Timeline]historyFile{}, files: map[string]pg.ArchiveMark{}, slots: map[string]*slot{},
-		state: pg.StateShutDown, checkpoint: first, conf: conf, autoConf: settings{},
+		histories: map[wal.Timeline]historyFile{}, files: map[string]datadir.ArchiveMark{}, slots: map[string]*slot{},
+		state: datadir.StateShutDown, checkpoint: first, conf: conf, autoConf: settings{},
 	}
 	if standby {
-		d.state, d.minRecovery, d.standbySignal = pg.StateShutDownRecovery, first.position(), true
+		d.state, d.minRecovery, d.standbySignal = datadir.StateShutDownRecovery, first.position(), true
 	}
 	return d
 }
 
-func (d *dataDir) control() pg.ControlData {
-	return pg.ControlData{
+func (d *dataDir) control() datadir.ControlData {
+	return datadir.ControlData{
 		State: d.state, Checkpoint: d.checkpoint.begin, Redo: d.checkpoint.begin, Timeline: d.checkpoint.timeline,
 		MinRecovery: d.minRecovery, BackupStart: d.backupStart, SystemIdentifier: d.system, Segment: segmentSize,
 	}
@@ -93,7 +93,7 @@ func (d *dataDir) hasHistory(t wal.Timeline) bool {
 	return found
 }
 
-func (d *dataDir) writeHistory(h wal.History, now time.Time, mark pg.ArchiveMark) {
+func (d *dataDir) writeHistory(h wal.History, now time.Time, mark datadir.ArchiveMark) {
 	d.histories[h.Timeline], d.files[h.Timeline.HistoryFile()] = historyFile{h, now}, mark
 }
 
@@ -108,7 +108,7 @@ func (d *dataDir) newestAfter(t wal.Timeline) wal.Timeline {
 }
 
 // flush makes the WAL durable up to a record, and gives the segments that this completes a mark.
-func (d *dataDir) flush(upTo *record, mark pg.ArchiveMark) {
+func (d *dataDir) flush(upTo *record, mark datadir.ArchiveMark) {
 	for ; d.wal.flushed <= upTo.index; d.wal.flushed++ {
 		r := d.wal.records[d.wal.flushed]
 		for at := segmentStart(r.prev.end); at+segmentSize <= r.end; at += segmentSize {
@@ -134,9 +134,9 @@ func (d *dataDir) removeOldWAL(config Config, archives bool) {
 	suffix := wal.SegmentSuffix(keep, segmentSize)
 	for name, mark := range d.files {
 		switch {
-		case pg.WALFile{Name: name}.IsHistory() || name[8:] >= suffix:
-		case archives && mark != pg.ArchiveDone:
-			d.files[name] = pg.ArchiveReady
+		case datadir.WALFile{Name: name}.IsHistory() || name[8:] >= suffix:
+		case archives && mark != datadir.ArchiveDone:
+			d.files[name] = datadir.ArchiveReady
 		default:
 			delete(d.files, name)
 		}

@@ -10,6 +10,7 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -126,7 +127,7 @@ func (f *fixture) inSession(n *machine.Node, call func(system.Conn, context.Cont
 	})
 }
 
-func (f *fixture) status(n *machine.Node) (status pg.Status) {
+func (f *fixture) status(n *machine.Node) (status query.Status) {
 	f.Helper()
 	f.inSession(n, func(c system.Conn, ctx context.Context) (err error) { status, err = c.Status(ctx); return err })
 	return status

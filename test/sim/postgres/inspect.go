@@ -3,7 +3,7 @@ package postgres
 import (
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -143,7 +143,7 @@ func (c *Cluster) NeedsLostWAL(m, from *machine.Node) bool {
 // CrashedAsPrimary reports whether a node's data are those of a primary that was not shut down, and has not been started since.
 func (c *Cluster) CrashedAsPrimary(m *machine.Node) bool {
 	n := c.on(m)
-	return n.postmaster == nil && !n.data.standbySignal && n.data.state != pg.StateShutDown
+	return n.postmaster == nil && !n.data.standbySignal && n.data.state != datadir.StateShutDown
 }
 
 // Setting returns the value that is in force, or without a postmaster the one in the files.

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/test/sim/machine"
 )
@@ -31,7 +32,7 @@ func (c *Cluster) Open(p *machine.Process) func(pg.Config) system.Postgres {
 	return func(config pg.Config) system.Postgres {
 		n := c.on(p.Node)
 		i := &instance{caller: p, node: n, data: n.data, dataDir: cmp.Or(config.DataDir, config.PGData), options: settings{}}
-		words, _ := pg.SplitOptions(config.StartOpts)
+		words, _ := datadir.SplitOptions(config.StartOpts)
 		for _, word := range words {
 			if name, value, found := strings.Cut(word, "="); found {
 				i.options[name] = value

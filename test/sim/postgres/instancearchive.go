@@ -5,41 +5,41 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
 
-func (i *instance) WALFiles(h wal.History) ([]pg.WALFile, error) {
-	return look(i, "LogFiles", func() (files []pg.WALFile) {
+func (i *instance) WALFiles(h wal.History) ([]datadir.WALFile, error) {
+	return look(i, "LogFiles", func() (files []datadir.WALFile) {
 		for name, mark := range i.data.files {
-			if f := (pg.WALFile{Name: name, Mark: mark}); belongsInArchive(f, h) {
+			if f := (datadir.WALFile{Name: name, Mark: mark}); belongsInArchive(f, h) {
 				files = append(files, f)
 			}
 		}
-		slices.SortFunc(files, func(a, b pg.WALFile) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(files, func(a, b datadir.WALFile) int { return strings.Compare(a.Name, b.Name) })
 		return files
 	})
 }
 
 // belongsInArchive reports whether a file is of a history. Of its last timeline only those with a mark are.
-func belongsInArchive(f pg.WALFile, h wal.History) bool {
+func belongsInArchive(f datadir.WALFile, h wal.History) bool {
 	end, left := h.SwitchPoint(f.Timeline())
 	if !left {
-		return f.Timeline() == h.Timeline && f.Mark != pg.Unmarked
+		return f.Timeline() == h.Timeline && f.Mark != datadir.Unmarked
 	}
 	return f.IsHistory() || f.Name[8:] < wal.SegmentSuffix(end, segmentSize)
 }
 
 func (i *instance) IsArchived(name string) (bool, error) {
-	return look(i, "IsArchived", func() bool { return i.data.files[name] == pg.ArchiveDone })
+	return look(i, "IsArchived", func() bool { return i.data.files[name] == datadir.ArchiveDone })
 }
 
-func (i *instance) MarkWALFile(name string, mark pg.ArchiveMark) error {
+func (i *instance) MarkWALFile(name string, mark datadir.ArchiveMark) error {
 	return i.MarkWALFiles([]string{name}, mark)
 }
 
-func (i *instance) MarkWALFiles(names []string, mark pg.ArchiveMark) error {
+func (i *instance) MarkWALFiles(names []string, mark datadir.ArchiveMark) error {
 	if err := i.call(machine.DataIO, "MarkLogFiles", string(mark)); err != nil {
 		return err
 	}
@@ -56,8 +56,8 @@ func (i *instance) MarkUnarchivedReady(names []string) error {
 		return err
 	}
 	for _, name := range names {
-		if mark, found := i.data.files[name]; found && mark != pg.ArchiveDone {
-			i.data.files[name] = pg.ArchiveReady
+		if mark, found := i.data.files[name]; found && mark != datadir.ArchiveDone {
+			i.data.files[name] = datadir.ArchiveReady
 		}
 	}
 	return nil
@@ -65,14 +65,14 @@ func (i *instance) MarkUnarchivedReady(names []string) error {
 
 func (i *instance) Archive(ctx context.Context, names []string) (refused []string, err error) {
 	if !i.node.cluster.config.Archive {
-		return names, pg.ErrNoArchiveCommand
+		return names, datadir.ErrNoArchiveCommand
 	}
 	for n, name := range names {
 		if err := i.caller.Call(ctx, machine.DataExec, "Archive", name); err != nil {
 			return append(refused, names[n:]...), err
 		}
 		if _, found := i.data.files[name]; found && i.node.cluster.store(name) {
-			i.data.files[name] = pg.ArchiveDone
+			i.data.files[name] = datadir.ArchiveDone
 		} else {
 			refused = append(refused, name)
 		}

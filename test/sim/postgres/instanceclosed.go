@@ -8,6 +8,9 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -25,7 +28,7 @@ func (i *instance) Recovery() (pg.Recovery, error) {
 	})
 }
 
-func (i *instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error) {
+func (i *instance) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error) {
 	if err := i.caller.Call(ctx, machine.DataIO, "ReplayEnd", ""); err != nil {
 		return from, err
 	}
@@ -37,7 +40,7 @@ func (i *instance) ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Pos
 }
 
 // WithCopiedWAL leaves the end as it is, because the model copies only complete records.
-func (i *instance) WithCopiedWAL(_ context.Context, c pg.ControlData, whole wal.Position) (wal.Position, bool) {
+func (i *instance) WithCopiedWAL(_ context.Context, c datadir.ControlData, whole wal.Position) (wal.Position, bool) {
 	found, _ := look(i, "WithCopiedWAL", func() bool {
 		r := i.node.startup()
 		return r != nil && r.copied != nil && r.copied.end > c.Replayed().LSN
@@ -45,23 +48,23 @@ func (i *instance) WithCopiedWAL(_ context.Context, c pg.ControlData, whole wal.
 	return whole, found
 }
 
-func (i *instance) ConfiguredStatus(ctx context.Context) (pg.Status, error) {
+func (i *instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
 	found, err := i.Settings(ctx, standbyNames, applyDelay, primaryConninfo)
 	delay, _ := time.ParseDuration(found[applyDelay])
-	return pg.Status{
+	return query.Status{
 		InRecovery: true, SynchronousStandbyNames: found[standbyNames], ApplyDelay: delay, Route: conninfo.RouteOf(found[primaryConninfo]),
 	}, err
 }
 
-func (i *instance) AskPrimaryClosed(ctx context.Context, held pg.WALPosition) (pg.Upstream, error) {
+func (i *instance) AskPrimaryClosed(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error) {
 	found, err := i.Settings(ctx, slotName, applyDelay)
 	if err != nil {
-		return pg.Upstream{}, err
+		return remote.Upstream{}, err
 	}
 	f := offline(held)
 	f.Complete, f.slot, f.needs, f.started = true, found[slotName], held.Replayed, i.node.cluster.Started(i.node.Node)
 	u, err := i.ask(ctx, f)
-	u.Delayed = found[applyDelay] != "" && held.Closed != pg.Inconsistent && u.Refusal == ""
+	u.Delayed = found[applyDelay] != "" && held.Closed != datadir.Inconsistent && u.Refusal == ""
 	return u, err
 }
 

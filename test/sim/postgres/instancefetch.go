@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -15,7 +17,7 @@ import (
 func (i *instance) FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error {
 	for {
 		held, err := i.WALPosition(ctx)
-		if pg.IsStartingUp(err) {
+		if query.IsStartingUp(err) {
 			held, err = i.WALPositionOnDisk(ctx)
 		}
 		if err != nil || held.End.LSN >= until.LSN {
@@ -56,7 +58,7 @@ func (i *instance) addWAL(ctx context.Context, records []*record, histories map[
 	}
 	for t := d.wal.last().timeline + 1; t <= last.timeline; t++ {
 		if file, found := histories[t]; found && !d.hasHistory(t) {
-			d.writeHistory(file.History, i.node.Now(), pg.Unmarked)
+			d.writeHistory(file.History, i.node.Now(), datadir.Unmarked)
 		}
 	}
 	if r.unseen == nil {
@@ -68,7 +70,7 @@ func (i *instance) addWAL(ctx context.Context, records []*record, histories map[
 		}
 	}
 	if d.wal.holds(last) {
-		d.flush(last, pg.Unmarked)
+		d.flush(last, datadir.Unmarked)
 		r.copied = last
 	}
 	return nil
@@ -95,7 +97,7 @@ func (r *recovery) visible() int {
 }
 
 // withCopied adds to a position what package pg reads in the files.
-func (r *recovery) withCopied(s pg.WALPosition) pg.WALPosition {
+func (r *recovery) withCopied(s datadir.WALPosition) datadir.WALPosition {
 	if r.copied != nil && r.copied.end > s.End.LSN {
 		s.End, s.Unreplayed = r.copied.position(), true
 	}

@@ -8,6 +8,7 @@ import (
 	"strconv"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -45,9 +46,9 @@ func (i *instance) SetStandby(ctx context.Context) error {
 	return err
 }
 
-func (i *instance) Control(ctx context.Context) (pg.ControlData, error) {
+func (i *instance) Control(ctx context.Context) (datadir.ControlData, error) {
 	if err := i.caller.Call(ctx, machine.Exec, "Control", ""); err != nil {
-		return pg.ControlData{}, err
+		return datadir.ControlData{}, err
 	}
 	return i.data.control(), nil
 }
@@ -84,7 +85,7 @@ func (i *instance) SkipTimeline(ctx context.Context, t wal.Timeline) error {
 	}
 	err := i.caller.Call(ctx, machine.DataIO, "SkipTimeline", t.String())
 	if err == nil && !i.data.hasHistory(t) {
-		i.data.writeHistory(wal.History{Timeline: t}, i.node.Now(), pg.Unmarked)
+		i.data.writeHistory(wal.History{Timeline: t}, i.node.Now(), datadir.Unmarked)
 	}
 	return err
 }
@@ -143,12 +144,12 @@ func (d *dataDir) readAlong(h wal.History, from wal.Position) (wal.Position, boo
 	return from, true
 }
 
-func (i *instance) WALPositionOnDisk(ctx context.Context) (pg.WALPosition, error) {
+func (i *instance) WALPositionOnDisk(ctx context.Context) (datadir.WALPosition, error) {
 	if err := i.caller.Call(ctx, machine.DataExec, "StandingOnDisk", ""); err != nil {
-		return pg.WALPosition{}, err
+		return datadir.WALPosition{}, err
 	}
 	d := i.data
-	s := pg.WALPosition{System: d.system, Replayed: d.control().Replayed()}
+	s := datadir.WALPosition{System: d.system, Replayed: d.control().Replayed()}
 	if s.End, s.Read = d.readFrom(s.Replayed); s.End.LSN == d.checkpoint.begin {
 		s.End.LSN++
 	}
@@ -174,8 +175,8 @@ func (d *dataDir) endAfter(fork wal.Position, theirs wal.History) (wal.Position,
 	return end, read
 }
 
-func (i *instance) ShutdownEnd(ctx context.Context, c pg.ControlData) (wal.Position, bool) {
-	if c.State != pg.StateShutDown || i.caller.Call(ctx, machine.DataIO, "ShutdownEnd", "") != nil {
+func (i *instance) ShutdownEnd(ctx context.Context, c datadir.ControlData) (wal.Position, bool) {
+	if c.State != datadir.StateShutDown || i.caller.Call(ctx, machine.DataIO, "ShutdownEnd", "") != nil {
 		return wal.Position{}, false
 	}
 	end, read := i.data.readFrom(wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint})
@@ -190,7 +191,7 @@ func (i *instance) EndsWithShutdown(ctx context.Context, end wal.Position) (bool
 }
 
 // CrashEnd must not wait: the agent calls it within a sync.Once. So it times out at once on a hung disk.
-func (i *instance) CrashEnd(_ context.Context, c pg.ControlData) (pg.CrashEnd, error) {
+func (i *instance) CrashEnd(_ context.Context, c datadir.ControlData) (pg.CrashEnd, error) {
 	if i.node.DataDisk.Hung() {
 		return pg.CrashEnd{}, context.DeadlineExceeded
 	}
@@ -200,7 +201,7 @@ func (i *instance) CrashEnd(_ context.Context, c pg.ControlData) (pg.CrashEnd, e
 	})
 }
 
-func (i *instance) Backlog(ctx context.Context, c pg.ControlData) (end wal.Position, bytes uint64, err error) {
+func (i *instance) Backlog(ctx context.Context, c datadir.ControlData) (end wal.Position, bytes uint64, err error) {
 	if err := i.caller.Call(ctx, machine.DataIO, "Backlog", ""); err != nil {
 		return end, 0, err
 	}

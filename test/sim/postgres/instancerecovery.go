@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -139,18 +140,18 @@ func (i *instance) PromotingByFiles() (bool, error) {
 func (i *instance) PromotedByFiles(_ context.Context, before wal.Timeline) (bool, error) {
 	return look(i, "PromotedUnasked", func() bool {
 		d, p := i.data, i.node.postmaster
-		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before && d.state == pg.StateInProduction
+		return !d.standbySignal && p != nil && p.status == pg.StatusReady && d.newestTimeline() > before && d.state == datadir.StateInProduction
 	})
 }
 
 func (i *instance) IsStandbyByFiles(ctx context.Context) (bool, error) {
 	control, err := i.Control(ctx)
 	switch {
-	case err != nil, control.State == pg.StateInProduction:
+	case err != nil, control.State == datadir.StateInProduction:
 		return false, err
-	case control.State == pg.StateArchiveRecovery:
+	case control.State == datadir.StateArchiveRecovery:
 		return true, nil
-	case control.State == pg.StateCrashRecovery:
+	case control.State == datadir.StateCrashRecovery:
 		return i.data.standbySignal, nil
 	}
 	return false, fmt.Errorf("pg_control says %q of the instance that runs", control.State)
@@ -168,10 +169,10 @@ func (i *instance) ReplayedLocalWAL(ctx context.Context) (bool, error) {
 	return err == nil && s.standing().Complete, err
 }
 
-func (i *instance) WALPosition(ctx context.Context) (pg.WALPosition, error) {
+func (i *instance) WALPosition(ctx context.Context) (datadir.WALPosition, error) {
 	s, err := i.connectBriefly(ctx, "Standing")
 	if err != nil {
-		return pg.WALPosition{}, err
+		return datadir.WALPosition{}, err
 	}
 	standing := s.standing()
 	if !standing.Complete {
@@ -181,13 +182,13 @@ func (i *instance) WALPosition(ctx context.Context) (pg.WALPosition, error) {
 }
 
 // standing returns what SQL tells of the end of the WAL.
-func (s *server) standing() pg.WALPosition {
+func (s *server) standing() datadir.WALPosition {
 	r := s.recovery
 	if r == nil {
 		end := s.data.wal.lastFlushed().position()
-		return pg.WALPosition{System: s.data.system, End: end, Replayed: end, Complete: true, Primary: true}
+		return datadir.WALPosition{System: s.data.system, End: end, Replayed: end, Complete: true, Primary: true}
 	}
-	standing := pg.WALPosition{System: s.data.system, End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
+	standing := datadir.WALPosition{System: s.data.system, End: r.replayed.position(), Replayed: r.replayed.position(), Complete: !r.received.IsZero()}
 	if at := r.received.LSN; at > r.replayed.end {
 		standing.End = wal.Position{Timeline: s.data.history(max(s.timeline, r.received.Timeline)).At(at), LSN: at}
 	}

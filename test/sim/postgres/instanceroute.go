@@ -6,6 +6,8 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -61,28 +63,28 @@ func (i *instance) SetRoute(ctx context.Context, r pg.Route) error {
 	return nil
 }
 
-func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (pg.Source, error) {
+func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error) {
 	values, err := i.Settings(ctx, primaryConninfo, slotName)
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	s, err := i.dial(ctx, "AskUpstream", r.Upstream)
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	return i.describe(s, values[slotName], end, end), nil
 }
 
-// describe is pg.Instance.AskSource for a server that has answered.
-func (i *instance) describe(s *server, slot string, replayed, end wal.Position) pg.Source {
-	found := pg.Source{
+// describe is remote.Client.AskSource for a server that has answered.
+func (i *instance) describe(s *server, slot string, replayed, end wal.Position) remote.Source {
+	found := remote.Source{
 		System: s.data.system, Major: majorVersion, Standby: s.inRecovery(),
 		End: wal.Position{Timeline: s.timeline, LSN: s.sendable()}, History: s.data.history(s.timeline),
 	}
 	if end.IsZero() {
 		return found
 	}
-	found.Divergence, found.Compared = i.data.divergence(follower{WALPosition: pg.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
+	found.Divergence, found.Compared = i.data.divergence(follower{WALPosition: datadir.WALPosition{Replayed: replayed, End: end, Complete: true}}, s)
 	if found.Divergence == nil {
 		found.Refusal, found.Cause = s.refuseStreaming(slot, found.History.Onward(end))
 	}

@@ -11,6 +11,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -37,7 +40,7 @@ func (i *instance) dial(ctx context.Context, name, host string) (*server, error)
 		other := i.node.reach(host)
 		s, err = i.enter(ctx, other, func() bool { return other.postmaster != nil && other.postmaster.stopped })
 	}
-	if reached && pg.IsTimeout(err) {
+	if reached && query.IsTimeout(err) {
 		err = errSlow
 	}
 	if err != nil {
@@ -80,15 +83,15 @@ func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, add
 	return nil, "", joined
 }
 
-func (i *instance) FirstServer(ctx context.Context) (pg.Server, error) {
+func (i *instance) FirstServer(ctx context.Context) (remote.Server, error) {
 	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
-		return pg.Server{}, fmt.Errorf("%w: %s", pg.ErrConninfo, err.Error())
+		return remote.Server{}, fmt.Errorf("%w: %s", pg.ErrConninfo, err.Error())
 	}
 	s, address, err := i.dialPrimary(ctx, "FirstServer")
 	if err != nil {
-		return pg.Server{Address: address}, err
+		return remote.Server{Address: address}, err
 	}
-	return pg.Server{Address: address, System: s.data.system, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
+	return remote.Server{Address: address, System: s.data.system, Timeline: s.timeline, End: s.sendable(), Primary: !s.inRecovery()}, nil
 }
 
 func (i *instance) SenderIsStandby(ctx context.Context, address string) (bool, error) {
@@ -116,7 +119,7 @@ func (i *instance) FlushedAt(ctx context.Context, c pg.Conninfo, _ string) (wal.
 	case err != nil:
 		return wal.Position{}, err
 	case !s.inRecovery():
-		return wal.Position{}, pg.ErrPrimary
+		return wal.Position{}, remote.ErrPrimary
 	case !s.standing().Complete:
 		return wal.Position{}, errors.New("it has not yet replayed the WAL that it was started with")
 	}
@@ -142,7 +145,7 @@ func (i *instance) RecordLengthAt(ctx context.Context, c pg.Conninfo, begin wal.
 
 // follower is what a standby compares with a primary.
 type follower struct {
-	pg.WALPosition
+	datadir.WALPosition
 	slot    string
 	needs   wal.Position // where it requests WAL, if not at Replayed
 	started time.Time    // zero for one that is known by its files only
@@ -164,8 +167,8 @@ func (i *instance) follower(ctx context.Context) (follower, error) {
 }
 
 // offline returns a follower that will have replayed all its WAL before it connects.
-func offline(held pg.WALPosition) follower {
-	return follower{WALPosition: pg.WALPosition{End: held.End, Replayed: held.End, Complete: held.Read}}
+func offline(held datadir.WALPosition) follower {
+	return follower{WALPosition: datadir.WALPosition{End: held.End, Replayed: held.End, Complete: held.Read}}
 }
 
 func (i *instance) followerAnyway(ctx context.Context) (follower, error) {
@@ -176,48 +179,48 @@ func (i *instance) followerAnyway(ctx context.Context) (follower, error) {
 	return offline(held), err
 }
 
-func (i *instance) AskPrimary(ctx context.Context) (pg.Upstream, error) {
+func (i *instance) AskPrimary(ctx context.Context) (remote.Upstream, error) {
 	f, err := i.follower(ctx)
 	if err != nil {
-		return pg.Upstream{}, err
+		return remote.Upstream{}, err
 	}
 	return i.ask(ctx, f)
 }
 
-func (i *instance) AskPrimaryOrUseFiles(ctx context.Context) (pg.Upstream, error) {
+func (i *instance) AskPrimaryOrUseFiles(ctx context.Context) (remote.Upstream, error) {
 	f, err := i.followerAnyway(ctx)
 	if err != nil {
-		return pg.Upstream{}, err
+		return remote.Upstream{}, err
 	}
 	return i.ask(ctx, f)
 }
 
-func (i *instance) AskPrimaryOffline(ctx context.Context, held pg.WALPosition) (pg.Upstream, error) {
+func (i *instance) AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error) {
 	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
-		return pg.Upstream{}, err
+		return remote.Upstream{}, err
 	}
 	return i.ask(ctx, offline(held))
 }
 
-func (i *instance) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) {
+func (i *instance) AwaitPrimary(ctx context.Context) (remote.Upstream, bool, error) {
 	const dialEvery, askEvery = 50 * time.Millisecond, 100 * time.Millisecond
 	f, err := i.followerAnyway(ctx)
 	if err != nil {
-		return pg.Upstream{}, false, err
+		return remote.Upstream{}, false, err
 	}
 	f.hurried = true
-	var timeout pg.PrimaryTimeout
+	var timeout remote.PrimaryTimeout
 	for {
 		pause := dialEvery
 		if i.anyListens() {
-			u, err := timeout.Ask(ctx, func(ctx context.Context) (pg.Upstream, error) { return i.ask(ctx, f) })
+			u, err := timeout.Ask(ctx, func(ctx context.Context) (remote.Upstream, error) { return i.ask(ctx, f) })
 			if err == nil && u.IsNewPrimaryFor(f.End.Timeline) {
 				return u, true, nil
 			}
 			pause = askEvery
 		}
 		if i.caller.Sleep(ctx, pause) != nil {
-			return pg.Upstream{}, false, nil
+			return remote.Upstream{}, false, nil
 		}
 	}
 }
@@ -232,18 +235,18 @@ func (i *instance) anyListens() bool {
 }
 
 // ask puts a WAL receiver's questions to the primary.
-func (i *instance) ask(ctx context.Context, f follower) (pg.Upstream, error) {
+func (i *instance) ask(ctx context.Context, f follower) (remote.Upstream, error) {
 	s, address, err := i.dialPrimary(ctx, "AskPrimary")
 	if errors.Is(err, errRejected) {
-		return pg.Upstream{Address: address, Refusal: err.Error()}, nil
+		return remote.Upstream{Address: address, Refusal: err.Error()}, nil
 	}
 	if err != nil {
-		return pg.Upstream{Absent: !errors.Is(err, errSlow)}, err
+		return remote.Upstream{Absent: !errors.Is(err, errSlow)}, err
 	}
 	if s.data.system != i.data.system {
-		return pg.Upstream{Address: address, Foreign: true, Refusal: "database system identifier differs between the primary and standby"}, nil
+		return remote.Upstream{Address: address, Foreign: true, Refusal: "database system identifier differs between the primary and standby"}, nil
 	}
-	u := pg.Upstream{
+	u := remote.Upstream{
 		Address: address, Timeline: s.timeline, End: s.sendable(), History: s.data.history(s.timeline),
 		Replaying: !f.Complete, Behind: s.timeline < f.Replayed.Timeline,
 	}
@@ -270,20 +273,20 @@ func (d *dataDir) staleTarget(f follower, theirs wal.History) wal.Timeline {
 	if !f.Complete {
 		return 0
 	}
-	var files []pg.HistoryFile
+	var files []datadir.HistoryFile
 	for _, t := range slices.Sorted(maps.Keys(d.histories)) {
-		files = append(files, pg.HistoryFile{History: d.histories[t].History, Modified: d.histories[t].modified})
+		files = append(files, datadir.HistoryFile{History: d.histories[t].History, Modified: d.histories[t].modified})
 	}
-	return pg.StaleTargetTimeline(files, f.Replayed.Timeline, f.started, theirs)
+	return remote.StaleTargetTimeline(files, f.Replayed.Timeline, f.started, theirs)
 }
 
 // divergence applies the product's own comparison to the WAL of the model.
-func (d *dataDir) divergence(f follower, with *server) (found *pg.Divergence, compared bool) {
-	local := pg.LocalWAL{
+func (d *dataDir) divergence(f follower, with *server) (found *remote.Divergence, compared bool) {
+	local := remote.LocalWAL{
 		Replayed: f.Replayed, End: f.End, Unread: f.started.IsZero() && !f.Complete, EndAfter: d.endAfter,
 		History: func(t wal.Timeline) (wal.History, error) { return d.history(t), nil },
 	}
-	found, compared, _ = local.Compare(pg.ServerWAL{ // none of the functions fails
+	found, compared, _ = local.Compare(remote.ServerWAL{ // none of the functions fails
 		History: with.data.history(with.timeline), End: with.sendable(), IsStandby: func() (bool, error) { return with.inRecovery(), nil },
 	})
 	return found, compared

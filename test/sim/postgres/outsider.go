@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
@@ -183,7 +183,7 @@ func (r restorer) History(ctx context.Context, t wal.Timeline, keep bool) (wal.H
 		return wal.History{}, restored.ErrAbsent
 	}
 	if keep && !r.data.hasHistory(t) {
-		r.data.writeHistory(file.History, r.node.Now(), pg.Unmarked)
+		r.data.writeHistory(file.History, r.node.Now(), datadir.Unmarked)
 	}
 	return file.History, nil
 }

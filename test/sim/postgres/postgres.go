@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -108,7 +109,7 @@ func New(w *machine.World, config Config) *Cluster {
 }
 
 // IsOn reports whether a server was reached by the name of that node, as system.Host's method does.
-func IsOn(server pg.Server, name string) bool { return server.Address == addressOf(name) }
+func IsOn(server remote.Server, name string) bool { return server.Address == addressOf(name) }
 
 func addressOf(host string) string { return net.JoinHostPort(host, port) }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // killChildrenAfter is when the postmaster kills the children that have not obeyed SIGQUIT (SIGKILL_CHILDREN_AFTER_SECS).
@@ -38,7 +39,7 @@ type postmaster struct {
 func (n *node) launch(options settings) *postmaster {
 	p := &postmaster{process: n.fork(), options: options, settings: n.data.settings(options), started: n.Now()}
 	if n.postmaster != nil {
-		p.exited, p.how = true, &pg.StartupError{Message: `lock file "postmaster.pid" already exists`, Exit: errExitCode}
+		p.exited, p.how = true, &datadir.StartupError{Message: `lock file "postmaster.pid" already exists`, Exit: errExitCode}
 		return p
 	}
 	n.postmaster = p
@@ -151,7 +152,7 @@ func (p *postmaster) endServer() {
 // giveUp ends a postmaster whose start has failed.
 func (p *postmaster) giveUp(why string) {
 	p.node.Notef("PostgreSQL does not start: %s", why)
-	p.exit(&pg.StartupError{Message: why, Exit: errExitCode})
+	p.exit(&datadir.StartupError{Message: why, Exit: errExitCode})
 }
 
 // kill is SIGKILL. The children exit at their next wait, which for a busy backend comes after orphansFor.

@@ -9,6 +9,8 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 )
 
 func TestFastShutdownWaitsForTheStandbys(t *testing.T) {
@@ -18,15 +20,15 @@ func TestFastShutdownWaitsForTheStandbys(t *testing.T) {
 		f.w.Run(10 * time.Second)
 		require.True(f, f.Running(f.n1))
 		_, err := ask(f, f.n1, system.Postgres.Connect)
-		require.True(f, pg.IsStartingUp(err), err)
+		require.True(f, query.IsStartingUp(err), err)
 		f.until("wal_sender_timeout", func() bool { return !f.Running(f.n1) })
 
 		control := must(f, f.n1, system.Postgres.Control)
-		require.Equal(f, pg.StateShutDown, control.State)
+		require.Equal(f, datadir.StateShutDown, control.State)
 		require.Equal(f, control.Checkpoint+checkpointSize, must(f, f.n2, system.Postgres.WALPosition).End.LSN)
 		require.Equal(f, control.Checkpoint, must(f, f.n3, system.Postgres.WALPosition).End.LSN)
 		_, err = ask(f, f.n1, system.Postgres.Connect)
-		require.True(f, pg.IsRefused(err), err)
+		require.True(f, query.IsRefused(err), err)
 	})
 }
 
@@ -76,7 +78,7 @@ func TestLongCrashRecovery(t *testing.T) {
 		f.KillBackend(f.n1)
 		f.w.Run(5 * time.Second)
 		_, err := ask(f, f.n1, system.Postgres.Connect)
-		require.True(f, pg.IsStartingUp(err), err)
+		require.True(f, query.IsStartingUp(err), err)
 		first := must(f, f.n1, noContext(system.Postgres.Replaying))
 		f.w.Run(20 * time.Second)
 		require.Greater(f, must(f, f.n1, noContext(system.Postgres.Replaying)), first)
@@ -117,7 +119,7 @@ func TestHungDisk(t *testing.T) {
 func TestKindsOfConnectionError(t *testing.T) {
 	play(t, "", func(f *fixture) {
 		for denial, is := range []func(error) bool{
-			TooManyConnections: pg.IsTooManyConnections, BadAuth: pg.IsAuth, NoAnswer: pg.IsTimeout,
+			TooManyConnections: query.IsTooManyConnections, BadAuth: query.IsAuth, NoAnswer: query.IsTimeout,
 		} {
 			f.Deny(f.n1, Denial(denial))
 			_, err := ask(f, f.n1, system.Postgres.Connect)
@@ -125,11 +127,11 @@ func TestKindsOfConnectionError(t *testing.T) {
 		}
 		f.SuspendPostmaster(f.n1, true)
 		_, err := ask(f, f.n2, system.Postgres.FirstServer)
-		require.True(f, pg.IsTimeout(err), err)
+		require.True(f, query.IsTimeout(err), err)
 		require.True(f, f.commit(f.n1).Acknowledged, "the sessions go on")
 		f.n1.PowerOff()
 		_, err = ask(f, f.n2, system.Postgres.FirstServer)
-		require.True(f, pg.IsTransient(err), err)
+		require.True(f, query.IsTransient(err), err)
 	})
 }
 

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // orderPromotion is pg_ctl promote: it leaves a file and signals the postmaster, which signals the startup process.
@@ -13,7 +13,7 @@ func (n *node) orderPromotion() error {
 	switch {
 	case !p.listens():
 		return errors.New("pg_ctl: cannot promote server; no server is running")
-	case n.data.state != pg.StateArchiveRecovery:
+	case n.data.state != datadir.StateArchiveRecovery:
 		return errors.New("pg_ctl: cannot promote server; server is not in standby mode")
 	}
 	n.data.promoteFile = true

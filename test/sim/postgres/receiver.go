@@ -3,7 +3,7 @@ package postgres
 import (
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -105,7 +105,7 @@ func (w *receiver) fetchHistories(g greeting) bool {
 		if !found {
 			return false
 		}
-		d.writeHistory(file.History, w.node.Now(), pg.ArchiveDone)
+		d.writeHistory(file.History, w.node.Now(), datadir.ArchiveDone)
 	}
 	return true
 }
@@ -170,7 +170,7 @@ func (w *receiver) receive(records []*record, senderEnd wal.LSN) {
 func (w *receiver) flush(last *record) {
 	r := w.recovery
 	if r.data.wal.holds(last) {
-		r.data.flush(last, pg.ArchiveDone)
+		r.data.flush(last, datadir.ArchiveDone)
 	} else if last.end > r.replayed.end {
 		w.invalidRecord = true
 	}

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -76,19 +76,19 @@ func (r *recovery) begin() {
 		return
 	}
 	d.wal.truncate(d.wal.readable(d.checkpoint, r.target).index + 1)
-	d.flush(d.wal.last(), pg.Unmarked) // SyncDataDirectory
+	d.flush(d.wal.last(), datadir.Unmarked) // SyncDataDirectory
 	if r.hasSnapshot = d.checkpoint.givesSnapshot(); d.backupLabel {
 		d.backupStart = d.checkpoint.begin
 	}
 	r.replayed, r.lastCheckpoint, s.timeline, d.backupLabel = d.checkpoint, d.checkpoint, d.checkpoint.timeline, false
-	switch clean := d.state == pg.StateShutDown; {
+	switch clean := d.state == datadir.StateShutDown; {
 	case clean && !r.standby:
 		s.becomePrimary()
 		return
 	case r.standby && (clean || !d.minRecovery.IsZero()):
 		r.beginArchiveRecovery()
 	default:
-		d.state = pg.StateCrashRecovery
+		d.state = datadir.StateCrashRecovery
 	}
 	r.promoteSignaled = d.promoteFile
 	r.proceed()
@@ -113,7 +113,7 @@ func (r *recovery) checkTarget() string {
 }
 
 func (r *recovery) beginArchiveRecovery() {
-	r.archiveRecovery, r.data.state = true, pg.StateArchiveRecovery
+	r.archiveRecovery, r.data.state = true, datadir.StateArchiveRecovery
 	r.updateMinRecovery()
 }
 

@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -90,20 +92,20 @@ func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 	return s, nil
 }
 
-func (r *Rejoin) RejoinControl(ctx context.Context) (pg.RejoinControl, error) {
+func (r *Rejoin) RejoinControl(ctx context.Context) (datadir.RejoinControl, error) {
 	c, err := r.Control(ctx)
-	return pg.RejoinControl{ControlData: c, System: c.SystemIdentifier, Hints: true, Minimum: c.MinRecovery}, err
+	return datadir.RejoinControl{ControlData: c, System: c.SystemIdentifier, Hints: true, Minimum: c.MinRecovery}, err
 }
 
-func (r *Rejoin) StoppedEnd(_ context.Context, c pg.RejoinControl) (replayed, end wal.Position) {
+func (r *Rejoin) StoppedEnd(_ context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {
 	end, _ = look(r.instance, "StoppedEnd", func() wal.Position { end, _ := r.data.readFrom(c.Replayed()); return end })
 	return c.ReplayedBeforeStreaming(end), end
 }
 
-func (r *Rejoin) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error) {
+func (r *Rejoin) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {
 	s, err := r.dialSource(ctx, "AskSource", c)
 	if err != nil {
-		return pg.Source{}, err
+		return remote.Source{}, err
 	}
 	return r.describe(s, "", replayed, end), nil
 }
@@ -117,15 +119,15 @@ func (r *Rejoin) dialSource(ctx context.Context, name string, c pg.Conninfo) (*s
 }
 
 // AskRewindSource answers for a role like that of pgsqlms init, which may not request a checkpoint.
-func (r *Rejoin) AskRewindSource(ctx context.Context, c pg.Conninfo) (pg.RewindSource, error) {
+func (r *Rejoin) AskRewindSource(ctx context.Context, c pg.Conninfo) (remote.RewindSource, error) {
 	s, err := r.dialSource(ctx, "AskRewindSource", c)
 	switch {
 	case err != nil:
-		return pg.RewindSource{}, err
+		return remote.RewindSource{}, err
 	case s.inRecovery():
-		return pg.RewindSource{}, errInRecovery
+		return remote.RewindSource{}, errInRecovery
 	}
-	return pg.RewindSource{Allowed: true, FullPageWrites: true, Timeline: s.timeline, Checkpoint: s.data.checkpoint.timeline}, nil
+	return remote.RewindSource{Allowed: true, FullPageWrites: true, Timeline: s.timeline, Checkpoint: s.data.checkpoint.timeline}, nil
 }
 
 func (*Rejoin) Dir() string     { return workDir }
@@ -168,7 +170,7 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 		return err
 	}
 	d := r.data
-	if d.state == pg.StateShutDown {
+	if d.state == datadir.StateShutDown {
 		return nil
 	}
 	last := d.wal.readable(d.checkpoint, d.history(d.control().LatestTimeline()))
@@ -177,8 +179,8 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	}
 	d.wal.truncate(last.index + 1)
 	d.checkpoint = d.wal.insert(shutdownCheckpoint, last.timeline, checkpointSize)
-	d.flush(d.checkpoint, pg.Unmarked)
-	d.state, d.minRecovery, d.backupStart, d.backupLabel, d.pidFile = pg.StateShutDown, wal.Position{}, 0, false, 0
+	d.flush(d.checkpoint, datadir.Unmarked)
+	d.state, d.minRecovery, d.backupStart, d.backupLabel, d.pidFile = datadir.StateShutDown, wal.Position{}, 0, false, 0
 	return nil
 }
 
@@ -223,7 +225,7 @@ func (r *Rejoin) tryRewind(ctx context.Context, c pg.Conninfo) (*server, error) 
 	switch d := r.data; {
 	case s.inRecovery():
 		return nil, fmt.Errorf("%w: the source is a standby", rejoin.ErrConnectionLost)
-	case d.state != pg.StateShutDown && d.state != pg.StateShutDownRecovery:
+	case d.state != datadir.StateShutDown && d.state != datadir.StateShutDownRecovery:
 		return fails("target server must be shut down cleanly")
 	case d.checkpoint.timeline == s.data.checkpoint.timeline:
 		return nil, rejoin.ErrRewindNotNeeded
@@ -363,8 +365,8 @@ func (d *dataDir) copyOf(source *dataDir, start *record) {
 	d.wal = walLog{records: slices.Clone(source.wal.records[:source.wal.flushed]), flushed: source.wal.flushed, oldest: source.wal.oldest}
 	d.histories, d.files, d.slots = maps.Clone(source.histories), maps.Clone(source.files), map[string]*slot{}
 	for name := range d.files {
-		d.files[name] = pg.ArchiveDone
+		d.files[name] = datadir.ArchiveDone
 	}
-	d.state, d.checkpoint, d.minRecovery = pg.StateArchiveRecovery, start, d.wal.last().position()
+	d.state, d.checkpoint, d.minRecovery = datadir.StateArchiveRecovery, start, d.wal.last().position()
 	d.pidFile, d.standbySignal, d.promoteFile, d.backupLabel = 0, true, false, true
 }

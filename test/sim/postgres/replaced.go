@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
@@ -45,7 +45,7 @@ func (c *Cluster) RestoreBackup(m *machine.Node) {
 	d := c.on(m).data
 	c.RestoreSnapshot(m, d.wal.lastFlushed().end+1)
 	d.rewound = false
-	d.state, d.minRecovery, d.standbySignal, d.backupLabel = pg.StateArchiveRecovery, d.wal.last().position(), true, true
+	d.state, d.minRecovery, d.standbySignal, d.backupLabel = datadir.StateArchiveRecovery, d.wal.last().position(), true, true
 }
 
 // goBack makes the data what it was when a record had just been flushed, as after a crash.
@@ -57,14 +57,14 @@ func (d *dataDir) goBack(index int) {
 	}
 	wasPrimary := !d.standbySignal && d.checkpoint.timeline == d.newestTimeline()
 	d.wal.oldest, d.wal.damaged = min(d.wal.oldest, segmentStart(d.checkpoint.begin)), nil
-	d.files, d.slots, d.promoteFile, d.rewound = map[string]pg.ArchiveMark{}, map[string]*slot{}, false, false
+	d.files, d.slots, d.promoteFile, d.rewound = map[string]datadir.ArchiveMark{}, map[string]*slot{}, false, false
 	for _, t := range slices.Collect(maps.Keys(d.histories)) {
-		if d.files[t.HistoryFile()] = pg.ArchiveDone; t > last.timeline {
+		if d.files[t.HistoryFile()] = datadir.ArchiveDone; t > last.timeline {
 			d.removeHistory(t)
 		}
 	}
-	d.state, d.minRecovery = pg.StateInProduction, wal.Position{}
+	d.state, d.minRecovery = datadir.StateInProduction, wal.Position{}
 	if !wasPrimary {
-		d.state, d.minRecovery, d.standbySignal = pg.StateArchiveRecovery, d.checkpoint.position(), true
+		d.state, d.minRecovery, d.standbySignal = datadir.StateArchiveRecovery, d.checkpoint.position(), true
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -168,7 +169,7 @@ func TestSlotKeepsWAL(t *testing.T) {
 			if slot {
 				f.streams(f.n3, f.n1)
 			} else {
-				require.Equal(f, pg.CauseRemoved, must(f, f.n3, system.Postgres.AskPrimary).Cause)
+				require.Equal(f, query.CauseRemoved, must(f, f.n3, system.Postgres.AskPrimary).Cause)
 			}
 		})
 	}
@@ -176,13 +177,13 @@ func TestSlotKeepsWAL(t *testing.T) {
 
 func TestOnlyThePrimaryArchives(t *testing.T) {
 	play(t, "", func(f *fixture) {
-		files := noContext(func(db system.Postgres) ([]pg.WALFile, error) { return db.WALFiles(wal.History{Timeline: 1}) })
+		files := noContext(func(db system.Postgres) ([]datadir.WALFile, error) { return db.WALFiles(wal.History{Timeline: 1}) })
 		const name = "000000010000000000000002"
 		f.SetArchiveDown(true)
 		f.inSession(f.n1, system.Conn.SwitchSegment)
 		f.w.Run(5 * time.Second)
-		require.Equal(f, []pg.WALFile{{Name: name, Mark: pg.ArchiveReady}}, must(f, f.n1, files))
-		require.Equal(f, []pg.WALFile{{Name: name, Mark: pg.ArchiveDone}}, must(f, f.n2, files))
+		require.Equal(f, []datadir.WALFile{{Name: name, Mark: datadir.ArchiveReady}}, must(f, f.n1, files))
+		require.Equal(f, []datadir.WALFile{{Name: name, Mark: datadir.ArchiveDone}}, must(f, f.n2, files))
 		f.SetArchiveDown(false)
 		f.until("the archiver tries again", func() bool { return f.archive[name] })
 	}, func(c *Config) { c.Archive = true })

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -80,27 +80,27 @@ func (w *sender) priority() int {
 
 // refuseStreaming returns why START_REPLICATION fails, or nothing. The check of the history is loose: the beginning of a segment
 // passes although the standby has gone on beyond the switch point in that segment (StartReplication).
-func (s *server) refuseStreaming(slotName string, from wal.Position) (string, pg.Cause) {
+func (s *server) refuseStreaming(slotName string, from wal.Position) (string, query.Cause) {
 	slot := s.data.slots[slotName]
 	end, found := s.data.history(s.timeline).SwitchPoint(from.Timeline)
 	switch {
 	case slotName != "" && slot == nil:
-		return fmt.Sprintf("replication slot %q does not exist", slotName), pg.CauseSlotMissing
+		return fmt.Sprintf("replication slot %q does not exist", slotName), query.CauseSlotMissing
 	case slot != nil && slot.active():
-		return fmt.Sprintf("replication slot %q is active for PID %d", slotName, slot.user.pid), pg.CauseSlotInUse
+		return fmt.Sprintf("replication slot %q is active for PID %d", slotName, slot.user.pid), query.CauseSlotInUse
 	case from.Timeline != s.timeline && !found:
-		return fmt.Sprintf("requested timeline %d is not in this server's history", from.Timeline), pg.CauseOther
+		return fmt.Sprintf("requested timeline %d is not in this server's history", from.Timeline), query.CauseOther
 	case found && end < from.LSN:
 		return fmt.Sprintf("requested starting point %s on timeline %d is not in this server's history",
-			from.LSN, from.Timeline), pg.CauseOther
+			from.LSN, from.Timeline), query.CauseOther
 	case found && end == from.LSN:
-		return "", pg.CauseOther
+		return "", query.CauseOther
 	case from.LSN > s.sendable():
-		return fmt.Sprintf("requested starting point %s is ahead of the WAL flush position of this server", from.LSN), pg.CauseOther
+		return fmt.Sprintf("requested starting point %s is ahead of the WAL flush position of this server", from.LSN), query.CauseOther
 	case from.LSN < s.data.wal.oldest:
-		return fmt.Sprintf("requested WAL segment %s has already been removed", segmentName(from.Timeline, from.LSN)), pg.CauseRemoved
+		return fmt.Sprintf("requested WAL segment %s has already been removed", segmentName(from.Timeline, from.LSN)), query.CauseRemoved
 	}
-	return "", pg.CauseOther
+	return "", query.CauseOther
 }
 
 func (w *sender) startReplication(slotName string, from wal.Position) {

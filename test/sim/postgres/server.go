@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -73,7 +74,7 @@ func (s *server) openForConnections() {
 // becomePrimary ends the startup process.
 func (s *server) becomePrimary() {
 	s.recovery.exited, s.recovery = true, nil
-	s.data.state = pg.StateInProduction
+	s.data.state = datadir.StateInProduction
 	s.node.Notef("PostgreSQL is a primary on timeline %d, at %s", s.timeline, s.data.wal.last().end)
 	if s.node.cluster.config.Archive {
 		s.archiver = &archiver{process: s.node.fork(), server: s}
@@ -118,11 +119,11 @@ func (s *server) flush(upTo *record) {
 	s.releaseCommits()
 }
 
-func (s *server) newFileMark() pg.ArchiveMark {
+func (s *server) newFileMark() datadir.ArchiveMark {
 	if s.node.cluster.config.Archive {
-		return pg.ArchiveReady
+		return datadir.ArchiveReady
 	}
-	return pg.Unmarked
+	return datadir.Unmarked
 }
 
 // switchSegment is pg_switch_wal(), which does nothing at the beginning of a segment. It returns the record to wait for.

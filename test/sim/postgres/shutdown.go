@@ -1,8 +1,6 @@
 package postgres
 
-import (
-	"pgsqlms/internal/pg"
-)
+import "pgsqlms/internal/pg/datadir"
 
 // shutDownFast ends the sessions and the recovery, makes the last checkpoint, and waits for the WAL senders.
 func (s *server) shutDownFast() {
@@ -22,14 +20,14 @@ func (s *server) shutDownFast() {
 
 // shutDownPrimary is ShutdownXLOG in xlog.c.
 func (s *server) shutDownPrimary() {
-	s.data.state = pg.StateShuttingDown
+	s.data.state = datadir.StateShuttingDown
 	s.checkpointer.write(s.checkpointTime(), func() {
 		if s.archiver != nil {
 			s.switchSegment(s.checkpointer)
 		}
 		s.log(s.checkpointer, shutdownCheckpoint, checkpointSize, func(r *record) {
 			s.completeCheckpoint(r)
-			s.data.state = pg.StateShutDown
+			s.data.state = datadir.StateShutDown
 			s.archiver.finish()
 			s.drainSenders()
 		})
@@ -46,7 +44,7 @@ func (s *server) shutDownStandby() {
 	s.checkpointer.write(s.checkpointTime(), func() {
 		if r.replayed != nil {
 			r.restartpoint()
-			s.data.state = pg.StateShutDownRecovery
+			s.data.state = datadir.StateShutDownRecovery
 		}
 		s.drainSenders()
 	})

@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -38,7 +39,7 @@ func (r *Tracker) ended(ctx context.Context) (pg.Recovery, bool) {
 
 // replayable returns how far a replay of the local WAL gets. It reads on from where it has stopped before, so that no amount of WAL is
 // too much, and WAL that has arrived since is included.
-func (r *Tracker) replayable(ctx context.Context, control pg.ControlData, startup int) (wal.Position, error) {
+func (r *Tracker) replayable(ctx context.Context, control datadir.ControlData, startup int) (wal.Position, error) {
 	from, m := wal.Position{Timeline: control.Timeline, LSN: control.Redo}, r.State.Get()
 	if last, err := wal.ParsePosition(m.ReadTo); err == nil && startup != 0 && m.ReadToPID == startup && last.LSN > from.LSN {
 		from = last
@@ -50,8 +51,8 @@ func (r *Tracker) replayable(ctx context.Context, control pg.ControlData, startu
 
 // ClosedStandby is what the files and processes show of a standby that accepts no connections.
 type ClosedStandby struct {
-	pg.WALPosition
-	Control pg.ControlData
+	datadir.WALPosition
+	Control datadir.ControlData
 	Streams bool
 }
 
@@ -64,18 +65,18 @@ func (r *Tracker) Closed(ctx context.Context) (s ClosedStandby, err error) {
 	if s.Control, err = r.DB.Control(ctx); err != nil {
 		return s, err
 	}
-	if s.Control.State != pg.StateArchiveRecovery {
+	if s.Control.State != datadir.StateArchiveRecovery {
 		return s, errReplays
 	}
 	end, err := r.replayable(ctx, s.Control, now.Startup)
 	if err != nil {
 		return s, err
 	}
-	s.WALPosition, s.Streams = pg.WALPosition{System: s.Control.SystemIdentifier, Read: true, Closed: pg.LacksSnapshot}, now.Streams
+	s.WALPosition, s.Streams = datadir.WALPosition{System: s.Control.SystemIdentifier, Read: true, Closed: datadir.LacksSnapshot}, now.Streams
 	s.End, s.Unreplayed = r.DB.WithCopiedWAL(ctx, s.Control, end)
 	if end.LSN < s.Control.Replayed().LSN || s.Control.BackupStart != 0 {
 		s.WALPosition, err = r.DB.WALPositionOnDisk(ctx) // the data files may be further than the WAL
-		s.Closed = pg.Inconsistent
+		s.Closed = datadir.Inconsistent
 	}
 	s.Replayed = end
 	return s, err

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -81,7 +82,7 @@ func (r *Tracker) IsCrashRecovery(ctx context.Context) bool {
 		return false
 	}
 	control, err := r.DB.Control(ctx)
-	return err == nil && control.State != pg.StateArchiveRecovery
+	return err == nil && control.State != datadir.StateArchiveRecovery
 }
 
 // Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
@@ -152,7 +153,7 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 
 // ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
 // their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
-func (r *Tracker) ExactEnd(ctx context.Context, control pg.ControlData) (end wal.Position, known bool) {
+func (r *Tracker) ExactEnd(ctx context.Context, control datadir.ControlData) (end wal.Position, known bool) {
 	now, _ := r.DB.Recovery()
 	end, err := r.replayable(ctx, control, now.Startup)
 	if err != nil || end.LSN >= control.Replayed().LSN {

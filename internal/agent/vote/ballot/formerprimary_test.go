@@ -10,14 +10,14 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
 // primaryFiles is a stopped instance without standby.signal.
 type primaryFiles struct {
 	system.Postgres
-	control pg.ControlData
+	control datadir.ControlData
 }
 
 func (primaryFiles) StandbySignal() (bool, error)      { return false, nil }
@@ -26,20 +26,20 @@ func (primaryFiles) UnfinishedRejoin() (string, error) { return "", nil }
 func (primaryFiles) History(t wal.Timeline) (wal.History, error) {
 	return wal.History{Timeline: t}, nil
 }
-func (f primaryFiles) Control(context.Context) (pg.ControlData, error) { return f.control, nil }
+func (f primaryFiles) Control(context.Context) (datadir.ControlData, error) { return f.control, nil }
 
-func (primaryFiles) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x200}, Read: true}, nil
+func (primaryFiles) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: wal.Position{Timeline: 1, LSN: 0x200}, Read: true}, nil
 }
 
 func TestOnlyAPrimaryThatWasShutDownAnswersAnLSNRequest(t *testing.T) {
 	for name, c := range map[string]struct {
-		control pg.ControlData
+		control datadir.ControlData
 		answers bool
 	}{
-		"it has handed over": {pg.ControlData{State: pg.StateShutDown, SystemIdentifier: "1"}, true},
-		"it has crashed":     {pg.ControlData{State: pg.StateInProduction, SystemIdentifier: "1"}, false},
-		"after an initdb":    {pg.ControlData{State: pg.StateShutDown, SystemIdentifier: "2"}, false},
+		"it has handed over": {datadir.ControlData{State: datadir.StateShutDown, SystemIdentifier: "1"}, true},
+		"it has crashed":     {datadir.ControlData{State: datadir.StateInProduction, SystemIdentifier: "1"}, false},
+		"after an initdb":    {datadir.ControlData{State: datadir.StateShutDown, SystemIdentifier: "2"}, false},
 	} {
 		const record = "serial=5 timeline=2 node=b from=1@0/200 sync=b:1:a,c"
 		a, cluster, _ := agenttest.MonitoredWith(t, "a", record, map[string]string{"a summons-pgsqld": "c@1"})

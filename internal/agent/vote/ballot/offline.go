@@ -14,7 +14,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 )
 
 // A standby that is stopped on purpose does not vote, but its files show where its WAL ends. A value from the time of its stop
@@ -207,7 +207,7 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 		return false
 	}
 	control, err := b.DB.Control(ctx)
-	return err == nil && control.State == pg.StateShutDown && control.SystemIdentifier == stored.System
+	return err == nil && control.State == datadir.StateShutDown && control.SystemIdentifier == stored.System
 }
 
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than

@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/metadata"
 )
 
@@ -29,7 +30,7 @@ func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	var stored record.StoredVote
 	var r *election.Record
 	var recordErr error
-	var s pg.WALPosition
+	var s datadir.WALPosition
 	err := parallel.Beside(
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
@@ -43,8 +44,8 @@ func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	switch {
 	case recordErr != nil:
 		return Own{}, recordErr
-	case pg.IsStartingUp(err), s.Closed == pg.Inconsistent:
-		v, err = b.replayingVote(ctx, self, r, s.Closed == pg.Inconsistent)
+	case query.IsStartingUp(err), s.Closed == datadir.Inconsistent:
+		v, err = b.replayingVote(ctx, self, r, s.Closed == datadir.Inconsistent)
 	case err != nil:
 		return Own{}, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
 	case !s.EndKnown():
@@ -65,14 +66,14 @@ func (b *Box) candidates() []string {
 }
 
 // voteOf returns the vote for a WAL position, with the history of its timeline.
-func (b *Box) voteOf(self string, s pg.WALPosition) (election.Vote, error) {
+func (b *Box) voteOf(self string, s datadir.WALPosition) (election.Vote, error) {
 	history, err := b.Server.History(s.End.Timeline)
 	if err != nil {
 		return election.Vote{}, err
 	}
 	return election.Vote{
 		Node: self, System: s.System, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed,
-		Closed: s.Closed == pg.LacksSnapshot,
+		Closed: s.Closed == datadir.LacksSnapshot,
 	}, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,11 +19,11 @@ func (shortFiles) StandbySignal() (bool, error) { return true, nil }
 
 func (shortFiles) Recovery() (pg.Recovery, error) { return pg.Recovery{}, nil }
 
-func (f shortFiles) WALPositionOnDisk(context.Context) (pg.WALPosition, error) {
-	return pg.WALPosition{End: f.control.Replayed(), Replayed: f.control.Replayed()}, nil
+func (f shortFiles) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: f.control.Replayed(), Replayed: f.control.Replayed()}, nil
 }
 
-func (shortFiles) ReplayEnd(context.Context, pg.ControlData, wal.Position) (wal.Position, error) {
+func (shortFiles) ReplayEnd(context.Context, datadir.ControlData, wal.Position) (wal.Position, error) {
 	return wal.Position{Timeline: 1, LSN: 0x200}, nil
 }
 
@@ -35,7 +36,7 @@ func TestARewoundStandbyAnswersAnLSNRequestBeforeItIsConsistent(t *testing.T) {
 		"its WAL is damaged": {0, false},
 	} {
 		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a,c", map[string]string{"a summons-pgsqld": "c@1"})
-		control := pg.ControlData{Timeline: 1, Redo: 0x100, Checkpoint: 0x100, MinRecovery: wal.Position{Timeline: 1, LSN: 0x300}, BackupStart: c.backupStart}
+		control := datadir.ControlData{Timeline: 1, Redo: 0x100, Checkpoint: 0x100, MinRecovery: wal.Position{Timeline: 1, LSN: 0x300}, BackupStart: c.backupStart}
 		a.DB = shortFiles{primaryFiles{a.DB, control}}
 		a.Wire()
 		a.Ballots.PublishOfflineLSN(t.Context())

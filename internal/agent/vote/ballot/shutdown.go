@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
@@ -31,11 +31,11 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 // PublishStopped publishes the shutdown LSN of an instance that was down already, perhaps by an earlier action that did not
 // get that far. If the instance was not shut down cleanly its end is unknown, and only the outdated value is deleted.
 func (b *Box) PublishStopped(ctx context.Context) {
-	var control pg.ControlData
+	var control datadir.ControlData
 	err := parallel.Beside(
 		func() { b.ClearShutdownLSN(ctx) },
 		func() (err error) { control, err = b.DB.Control(ctx); return err })
-	if err == nil && control.State == pg.StateShutDown && !b.Server.MayBeBackup() {
+	if err == nil && control.State == datadir.StateShutDown && !b.Server.MayBeBackup() {
 		b.PublishShutdownLSN(ctx, ShutdownLSNOf(control))
 	}
 }
@@ -59,7 +59,7 @@ func (b *Box) RenewHandover(ctx context.Context) {
 }
 
 // ShutdownLSNOf returns the position just past the start of the last checkpoint record, which ends a stopped primary's WAL.
-func ShutdownLSNOf(control pg.ControlData) wal.Position {
+func ShutdownLSNOf(control datadir.ControlData) wal.Position {
 	return wal.Position{Timeline: control.Timeline, LSN: control.Checkpoint + 1}
 }
 

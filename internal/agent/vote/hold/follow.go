@@ -8,7 +8,7 @@ import (
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -82,10 +82,10 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 //
 // The questions end with the hold, but do not see its deadline. The hosts of a list share the time that is left, so the last question
 // would skip an old primary that the WAL receiver then reaches.
-func (h *Holder) awaitPrimary(hold context.Context) <-chan pg.Upstream {
+func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(hold))
 	context.AfterFunc(hold, cancel)
-	appeared, replaced := make(chan pg.Upstream, 1), h.replacedTimeline()
+	appeared, replaced := make(chan remote.Upstream, 1), h.replacedTimeline()
 	go func() {
 		up, found, err := h.DB.AwaitPrimary(ctx)
 		for found && (up.Timeline <= replaced || up.LacksSlot()) {
@@ -115,7 +115,7 @@ func (h *Holder) replacedTimeline() wal.Timeline {
 // ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
 // then acknowledge commits that this node does not have, so it stays halted, and the monitor stops the instance. In doubt it
 // stays halted, too, until a monitor knows more.
-func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up pg.Upstream) {
+func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up remote.Upstream) {
 	v := h.Divergence.OnNewPrimary(ctx, up)
 	if v.Outcome == diverge.Follows {
 		h.handle(ctx, m.state(), m, safeToResume) // first: clients wait for it, and logging starts a program

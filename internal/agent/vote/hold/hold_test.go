@@ -7,10 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
-	"pgsqlms/internal/wal"
-
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
@@ -18,7 +14,11 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/wal"
 )
 
 // The follower of a vote that came to nothing does not end the hold of the next vote.
@@ -48,12 +48,12 @@ func TestNothingIsHaltedWithoutAMarker(t *testing.T) {
 // besideStandby is an instance on timeline 2 whose primary_conninfo leads to another standby.
 type besideStandby struct{ system.Postgres }
 
-func (besideStandby) Control(context.Context) (pg.ControlData, error) {
-	return pg.ControlData{Timeline: 2}, nil
+func (besideStandby) Control(context.Context) (datadir.ControlData, error) {
+	return datadir.ControlData{Timeline: 2}, nil
 }
 
-func (besideStandby) FirstServer(context.Context) (pg.Server, error) {
-	return pg.Server{Timeline: 2}, nil
+func (besideStandby) FirstServer(context.Context) (remote.Server, error) {
+	return remote.Server{Timeline: 2}, nil
 }
 
 // A promotion may take longer than Timeout. Its voters must not reconnect to the old primary meanwhile.
@@ -181,9 +181,9 @@ type asked struct {
 	with chan context.Context
 }
 
-func (a asked) AwaitPrimary(ctx context.Context) (pg.Upstream, bool, error) {
+func (a asked) AwaitPrimary(ctx context.Context) (remote.Upstream, bool, error) {
 	a.with <- ctx
-	return pg.Upstream{}, false, nil
+	return remote.Upstream{}, false, nil
 }
 
 func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {

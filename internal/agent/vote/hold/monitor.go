@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // ReleaseOverdue ends a hold whose follower has failed to, if that is safe and no promotion is under way. Every monitor calls it, also
@@ -27,7 +27,7 @@ func (h *Holder) RefuseDiverged(ctx context.Context) error {
 
 // HaltOnLeftTimeline halts a WAL receiver that is sent WAL from beyond the point at which the cluster left its timeline, and
 // reports whether it found one. Such a receiver has reached the old primary after all; the monitors compare it with the new one.
-func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record, status pg.Status) bool {
+func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record, status query.Status) bool {
 	if record == nil || status.Receiver.End == nil {
 		return false
 	}

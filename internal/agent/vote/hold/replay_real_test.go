@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
@@ -38,12 +39,12 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	a.Remember(func(m *assembly.ActionState) { m.ReplayFile = "000000020000000000000001" })
 	require.True(t, a.Server.Replay.InProgress(t.Context()), "the replay was over before it was stopped")
 
-	follows := pg.Upstream{Timeline: 3, Compared: true}
+	follows := remote.Upstream{Timeline: 3, Compared: true}
 	require.NoError(t, a.Receiver.Write(hold.Marker{}))
 	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, follows)
 	require.True(t, a.Server.PostmasterRuns())
 
-	diverged := pg.Upstream{Timeline: 3, Compared: true, Divergence: &pg.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
+	diverged := remote.Upstream{Timeline: 3, Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
 	a.Conf.SyncGuard, a.CRM.(*agenttest.FakeCluster).Record = true, record
 	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, diverged)
 	require.Eventually(t, func() bool { return !a.Server.PostmasterRuns() }, time.Minute, timing.PollInterval)

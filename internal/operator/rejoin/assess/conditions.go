@@ -11,8 +11,10 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 )
@@ -52,7 +54,7 @@ type checker struct {
 	*Facts
 	*Rejoin
 
-	diverged  *pg.Divergence
+	diverged  *remote.Divergence
 	streaming bool   // the instance streams from the primary
 	doubt     string // what could not be checked about that, or why it is not believed
 }
@@ -206,7 +208,7 @@ func (j *checker) commits() {
 }
 
 // synchronousStandbys returns the streaming standbys that can acknowledge a primary's commits, with and without node.
-func synchronousStandbys(primary pg.Report, node string) (all, others []string) {
+func synchronousStandbys(primary query.Report, node string) (all, others []string) {
 	for _, one := range primary.Standbys {
 		if one.State != "streaming" || one.SyncState == "async" {
 			continue
@@ -267,7 +269,7 @@ func (j *checker) readable() {
 		return // nothing is there to be read
 	}
 	for _, err := range []error{j.DataErr, j.DiskErr} {
-		if err != nil && !errors.Is(err, pg.ErrDamaged) {
+		if err != nil && !errors.Is(err, datadir.ErrDamaged) {
 			j.Fail("data-unreadable", "data", "", "cannot be read: "+console.FirstLine(err), "data that can be read, or are known to be damaged or gone", "repair that, and try again; check whether the volume is mounted, and read the kernel's log")
 			return
 		}

@@ -8,7 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 )
 
@@ -46,7 +46,7 @@ func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
 	require.NoError(t, err)
 	s := survey.Survey{CIB: cib, Resource: crm.Resource{Name: "pgsqld", Clone: "pgsqld-clone"}}
 	j := checker{Collector: diagnosis.Collector{Diagnosis: diagnosis.Of(s)}, Facts: &Facts{Survey: s}, Rejoin: &Rejoin{}}
-	j.diverged = &pg.Divergence{}
+	j.diverged = &remote.Divergence{}
 	j.risk()
 	require.Equal(t, diagnosis.SiteRisk, j.Risk)
 }

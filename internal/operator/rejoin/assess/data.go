@@ -10,7 +10,8 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -154,9 +155,9 @@ func (j *checker) lost(none string) string {
 func (j *checker) notCompared() string {
 	const strangers = "the timelines of this node and of the primary have nothing in common"
 	switch {
-	case j.Stopped() && j.Data > pg.NewestMajor:
+	case j.Stopped() && j.Data > datadir.NewestMajor:
 		return fmt.Sprintf("this version of pgsqlms cannot read the WAL files of PostgreSQL %d with certainty", j.Data)
-	case (j.Stopped() || j.IsClosed()) && j.Upstream.Compared && j.Data <= pg.NewestMajor, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
+	case (j.Stopped() || j.IsClosed()) && j.Upstream.Compared && j.Data <= datadir.NewestMajor, j.Local.OK() && j.AskedErr == nil && j.Asked.Compared:
 		return ""
 	case j.Stopped():
 		return strangers
@@ -260,7 +261,7 @@ func (j *checker) notRewindable() string {
 // primaryAgainstRewind returns why the primary does not allow pg_rewind, or "" if it does.
 func (j *checker) primaryAgainstRewind() string {
 	switch {
-	case pg.IsAuth(j.SQLErr), pg.IsNoPrivilege(j.SQLErr):
+	case query.IsAuth(j.SQLErr), query.IsNoPrivilege(j.SQLErr):
 		return "the primary accepts no SQL from this node: " + console.FirstLine(j.SQLErr)
 	case j.SQLErr != nil:
 		j.refuseIfUnanswered()
@@ -289,7 +290,7 @@ func (j *checker) refuseIfUnanswered() {
 
 // mayAnswer reports whether the primary's failure to answer SQL may be temporary.
 func (j *checker) mayAnswer() bool {
-	return pg.IsTransient(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
+	return query.IsTransient(j.SQLErr) || errors.Is(j.SQLErr, survey.ErrHangs)
 }
 
 // risk warns of commits that a rejoin would discard. It refuses nothing: a person decides.

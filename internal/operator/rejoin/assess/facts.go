@@ -12,7 +12,10 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -36,7 +39,7 @@ type Facts struct {
 
 	DataDirState    rejoin.DataDirState
 	DataDirStateErr error
-	Disk            pg.RejoinControl // this node's pg_control, whether or not it runs
+	Disk            datadir.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
 	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
 	EndsEarly       bool         // its replay would end before the minimum recovery point
@@ -44,15 +47,15 @@ type Facts struct {
 
 	From         pg.Conninfo // how the primary is reached
 	FromErr      error
-	Upstream     pg.Source
-	UpstreamSQL  pg.RewindSource // what the primary reports over SQL
+	Upstream     remote.Source
+	UpstreamSQL  remote.RewindSource // what the primary reports over SQL
 	SQLErr       error
 	UpstreamSize uint64 // bytes in its databases; 0 if it did not answer in time, or was not asked
 
 	SourceFiles probe.Result[[]rejoin.Obstacle] // see TrySource; asked only if nothing else prevents the rejoin
 	BackupErr   error                           // why the primary would give pg_basebackup no connections; nil if not asked
 
-	Asked    pg.Upstream // the primary's answer for an instance that runs but does not stream
+	Asked    remote.Upstream // the primary's answer for an instance that runs but does not stream
 	AskedErr error
 }
 
@@ -177,12 +180,12 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 // Damaged reports whether the data cannot be compared with the primary's, because they are missing or show themselves to
 // be damaged.
 func (f *Facts) Damaged() bool {
-	return !f.Local.OK() && (!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, pg.ErrDamaged) || errors.Is(f.DataErr, pg.ErrDamaged))
+	return !f.Local.OK() && (!f.DataDirState.Exists && f.DataDirStateErr == nil || errors.Is(f.DiskErr, datadir.ErrDamaged) || errors.Is(f.DataErr, datadir.ErrDamaged))
 }
 
 // Consistent reports whether the data are known to be consistent: the instance answers, or has last run as a primary.
 func (f *Facts) Consistent() bool {
-	wasPrimary := f.DiskErr == nil && (f.Disk.State == pg.StateInProduction || f.Disk.State == pg.StateShutDown)
+	wasPrimary := f.DiskErr == nil && (f.Disk.State == datadir.StateInProduction || f.Disk.State == datadir.StateShutDown)
 	return f.Local.OK() || wasPrimary && !f.DataDirState.Labeled
 }
 
@@ -194,7 +197,7 @@ func (f *Facts) IsUnfinishedCopy() bool {
 
 // IsClosed reports whether this node's instance runs, and accepts no connections because it recovers.
 func (f *Facts) IsClosed() bool {
-	return pg.IsStartingUp(f.Local.Err) && f.ProcessesErr == nil && f.Processes.Postmaster != 0
+	return query.IsStartingUp(f.Local.Err) && f.ProcessesErr == nil && f.Processes.Postmaster != 0
 }
 
 // Streams reports whether this node's instance is a standby that streams from the primary. If not, doubt says why a WAL
@@ -253,7 +256,7 @@ func (f *Facts) sentTo(from string) (yes bool, doubt string) {
 }
 
 // isStreaming reports whether a standby has caught up. The state is empty without the privilege to see it.
-func isStreaming(row *pg.StandbyReport) bool { return row.State == "" || row.State == "streaming" }
+func isStreaming(row *query.StandbyReport) bool { return row.State == "" || row.State == "streaming" }
 
 // isSentToByStandby reports whether this node is a cascading standby, to which another standby sends WAL.
 func (f *Facts) isSentToByStandby() bool {
@@ -268,7 +271,7 @@ func (f *Facts) isSentToByStandby() bool {
 // StreamsAgain checks that an instance with new data streams. Its timeline may be later than the primary's was, because
 // there may have been a failover since.
 func (f Facts) StreamsAgain() (doubt string, missing error) {
-	if pg.IsStartingUp(f.Local.Err) && f.streamsClosed() {
+	if query.IsStartingUp(f.Local.Err) && f.streamsClosed() {
 		return "it accepts no connections yet", nil
 	}
 	if f.Local.Err != nil {

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
@@ -26,7 +27,7 @@ func (f *Facts) MayTrySource() bool { return f.SQLErr == nil && f.UpstreamSQL.Al
 // StandbysWith returns the other nodes whose standby provably holds the source's WAL up to lsn, in data that can be used. Each has
 // answered itself, so it is consistent, and it streams the source's timeline. A node with a rejoin's constraint is about to lose
 // its data, and does not count.
-func StandbysWith(s *survey.Survey, source pg.Source, lsn wal.LSN) (nodes []string) {
+func StandbysWith(s *survey.Survey, source remote.Source, lsn wal.LSN) (nodes []string) {
 	if s.FromDisk { // it lacks the latest constraints
 		return nil
 	}

@@ -6,14 +6,16 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 )
 
 // WALFiles reads an instance's WAL, and has a server compare it with its own. pg.Instance documents each method.
 type WALFiles interface {
-	StoppedEnd(ctx context.Context, c pg.RejoinControl) (replayed, end wal.Position)
-	ReplayEnd(ctx context.Context, c pg.ControlData, from wal.Position) (wal.Position, error)
-	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (pg.Source, error)
+	StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position)
+	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
+	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error)
 }
 
 // HeldWAL is the WAL of an instance that answers no query. It is zero if that is not known.
@@ -42,7 +44,7 @@ func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 
 // CompareWith describes a server, and whether the instance could stream from it. One that is not consistent has data up to
 // its minimum recovery point, and needs the WAL from before that.
-func (h HeldWAL) CompareWith(ctx context.Context, files WALFiles, c pg.Conninfo) (pg.Source, error) {
+func (h HeldWAL) CompareWith(ctx context.Context, files WALFiles, c pg.Conninfo) (remote.Source, error) {
 	source, err := files.AskSource(ctx, c, h.replayed, h.end)
 	if err != nil || source.Divergence != nil || h.needs.IsZero() {
 		return source, err

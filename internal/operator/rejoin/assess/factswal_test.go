@@ -10,7 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -21,7 +21,7 @@ type slowWAL struct {
 	end wal.Position
 }
 
-func (w slowWAL) StoppedEnd(ctx context.Context, _ pg.RejoinControl) (replayed, end wal.Position) {
+func (w slowWAL) StoppedEnd(ctx context.Context, _ datadir.RejoinControl) (replayed, end wal.Position) {
 	if command.Pause(ctx, 2*endWait) != nil {
 		return replayed, end
 	}

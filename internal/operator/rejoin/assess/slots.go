@@ -7,7 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 )
 
@@ -31,13 +31,13 @@ func (j *checker) upstreamSlot() {
 	if j.Slot == "" || j.IsManagedSlot(j.Slot) { // this node streams even without a slot that the agent manages
 		return
 	}
-	n := slices.IndexFunc(j.UpstreamSQL.Slots, func(s pg.Slot) bool { return s.Name == j.Slot })
+	n := slices.IndexFunc(j.UpstreamSQL.Slots, func(s query.Slot) bool { return s.Name == j.Slot })
 	unseen := j.SQLErr
 	if unseen == nil {
 		unseen = j.UpstreamSQL.SlotsErr
 	}
 	switch {
-	case !pg.IsSlotName(j.Slot):
+	case !query.IsSlotName(j.Slot):
 		j.badSlot("slot-misnamed", fmt.Sprintf("%s is %q", diagnosis.SlotSetting, j.Slot), "a to z, 0 to 9 and _", diagnosis.SlotSetting+" in postgresql.conf on this node")
 	case unseen != nil:
 		j.unseenSlot(unseen)
@@ -74,12 +74,12 @@ func (j *checker) badSlot(c diagnosis.Code, found, expected, todo string) {
 }
 
 // seenSlot checks the slot as the primary reports it.
-func (j *checker) seenSlot(found pg.Slot) {
+func (j *checker) seenSlot(found query.Slot) {
 	here, lost := "slot "+j.Slot+" on "+j.Source, found.Lost() && !j.streaming
 	switch {
 	case found.Logical:
 		j.badSlot("slot-logical", here+" is a logical one", j.slotToStreamBy(), anotherSlot)
-	case lost && j.Upstream.Major < pg.SlotRefusedMajor:
+	case lost && j.Upstream.Major < query.SlotRefusedMajor:
 		j.Warn("slot-lost", slotCheck, "", here+" is lost"+diagnosis.ReasonOfSlot(found)+": a standby can stream by it, but it keeps no WAL", "a slot that keeps the WAL that "+j.streamer()+" will need", diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
 	case lost:
 		j.badSlot("slot-lost", here+" is lost"+diagnosis.ReasonOfSlot(found)+": no standby can stream by it", j.slotToStreamBy(), diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow))
@@ -100,13 +100,13 @@ func (j *checker) unseenSlot(why error) {
 	default:
 		j.Warn("slot-unseen", slotCheck, "", j.Source+" does not say whether it has slot "+j.Slot+": "+console.FirstLine(why), j.slotToStreamBy(), "if it has none: "+create)
 		return
-	case pg.CauseSlotDenied:
+	case query.CauseSlotDenied:
 		todo = "alter role NAME replication, on " + j.Source + ", for the role in primary_conninfo"
-	case pg.CauseSlotMissing:
+	case query.CauseSlotMissing:
 		todo = create
-	case pg.CauseSlotInvalid, pg.CauseSlotRemoved:
+	case query.CauseSlotInvalid, query.CauseSlotRemoved:
 		todo = diagnosis.RecreateSlot(j.Resource, j.Source, j.Slot, diagnosis.KeepFromNow)
-	case pg.CauseSlotLogical:
+	case query.CauseSlotLogical:
 		todo = anotherSlot
 	}
 	j.badSlot("slot-refused", j.Source+" says: "+said, j.slotToStreamBy(), todo)

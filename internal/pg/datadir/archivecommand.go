@@ -1,0 +1,91 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// archiveTimeout limits archive_command for one file.
+const archiveTimeout = time.Minute
+
+// ErrNoArchiveCommand means that archive_command cannot be run by hand: the server uses archive_library, or does not archive.
+var ErrNoArchiveCommand = errors.New("there is no archive_command")
+
+// archiveNameChars are the characters in the file names that PostgreSQL archives (VALID_XFN_CHARS in pgarch.h).
+const archiveNameChars = "0123456789ABCDEF.abcehikloprstuy"
+
+// Unarchived returns the WAL files in a data directory that are marked as ready for archiving. It runs as the system user.
+func Unarchived(dir string) (names []string) {
+	marks, _ := safefile.ListNames(filepath.Join(dir, archiveStatus))
+	for _, mark := range marks {
+		if name, found := strings.CutSuffix(mark, string(ArchiveReady)); found && timelineOfFile(name) != 0 && strings.Trim(name, archiveNameChars) == "" {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// Archive runs archive_command for each file on behalf of a stopped instance, in the data directory and with the server's
+// environment. It returns the files that the command refused, which may already be in the archive. The error is for a command
+// that did not finish; no further file is tried then.
+func (d *Dir) Archive(ctx context.Context, names []string) (refused []string, err error) {
+	const mode, archive = "archive_mode", "archive_command"
+	settings, err := d.Settings(ctx, mode, archive)
+	if err != nil {
+		return names, err
+	}
+	if settings[mode] == "off" || settings[archive] == "" {
+		return names, ErrNoArchiveCommand
+	}
+	for n, name := range names {
+		taken, err := d.archiveFile(ctx, settings[archive], name)
+		if err != nil {
+			return append(refused, names[n:]...), err
+		}
+		if !taken {
+			refused = append(refused, name)
+		} else if err := d.MarkWALFile(name, ArchiveDone); err != nil {
+			return append(refused, names[n+1:]...), err
+		}
+	}
+	return refused, nil
+}
+
+// archiveFile runs archive_command for one file and reports whether it succeeded.
+func (d *Dir) archiveFile(ctx context.Context, line, name string) (taken bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, archiveTimeout)
+	defer cancel()
+	if taken, err = d.RunWALCommand(ctx, line, name, "pg_wal/"+name); err != nil {
+		return false, fmt.Errorf("archive_command, for %s: %w", name, err)
+	}
+	return taken, nil
+}
+
+// WALCommand returns archive_command or restore_command for one file, to be run through a shell as PostgreSQL does (shell_archive.c).
+// %r, the oldest file still needed, is set so that nothing can be removed.
+func WALCommand(line, name, path string) command.Cmd {
+	line = strings.NewReplacer("%%", "%", "%p", path, "%f", name, "%r", strings.Repeat("0", 24)).Replace(line)
+	return command.Cmd{Path: "/bin/sh", Args: []string{"-c", line}}
+}
+
+// RunWALCommand runs a WALCommand with the server's directory, user and environment.
+func (c Config) RunWALCommand(ctx context.Context, line, name, path string) (command.Result, error) {
+	cmd := WALCommand(line, name, path)
+	cmd.Dir, cmd.User, cmd.Inherited = c.DataDir, &c.User, c.ServerEnvironment()
+	return command.Run(ctx, cmd)
+}
+
+// RunWALCommand reports whether such a command has succeeded.
+func (d *Dir) RunWALCommand(ctx context.Context, line, name, path string) (done bool, err error) {
+	result, err := d.cfg.RunWALCommand(ctx, line, name, path)
+	return err == nil && result.Code == 0, err
+}

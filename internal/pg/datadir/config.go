@@ -1,0 +1,43 @@
+package datadir
+
+import (
+	"path/filepath"
+
+	"pgsqlms/internal/command"
+)
+
+// Config says where an instance is and how it is run.
+type Config struct {
+	BinDir  string // directory of postgres, pg_ctl and pg_controldata
+	PGData  string // what the server is started with; holds its configuration
+	DataDir string // what holds the data; PGData when empty
+	Host    string // directory of the Unix socket, or a host for TCP
+	Port    int
+
+	Database string // that SQL connections go to; postgres when empty
+
+	StartOpts string // options of postgres, quoted as for a shell; see SplitOptions
+
+	User    command.User // the system user, who owns the data and the processes
+	LogPath string       // file the server's output is appended to; /dev/null when empty
+
+	// RunsAs is the user the server runs as, if the data directory changed owners under a running server. User is then the new
+	// owner.
+	RunsAs *command.User
+}
+
+// Runner returns the user that the server runs as. Connections are made as that user.
+func (c Config) Runner() command.User {
+	if c.RunsAs != nil {
+		return *c.RunsAs
+	}
+	return c.User
+}
+
+// Program returns the path of one of PostgreSQL's programs.
+func (c Config) Program(name string) string {
+	if name == "postgres" {
+		return c.serverProgram()
+	}
+	return filepath.Join(c.BinDir, name)
+}

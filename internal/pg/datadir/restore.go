@@ -1,0 +1,25 @@
+package datadir
+
+import (
+	"os"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Restoring reports whether restore_command has written something within the given time. PostgreSQL removes RECOVERYXLOG before
+// it requests another file (RestoreArchivedFile in xlogarchive.c), and some programs write into one with a longer name first.
+func (d *Dir) Restoring(lately time.Duration) (yes bool) {
+	_ = d.AsUser(func() error {
+		files, err := os.ReadDir(d.Path("pg_wal"))
+		yes = slices.ContainsFunc(files, func(file os.DirEntry) bool {
+			if !strings.HasPrefix(file.Name(), "RECOVERYXLOG") {
+				return false
+			}
+			info, err := file.Info()
+			return err == nil && time.Since(info.ModTime()) < lately
+		})
+		return err
+	})
+	return yes
+}

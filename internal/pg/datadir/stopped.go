@@ -1,0 +1,132 @@
+package datadir
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/walfile"
+	"pgsqlms/internal/wal"
+)
+
+// RejoinControl holds the fields of pg_control that a rejoin needs.
+type RejoinControl struct {
+	ControlData
+	System    string
+	Hints     bool // wal_log_hints was on
+	Checksums bool
+	Minimum   wal.Position // a standby's minimum recovery point; zero for a primary
+}
+
+// Clean reports whether the instance was shut down cleanly.
+func (c RejoinControl) Clean() bool {
+	return c.State == StateShutDown || c.State == StateShutDownRecovery
+}
+
+// NeedsRecovery reports whether pg_rewind needs a crash recovery of the data first. Until PostgreSQL 15 it takes their timeline from the
+// last checkpoint, and cannot read the WAL of a later one. The recovery ends with a checkpoint there.
+func (c RejoinControl) NeedsRecovery() bool { return !c.Clean() || c.Minimum.Timeline > c.Timeline }
+
+// Rewindable reports whether the WAL records every changed page, as pg_rewind requires.
+func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
+
+// Replayed returns the position that the data files have reached at least.
+func (c RejoinControl) Replayed() wal.Position {
+	checkpoint := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
+	if c.Minimum.LSN > checkpoint.LSN {
+		return c.Minimum
+	}
+	return checkpoint
+}
+
+// ErrDamaged means that a file of the data is missing or has invalid contents. Any other read failure says nothing about the
+// data: they may be intact on a disk that is slow, failing or not mounted.
+var ErrDamaged = errors.New("the data are damaged")
+
+// damage marks an error as ErrDamaged and keeps its message.
+type damage struct{ error }
+
+func (d damage) Is(target error) bool { return target == ErrDamaged }
+
+func (d damage) Unwrap() error { return d.error }
+
+// RejoinVersion is Version, but its error wraps ErrDamaged if PG_VERSION or the directory is missing or is not PostgreSQL's.
+func (d *Dir) RejoinVersion() (int, error) {
+	major, err := d.Version()
+	if errors.Is(err, ErrDataDirMissing) || errors.Is(err, ErrVersionMissing) || errors.Is(err, ErrVersionGarbage) {
+		err = damage{err}
+	}
+	return major, err
+}
+
+// ControlSize is the size of pg_control in bytes, from 12 to 19 (PG_CONTROL_FILE_SIZE in pg_control.h).
+const ControlSize = 8192
+
+// markControlDamage marks an error of Control as ErrDamaged if the file itself is bad and not merely unreadable.
+// pg_controldata's exit code is the same for both.
+func (d *Dir) markControlDamage(err error) error {
+	if errors.Is(err, ErrControlCRC) {
+		return damage{err}
+	}
+	if !errors.Is(err, ErrControlUnreadable) {
+		return err
+	}
+	text, readErr := d.ReadFile("global/pg_control", safefile.MaxSmall)
+	if errors.Is(readErr, fs.ErrNotExist) || readErr == nil && len(text) != ControlSize {
+		return damage{err}
+	}
+	return err
+}
+
+// RejoinControl runs pg_controldata as Control does. Its errors also wrap ErrDamaged if the file itself is bad.
+func (d *Dir) RejoinControl(ctx context.Context) (RejoinControl, error) {
+	basic, err := d.Control(ctx)
+	if err != nil {
+		return RejoinControl{}, d.markControlDamage(err)
+	}
+	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("pg_controldata"), Args: []string{"-D", d.cfg.DataDir}, User: &d.cfg.User})
+	if err != nil {
+		return RejoinControl{}, err
+	}
+	return parseRejoinControl(basic, out.Stdout)
+}
+
+func parseRejoinControl(basic ControlData, output string) (RejoinControl, error) {
+	r := labelReader{values: textparse.Labelled(output)}
+	c := RejoinControl{
+		ControlData: basic, System: r.text("Database system identifier"),
+		Hints: r.text("wal_log_hints setting") == "on", Checksums: r.text("Data page checksum version") != "0",
+		Minimum: wal.Position{LSN: walfile.BeforePageHeader(r.lsn("Minimum recovery ending location"), basic.Segment)},
+	}
+	if c.Minimum.LSN == 0 {
+		c.Minimum = wal.Position{}
+	} else {
+		c.Minimum.Timeline = r.timeline("Min recovery ending loc's timeline")
+	}
+	if c.Segment == 0 {
+		r.fail(labelSegment, "expected a number")
+	}
+	if r.err != nil {
+		return RejoinControl{}, fmt.Errorf("%w: %w", ErrControlUnreadable, r.err)
+	}
+	return c, nil
+}
+
+// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance.
+func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
+	end, _ = d.LocalEnd(ctx, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
+	return c.ReplayedBeforeStreaming(end), end
+}
+
+// ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it will replay all
+// of that WAL before anything else, so that counts as replayed.
+func (c RejoinControl) ReplayedBeforeStreaming(end wal.Position) wal.Position {
+	if c.State == StateShutDownRecovery {
+		return c.Replayed()
+	}
+	return end
+}

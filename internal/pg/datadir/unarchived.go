@@ -1,0 +1,70 @@
+package datadir
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+
+	"pgsqlms/internal/wal"
+)
+
+// Recovery requests each segment from the archive on the newest timeline first, then on older ones. It replays the file it gets
+// to the end, even past the point where the history leaves that timeline (XLogFileReadAnyTLI in xlogrecovery.c). So the archive
+// must not get WAL that the cluster does not have. Nothing is lost by that: the first segment of a new timeline starts with a
+// copy of the old one up to the fork.
+
+// ClusterWAL describes the cluster's WAL, to compare a node's own WAL files with.
+type ClusterWAL struct {
+	History wal.History // the primary's
+	Segment uint64      // bytes; 0 if unknown
+
+	// Left is where the node's WAL diverges; zero if it does not or that is unknown. Two timelines may share an ID, which the
+	// history does not show.
+	Left wal.Position
+}
+
+// Split separates the files that may be archived from those that would lead a recovery away from the cluster's WAL.
+func (c ClusterWAL) Split(names []string) (shared, diverged []string) {
+	for _, name := range names {
+		if c.shares(name) {
+			shared = append(shared, name)
+		} else {
+			diverged = append(diverged, name)
+		}
+	}
+	return shared, diverged
+}
+
+func (c ClusterWAL) shares(name string) bool {
+	t := timelineOfFile(name)
+	end, ends := c.History.SwitchPoint(t)
+	known := ends || t == c.History.Timeline
+	switch {
+	case !known: // recovery probes history files in sequence, so it needs those of IDs that the cluster skipped
+		return WALFile{Name: name}.IsHistory() && t < c.History.Timeline
+	case !c.Left.IsZero() && t > c.Left.Timeline:
+		return false
+	case WALFile{Name: name}.IsHistory(), strings.HasSuffix(name, ".backup"): // no WAL is in them
+		return true
+	case strings.HasSuffix(name, ".partial") && t < c.Left.Timeline: // the node has left that timeline where the cluster has
+		return true
+	case t == c.Left.Timeline:
+		end, ends = c.Left.LSN, true
+	}
+	segment, _, _ := strings.Cut(name[8:], ".")
+	return !ends || segment < wal.SegmentSuffix(end, c.Segment)
+}
+
+// SegmentSize returns the size of the first segment among the files, for data without pg_control; 0 if there is none. It runs
+// as the system user.
+func SegmentSize(dir string, names []string) uint64 {
+	for _, name := range names {
+		if _, err := wal.TimelineOfSegment(name); err != nil {
+			continue
+		}
+		if info, err := os.Lstat(filepath.Join(dir, "pg_wal", name)); err == nil && info.Size() > 0 {
+			return uint64(max(info.Size(), 0))
+		}
+	}
+	return 0
+}

@@ -1,0 +1,54 @@
+package query
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"pgsqlms/internal/probe"
+)
+
+// Waits lists what a shutdown or promotion of an instance would wait for, as far as the querying role can see.
+type Waits struct {
+	Silent  []WALSender // WAL senders whose client has WAL to confirm and has not replied for silentFor
+	Queries []Session   // sessions that block a standby's replay
+
+	SlowRestore probe.Result[bool] // restore_command did not answer within RestoreTimeout; asked of the local instance only
+
+	// KeepsFrom is the oldest segment of a standby that leaves archiving to the primary; empty for any other instance.
+	KeepsFrom probe.Result[string]
+}
+
+// LacksSegment reports whether segment is older than keepsFrom, so that the standby has removed it or never had it. PostgreSQL removes
+// segments by number, regardless of timeline.
+func LacksSegment(keepsFrom, segment string) bool {
+	return len(segment) > 8 && len(keepsFrom) > 8 && segment[8:] < keepsFrom[8:]
+}
+
+// keepsFromSQL finds a standby's oldest segment. It excludes archive_mode=always, with which a standby removes nothing
+// unarchived.
+const keepsFromSQL = `SELECT (SELECT name FROM pg_catalog.pg_ls_waldir()
+WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
+ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
+
+// silentFor is longer than a working receiver takes to reply.
+const silentFor = 3 * time.Second
+
+const replayWaitsSQL = `SELECT FROM pg_catalog.pg_stat_activity
+WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin'))`
+
+// Waits queries the server's Waits. A role without pg_read_all_stats sees no WAL senders and no queries.
+func (c *Conn) Waits(ctx context.Context) (w Waits, err error) {
+	if w.Silent, err = c.queryWALSenders(ctx, walSendersSQL+` WHERE r.sent_lsn > r.flush_lsn AND pg_catalog.clock_timestamp() - r.reply_time > interval '`+
+		strconv.Itoa(int(silentFor.Seconds()))+` seconds'`); err != nil {
+		return w, err
+	}
+	r, err := c.Single(ctx, keepsFromSQL, 1)
+	w.KeepsFrom = probe.Of(r.Text(0), err)
+	tables, err := c.Query(ctx, replayWaitsSQL)
+	if err != nil || len(tables) != 1 || len(tables[0]) == 0 {
+		return w, err
+	}
+	w.Queries, err = c.Conflicts(ctx, 0)
+	return w, err
+}

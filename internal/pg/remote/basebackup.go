@@ -1,0 +1,76 @@
+package remote
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+)
+
+// BackupTrial is a base backup whose data are thrown away. It costs the server an immediate checkpoint.
+type BackupTrial struct {
+	// Whole has the server send every file. Without it the trial ends after the server has walked its directories to estimate the
+	// size, which opens no file.
+	Whole bool
+	Stall time.Duration // limits the wait for each message, of which the first comes after the checkpoint
+}
+
+// backupOptionsMajor is the first version whose BASE_BACKUP takes its options in parentheses.
+const backupOptionsMajor = 15
+
+// Connector opens replication connections. It is the client for other servers, or an instance, which embeds one.
+type Connector interface {
+	ConnectReplication(ctx context.Context, c conninfo.Conninfo) (*query.Conn, error)
+}
+
+// Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the backup
+// leaves out (sendDir in basebackup.c).
+func (t BackupTrial) Run(ctx context.Context, from Connector, c conninfo.Conninfo) (warnings []string, err error) {
+	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*query.Conn, error) { return from.ConnectReplication(ctx, c) })
+	if err != nil {
+		return nil, err
+	}
+	defer conn.Close()
+	major, err := datadir.MajorOf(conn.PgConn.ParameterStatus("server_version"))
+	if err != nil {
+		return nil, err
+	}
+	request := "BASE_BACKUP (PROGRESS, CHECKPOINT 'fast', WAIT false)"
+	if major < backupOptionsMajor {
+		request = "BASE_BACKUP PROGRESS FAST NOWAIT"
+	}
+	conn.PgConn.Frontend().Send(&pgproto3.Query{String: request})
+	if err := conn.PgConn.Frontend().Flush(); err != nil {
+		return nil, err
+	}
+	for {
+		message, err := bounded(ctx, t.Stall, conn.PgConn.ReceiveMessage)
+		if err != nil {
+			return nil, fmt.Errorf("a trial of a base backup: %w", err)
+		}
+		switch m := message.(type) {
+		case *pgproto3.NoticeResponse:
+			warnings = append(warnings, m.Message)
+		case *pgproto3.ErrorResponse:
+			return nil, fmt.Errorf("a trial of a base backup: %w", pgconn.ErrorResponseToPgError(m))
+		case *pgproto3.CopyOutResponse:
+			if !t.Whole {
+				return warnings, nil
+			}
+		case *pgproto3.ReadyForQuery:
+			return warnings, nil
+		}
+	}
+}
+
+func bounded[T any](ctx context.Context, wait time.Duration, do func(context.Context) (T, error)) (T, error) {
+	ctx, cancel := context.WithTimeout(ctx, wait)
+	defer cancel()
+	return do(ctx)
+}

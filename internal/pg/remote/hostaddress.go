@@ -1,0 +1,22 @@
+package remote
+
+import (
+	"context"
+	"net"
+	"net/netip"
+	"slices"
+)
+
+// LookupHost returns the IP addresses of a host, in a form that does not depend on how they are spelled.
+func LookupHost(ctx context.Context, host string) ([]netip.Addr, error) {
+	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+	for n := range found {
+		found[n] = found[n].Unmap().WithZone("")
+	}
+	return found, err
+}
+
+// ShareAddress reports whether two results of LookupHost stand for the same host.
+func ShareAddress(a, b []netip.Addr) bool {
+	return slices.ContainsFunc(a, func(one netip.Addr) bool { return slices.Contains(b, one) })
+}

@@ -1,0 +1,59 @@
+package pg
+
+import (
+	"context"
+	"errors"
+	"os"
+	"slices"
+	"time"
+
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/probe"
+)
+
+// RestoreHangs returns the program names of a restore_command that has run for longer than patience without writing anything in
+// that time; otherwise "".
+func (i *Instance) RestoreHangs(patience time.Duration) string {
+	workers, _ := i.Workers()
+	n := slices.IndexFunc(workers, func(w Worker) bool { return w.Kind == Startup && len(w.Programs) > 0 })
+	if n < 0 || i.RunsFor(workers[n].Programs[0].PID) < patience || i.Restoring(patience) {
+		return ""
+	}
+	return workers[n].Names()
+}
+
+// Waits connects to the running instance, queries its Waits and tests restore_command.
+func (i *Instance) Waits(ctx context.Context) (query.Waits, error) {
+	c, err := i.Connect(ctx)
+	if err != nil {
+		return query.Waits{}, err
+	}
+	defer c.Close()
+	w, err := c.Waits(ctx)
+	if err == nil {
+		w.SlowRestore = probe.Of(i.restoresSlowly(ctx, c))
+	}
+	return w, err
+}
+
+// RestoreTimeout is how long restore_command may take to report a missing file.
+const RestoreTimeout = time.Second
+
+// restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
+// timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
+func (i *Instance) restoresSlowly(ctx context.Context, c *query.Conn) (bool, error) {
+	r, err := c.Single(ctx, "SHOW restore_command", 1)
+	if err != nil || r.Text(0) == "" {
+		return false, err
+	}
+	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreTimeout {
+		return false, errors.New("no time was left to try restore_command")
+	}
+	ctx, cancel := context.WithTimeout(ctx, RestoreTimeout)
+	defer cancel()
+	_, err = i.RunWALCommand(ctx, r.Text(0), "FFFFFFFF.history", os.DevNull)
+	if query.IsTimeout(err) {
+		return true, nil
+	}
+	return false, err
+}
