@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/history"
 )
 
-// CommitsAtRisk is the code of a diverged node that may hold acknowledged commits, see past.Risk.
+// CommitsAtRisk is the code of a diverged node that may hold acknowledged commits, see history.Risk.
 const CommitsAtRisk Code = "commits-at-risk"
 
 // RiskText returns the message for a node with that risk.

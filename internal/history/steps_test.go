@@ -30,14 +30,14 @@ func TestKnownCrashes(t *testing.T) {
 	var all []past.Crash
 	var journal []past.Entry
 	for n := range past.NotedCrashes + 2 {
-		c := past.Crash{"n 1;", noon.Add(time.Duration(n)*time.Hour + 123), 1500 * time.Millisecond}
+		c := past.Crash{Node: "n 1;", Time: noon.Add(time.Duration(n)*time.Hour + 123), Took: 1500 * time.Millisecond}
 		all, journal = append(all, c), append(journal, c.Entry())
 		told["n1"] = past.CrashNotes(told, c)
 		told["n2"] = told["n1"]
 	}
 	require.Equal(t, all, past.KnownCrashes(told, journal))
 	require.Equal(t, all[2:], past.KnownCrashes(told, nil))
-	require.Equal(t, []past.Crash{{"n2", noon, 2 * time.Second}},
+	require.Equal(t, []past.Crash{{Node: "n2", Time: noon, Took: 2 * time.Second}},
 		past.KnownCrashes(map[string]string{"n3": "time=x; node=n2 time=2026-11-21T12:00:00Z took=2s newer=field"}, nil))
 	require.Empty(t, Sources{Journal: journal}.journaled(), "a crash is no step of a role change")
 }

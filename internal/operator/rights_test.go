@@ -59,7 +59,7 @@ func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
 	nowhere := t.TempDir() // so that no query of PostgreSQL takes time, which would count as a server that does not answer
 	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
 		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
-	w := operatortest.FakeTools{t, command.Variable(environ, "HA_SBIN_DIR")}
+	w := operatortest.FakeTools{T: t, Dir: command.Variable(environ, "HA_SBIN_DIR")}
 	w.Tool("crm_mon", "cat '"+state+"'")
 	w.Tool("crm_node", "echo n2")
 	for line, want := range map[string]cli.ExitCode{

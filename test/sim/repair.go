@@ -26,7 +26,7 @@ const RepairCorrupts Check = "a repair corrupts the data"
 // rejoinLock is held while the data are being replaced.
 const rejoinLock = "rejoin"
 
-// repairNode implements operator.RejoinNode and operator.RepairJournal.
+// repairNode implements rejoin.Node and rejoin.RepairJournal.
 type repairNode struct {
 	*cluster
 	system.System
@@ -86,7 +86,7 @@ func (r *repairNode) Lock(survey.Instance) (rejoin.Work, error) {
 	return repairWork{r.data(), lock}, nil
 }
 
-// repairQueries implements operator.RejoinQueries. The primary always has room for a base backup.
+// repairQueries implements rejoin.InstanceQueries. The primary always has room for a base backup.
 type repairQueries struct {
 	*postgres.Rejoin
 	db system.Postgres
@@ -104,7 +104,7 @@ func (repairQueries) CheckpointAt(context.Context, pg.Conninfo) error {
 	return errors.New("must be superuser or have privileges of pg_checkpoint to do CHECKPOINT")
 }
 
-// repairWork implements operator.RejoinWork and operator.InPlaceWork.
+// repairWork implements rejoin.Work and rejoin.InPlaceWork.
 type repairWork struct {
 	*postgres.Rejoin
 	lock io.Closer

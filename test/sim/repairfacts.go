@@ -46,7 +46,7 @@ func (r *repairNode) Look(ctx context.Context, now time.Time) (s survey.Survey, 
 	return s, r.process.Sleep(r.process.Context(), 0)
 }
 
-// Survey adds what survey.ForRejoin finds. The programs are always in order.
+// Survey adds what assess.Gather finds. The programs are always in order.
 func (r *repairNode) Survey(ctx context.Context, now time.Time, locked bool) (f assess.Facts, work rejoin.Work, err error) {
 	const version, list = 15, "synchronous_standby_names"
 	f = assess.Facts{Programs: version, Data: version, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}

@@ -101,15 +101,15 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		f.Checkups = survey.OfEach(append(here, there...), func(node string) survey.Checkup {
 			if node == s.Node {
 				c, err := s.Instance.Checkup(ctx)
-				return survey.Checkup{c, err}
+				return survey.Checkup{Checkup: c, Err: err}
 			}
 			c, err := s.Instance.CheckupAt(ctx, conninfo.At(node))
-			return survey.Checkup{c, err}
+			return survey.Checkup{Checkup: c, Err: err}
 		})
 	})
 	f.Replication = survey.OfEach(there, func(node string) survey.ReplicationTest {
 		system, err := s.Instance.TryReplication(ctx, conninfo.At(node))
-		return survey.ReplicationTest{system, err}
+		return survey.ReplicationTest{System: system, Err: err}
 	})
 	asked.Wait()
 	f.Resolve(context.WithoutCancel(ctx), survey.LookWait, strings.Split(f.Hosts, ",")...)

@@ -13,16 +13,16 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// hangingStorage simulates storage that hangs once still is set, until it is released or the test ends.
-type hangingStorage struct {
+// HangingStorage simulates storage that hangs once still is set, until it is released or the test ends.
+type HangingStorage struct {
 	survey.Hanging
 	Still atomic.Bool
 	Stood chan struct{} // receives a value when a call blocks
 	goes  chan struct{}
 }
 
-func NewHangingStorage(t *testing.T) *hangingStorage {
-	h := &hangingStorage{Stood: make(chan struct{}, 1), goes: make(chan struct{})}
+func NewHangingStorage(t *testing.T) *HangingStorage {
+	h := &HangingStorage{Stood: make(chan struct{}, 1), goes: make(chan struct{})}
 	t.Cleanup(h.GoOn)
 	h.BeforeQuestion = func() {
 		if !h.Still.Load() {
@@ -37,14 +37,14 @@ func NewHangingStorage(t *testing.T) *hangingStorage {
 	return h
 }
 
-func (h *hangingStorage) GoOn() {
+func (h *HangingStorage) GoOn() {
 	if h.Still.Swap(false) {
 		close(h.goes)
 	}
 }
 
 // InstanceOn returns an instance without a server on that storage.
-func (h *hangingStorage) InstanceOn(t *testing.T, dir string) survey.Instance {
+func (h *HangingStorage) InstanceOn(t *testing.T, dir string) survey.Instance {
 	t.Helper()
 	me := command.User{Name: "nobody", UID: uint32(os.Geteuid()), Home: dir}
 	return survey.Instance{
@@ -54,7 +54,7 @@ func (h *hangingStorage) InstanceOn(t *testing.T, dir string) survey.Instance {
 }
 
 // NewHangingNode returns node n2 of a healthy cluster, with storage that hangs.
-func NewHangingNode(t *testing.T) (FakeTools, *hangingStorage) {
+func NewHangingNode(t *testing.T) (FakeTools, *HangingStorage) {
 	w := FakeTools{T: t, Dir: t.TempDir()}
 	for _, kind := range []string{"mon", "cib"} {
 		text, err := os.ReadFile(CapturePath("healthy." + kind + ".xml"))

@@ -61,16 +61,16 @@ func (w FakeTools) Calls() string {
 	return string(text)
 }
 
-// fakeCluster is a healthy cluster of fake tools, and a command's call on its node n1. The tools print now.mon and now.cib.
-type fakeCluster struct {
+// FakeCluster is a healthy cluster of fake tools, and a command's call on its node n1. The tools print now.mon and now.cib.
+type FakeCluster struct {
 	FakeTools
 	Out  bytes.Buffer
 	Call *cli.Call
 }
 
-func NewFakeCluster(t *testing.T) *fakeCluster {
+func NewFakeCluster(t *testing.T) *FakeCluster {
 	t.Helper()
-	w := &fakeCluster{FakeTools: FakeTools{T: t, Dir: t.TempDir()}}
+	w := &FakeCluster{FakeTools: FakeTools{T: t, Dir: t.TempDir()}}
 	w.Write("now.mon", Capture(t, "healthy.mon.xml"))
 	w.Write("now.cib", Capture(t, "healthy.cib.xml"))
 	w.Tool("attrd_updater", "")

@@ -195,5 +195,5 @@ func (r *rejoiner) state(ctx context.Context) (crm.State, error) {
 // say prints a step, after it has ended the line of a progress bar.
 func (r *rejoiner) say(format string, args ...any) {
 	r.meter.End()
-	r.Runner.Say(format, args...)
+	r.Say(format, args...)
 }

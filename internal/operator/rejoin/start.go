@@ -173,7 +173,7 @@ func (r *rejoiner) primaryRefusal(ctx context.Context) string {
 }
 
 // checkStreaming returns what the instance lacks to be a standby that streams from the primary, by the same rule that finds
-// nothing to repair (survey.RejoinFacts.Streams). If it streams, doubt says what could not be verified.
+// nothing to repair (assess.Facts.Streams). If it streams, doubt says what could not be verified.
 func (r *rejoiner) checkStreaming(ctx context.Context) (doubt string, missing error) {
 	bounded, cancel := command.WithTimeout(ctx, survey.InstanceWait)
 	defer cancel()

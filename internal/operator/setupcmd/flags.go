@@ -47,7 +47,7 @@ func (s *setupFlags) validate(c *cli.Call) (err error) {
 			return cli.Usagef("--password-file: %w", err)
 		}
 	}
-	return s.Consent.Validate(c)
+	return s.Validate(c)
 }
 
 func expected(what string) error { return errors.New("expected " + what) }

@@ -44,7 +44,7 @@ type siteFacts struct {
 
 	// Of site follow.
 	hosts            []survey.SiteAnswer // of each host of the address
-	furtherAddresses []string            // see survey.FurtherAddresses
+	furtherAddresses []string            // see furtherAddresses
 }
 
 type sitePlanner struct {

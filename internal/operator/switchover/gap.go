@@ -42,8 +42,8 @@ func (m *mover) primaryProbes(ctx context.Context) (probes [2]PrimaryProbe) {
 	return probes
 }
 
-// gap measures how long neither of two instances answered as a primary.
-type gap struct {
+// Gap measures how long neither of two instances answered as a primary.
+type Gap struct {
 	mu            sync.Mutex
 	lastOld       time.Time // when the old primary was last asked and still was one
 	firstNew      time.Time // when a primary answered first after that: the target, or the old one again
@@ -53,8 +53,8 @@ type gap struct {
 }
 
 // StartGap runs both probes repeatedly until ctx ends. If one is nil, it runs neither.
-func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *gap {
-	g := &gap{}
+func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *Gap {
+	g := &Gap{}
 	if probes[0] == nil || probes[1] == nil {
 		return g
 	}
@@ -73,7 +73,7 @@ func StartGap(ctx context.Context, c *cli.Call, probes [2]PrimaryProbe) *gap {
 	return g
 }
 
-func (g *gap) once(ctx context.Context, ask PrimaryProbe, old bool) {
+func (g *Gap) once(ctx context.Context, ask PrimaryProbe, old bool) {
 	asked := time.Now()
 	report, err := survey.Bounded(ctx, survey.InstanceWait, ask)
 	if err != nil || report.InRecovery {
@@ -85,7 +85,7 @@ func (g *gap) once(ctx context.Context, ask PrimaryProbe, old bool) {
 	}
 }
 
-func (g *gap) noteStandbys(lacking bool, answered time.Time) {
+func (g *Gap) noteStandbys(lacking bool, answered time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.lacksStandbys = lacking; !lacking && g.firstCommit.IsZero() {
@@ -94,7 +94,7 @@ func (g *gap) noteStandbys(lacking bool, answered time.Time) {
 }
 
 // commitsWait reports whether the target is a primary whose commits are known to wait for a standby.
-func (g *gap) commitsWait() bool {
+func (g *Gap) commitsWait() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.lacksStandbys
@@ -118,7 +118,7 @@ const maxAnswerInterval = survey.InstanceWait + procedure.ProbeInterval
 
 // note records an answer. The old primary was one at some moment after it was asked, and the new one at some moment before
 // it answered, so the gap is never underestimated.
-func (g *gap) note(old bool, asked, answered time.Time) {
+func (g *Gap) note(old bool, asked, answered time.Time) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	switch {
@@ -132,7 +132,7 @@ func (g *gap) note(old bool, asked, answered time.Time) {
 }
 
 // Wait waits for the probes to stop, and returns the length of the gap; 0 if its start or end was not seen.
-func (g *gap) Wait() time.Duration {
+func (g *Gap) Wait() time.Duration {
 	g.running.Wait()
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -144,7 +144,7 @@ func (g *gap) Wait() time.Duration {
 
 // WithoutCommits returns, after wait, the seconds until a commit was possible; nil if that was not seen. reachable is when clients could
 // reach the new primary, if that is known.
-func (g *gap) WithoutCommits(reachable time.Time) *float64 {
+func (g *Gap) WithoutCommits(reachable time.Time) *float64 {
 	if g.lastOld.IsZero() || g.firstCommit.IsZero() {
 		return nil
 	}

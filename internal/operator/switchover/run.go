@@ -261,7 +261,7 @@ func (m *mover) awaitQuiet(ctx context.Context) {
 }
 
 // awaitCommits waits while the new primary answers, and its commits wait for a standby.
-func (m *mover) awaitCommits(ctx context.Context, g *gap) {
+func (m *mover) awaitCommits(ctx context.Context, g *Gap) {
 	_, _ = m.Await(ctx, m.followerWait, func(context.Context) (missing, fatal error) {
 		if g.commitsWait() {
 			return procedure.ErrNotYet, nil

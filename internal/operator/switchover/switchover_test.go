@@ -569,15 +569,15 @@ func TestSwitchoverAsJSON(t *testing.T) {
 func TestGap(t *testing.T) {
 	start := time.Unix(1_000_000, 0)
 	at := func(ms int) time.Time { return start.Add(time.Duration(ms) * time.Millisecond) }
-	var g gap
+	var g Gap
 	g.note(true, at(0), at(10))
 	g.note(true, at(200), at(230))
 	g.note(false, at(1800), at(1820))
 	g.note(false, at(2000), at(2020))
 	require.Equal(t, 1620*time.Millisecond, g.Wait())
-	var back gap
+	var back Gap
 	back.note(true, at(0), at(10))
 	back.note(true, at(3000), at(3010))
 	require.Equal(t, 3010*time.Millisecond, back.Wait(), "the old one is one again")
-	require.Zero(t, (&gap{}).Wait())
+	require.Zero(t, (&Gap{}).Wait())
 }

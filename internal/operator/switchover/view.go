@@ -54,7 +54,7 @@ func (v *View) measure(bySQL time.Duration, p progress) {
 }
 
 // measureCommits stores the time until a client could commit again, which also takes the virtual IP.
-func (v *View) measureCommits(g *gap, p progress) {
+func (v *View) measureCommits(g *Gap, p progress) {
 	v.commitsWait = g.commitsWait()
 	if v.Outcome == procedure.OutcomeDone {
 		v.CommitGapSeconds = g.WithoutCommits(p.followed)

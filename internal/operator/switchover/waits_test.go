@@ -21,7 +21,7 @@ import (
 
 func TestASwitchoverEndsWhenACommitIsPossible(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		g, v := &gap{}, View{Outcome: procedure.OutcomeDone}
+		g, v := &Gap{}, View{Outcome: procedure.OutcomeDone}
 		answer := func(old bool, standbys ...query.StandbyReport) {
 			g.once(t.Context(), func(context.Context) (query.Report, error) {
 				return query.Report{SynchronousStandbyNames: "ANY 1 (n1)", Standbys: standbys}, nil

@@ -63,7 +63,7 @@ type Facts struct {
 const (
 	SizeWait   = time.Minute         // for the size of the data, here and on the primary, with very many files
 	dataWait   = 2 * survey.ToolWait // for pg_controldata or a setting: a program runs twice, and under load is as slow as Pacemaker's tools
-	endWait    = 6 * time.Second     // for reading the local WAL to its end; see pg.StoppedEnd
+	endWait    = 6 * time.Second     // for reading the local WAL to its end; see datadir.Dir.StoppedEnd
 	SourceWait = 5 * time.Second     // for the primary to answer
 )
 
