@@ -1,6 +1,7 @@
 package pattern
 
 import (
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -20,7 +21,13 @@ func TestPattern(t *testing.T) {
 // One that is no expression would be noticed by whoever needs it.
 func TestEveryPatternCompiles(t *testing.T) {
 	literal := regexp.MustCompile("pattern\\.New\\(`([^`]*)`\\)")
-	files, err := filepath.Glob("../*/*.go")
+	var files []string
+	err := filepath.WalkDir("..", func(path string, _ fs.DirEntry, err error) error {
+		if filepath.Ext(path) == ".go" {
+			files = append(files, path)
+		}
+		return err
+	})
 	require.NoError(t, err)
 	found := 0
 	for _, file := range files {

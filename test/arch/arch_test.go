@@ -50,6 +50,7 @@ func TestViolations(t *testing.T) {
 		{"internal/console", "pgsqlms/internal/crm", "may not import internal/crm"},
 		{"internal/operator/status", "pgsqlms/internal/operator/switchover", "may not import internal/operator/switchover"},
 		{"internal/operator/site", "pgsqlms/internal/operator/check", "may not import internal/operator/check"},
+		{"internal/operator/check", "os", "may not import os"},
 		{"internal/diagnosis", "os", "may not import os"},
 		{"internal/agent", "pgsqlms/test/lab", "may not import test/lab"},
 		{"internal/agent", "pgsqlms/internal/agent/agenttest", "may not import internal/agent/agenttest"},

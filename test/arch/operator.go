@@ -3,6 +3,7 @@ package arch
 import (
 	"path"
 	"slices"
+	"strings"
 )
 
 const (
@@ -48,4 +49,14 @@ func mayImportInOperator(from, wanted string) []string {
 // isFlagOfCommand reports whether a command imports the package with which it declares its flags.
 func isFlagOfCommand(i imported) bool {
 	return within(i.from, operatorRoot) && i.path == "github.com/spf13/pflag"
+}
+
+// neverInConditions returns what a command's conditions must do without: its facts are all that they know.
+func neverInConditions(i imported) []string {
+	name := path.Base(i.file)
+	judges := i.from == operatorRoot+"/check" || i.from == operatorRoot+"/rejoin/assess"
+	if judges && !strings.HasPrefix(name, "facts") || within(i.from, operatorRoot) && name == "conditions.go" {
+		return []string{"os", "net"}
+	}
+	return nil
 }

@@ -154,7 +154,7 @@ func violation(i imported) string {
 			return fmt.Sprintf("%s: %s may not import %s, expected only in %s", i.file, i.from, i.path, orTests(homes))
 		}
 	}
-	for _, path := range slices.Concat(never[i.from], neverInAgent(i.from)) {
+	for _, path := range slices.Concat(never[i.from], neverInAgent(i.from), neverInConditions(i)) {
 		if within(i.path, path) {
 			return fmt.Sprintf("%s: %s may not import %s, nor anything below %s", i.file, i.from, i.path, path)
 		}

@@ -12,19 +12,23 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// mostLines is what can be read in one sitting.
-const mostLines = 2000
+// mostLines is what can be read in one sitting, for each package in and below a directory.
+var mostLines = map[string]int{agentRoot: 2000, operatorRoot: 3200}
 
-func TestAPackageOfTheAgentIsReadInOneSitting(t *testing.T) {
+func TestAPackageIsReadInOneSitting(t *testing.T) {
+	names, err := sources("../..")
+	require.NoError(t, err)
 	lines := map[string]int{}
-	for _, name := range agentSources(t) {
+	for _, name := range names {
 		text, err := os.ReadFile(filepath.Join("../..", name))
 		require.NoError(t, err)
 		lines[path.Dir(name)] += bytes.Count(text, []byte("\n"))
 	}
-	require.NotEmpty(t, lines)
-	for name, n := range lines {
-		assert.LessOrEqual(t, n, mostLines, "the lines of %s, without tests: split it", name)
+	for root, most := range mostLines {
+		require.NotZero(t, lines[root])
+		for name, n := range lines {
+			assert.False(t, within(name, root) && n > most, "%s has %d lines without tests, expected at most %d: split it", name, n, most)
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package assess
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -49,4 +50,12 @@ func TestARejoinAtAStandbySiteRisksCommits(t *testing.T) {
 	j.diverged = &remote.Divergence{}
 	j.risk()
 	require.Equal(t, diagnosis.SiteRisk, j.Risk)
+}
+
+func TestNoCodeOfARejoinIsThatOfAnotherCondition(t *testing.T) {
+	seen := map[diagnosis.Code]bool{}
+	for _, c := range append(slices.Concat(diagnosis.Own{}.WithShared()...), new(checker).conditions()...) {
+		require.False(t, seen[c.Code], c.Code)
+		seen[c.Code] = true
+	}
 }
