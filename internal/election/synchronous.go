@@ -29,3 +29,28 @@ func (r Rule) WaitsFor(node string) bool { return r.Need > 0 && containsName(r.L
 func (r *Record) PromotedLast(node string) bool {
 	return r != nil && r.Node == node && !slices.ContainsFunc(r.Next, func(a Attempt) bool { return !sameName(a.Rule.Primary, node) })
 }
+
+// Forecast is how an election without the primary would end, by the record's rules. It assumes that the voters are unbroken, as
+// standbys are that have streamed for a few seconds.
+type Forecast int
+
+// The forecasts.
+const (
+	WouldWait  Forecast = iota // for more votes
+	WouldGuess                 // the guard is off, or there are no synchronous commits to prove
+	WouldFetch                 // the proof needs the WAL of outsiders
+	WouldProve                 // the votes alone locate every acknowledged commit
+)
+
+// Forecast answers whether one of these standbys could be elected if the primary were lost.
+func (r *Record) Forecast(guard bool, standbys, outsiders []string) Forecast {
+	switch {
+	case !guard || !r.Synchronous():
+		return WouldGuess
+	case r.SettledBy(standbys):
+		return WouldProve
+	case r.SettledBy(slices.Concat(standbys, outsiders)):
+		return WouldFetch
+	}
+	return WouldWait
+}

@@ -72,7 +72,7 @@ func (h *Handler) hasSuccessor(ctx context.Context) bool {
 			ready = append(ready, node)
 		}
 	}
-	return err == nil && record.SettledBy(ready) && score.AnyPromotable(scores)
+	return err == nil && record.Forecast(h.Conf.SyncGuard, ready, h.Conf.SyncOutsiders) == election.WouldProve && score.AnyPromotable(scores)
 }
 
 // mayRestart reports whether the watcher may restart the server: not twice within restartInterval, and not if the parameters for
@@ -85,7 +85,7 @@ func (h *Handler) mayRestart(m LastMonitor) bool {
 // its vote, Pacemaker has a candidate, and enough standbys are left to confirm the new primary's commits.
 func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.State) bool {
 	record, err := election.ParseRecord(m.Record)
-	if err != nil || !h.Conf.SyncGuard || !record.PromotedLast(h.Req.Node()) {
+	if err != nil || !record.PromotedLast(h.Req.Node()) {
 		return false
 	}
 	var voters []string
@@ -99,7 +99,8 @@ func (h *Handler) standbysSuffice(ctx context.Context, m LastMonitor, s crm.Stat
 	tooFew := func(r election.Rule) bool { // one that is neither a candidate nor listed, as a delayed standby, confirms nothing
 		return r.Need >= len(slices.DeleteFunc(slices.Clone(voters), func(n string) bool { return m.Scores.Scores[n] < 0 && !r.WaitsFor(n) }))
 	}
-	return record.SettledBy(voters) && !slices.ContainsFunc(record.Sync, tooFew) && slices.ContainsFunc(voters, promotable) &&
+	return record.Forecast(h.Conf.SyncGuard, voters, h.Conf.SyncOutsiders) == election.WouldProve &&
+		!slices.ContainsFunc(record.Sync, tooFew) && slices.ContainsFunc(voters, promotable) &&
 		h.allRunThisAgent(ctx, voters)
 }
 

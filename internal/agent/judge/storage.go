@@ -3,7 +3,6 @@ package judge
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -98,7 +97,7 @@ func (c *StorageChecker) isReplaceable() bool {
 		return false
 	}
 	record, err := election.ParseRecord(c.Records.LastSeen().Record)
-	return err != nil || !c.Conf.SyncGuard || !record.Synchronous() || record.SettledBy(slices.Concat(scores.Ready, c.Conf.SyncOutsiders))
+	return err != nil || record.Forecast(c.Conf.SyncGuard, scores.Ready, c.Conf.SyncOutsiders) != election.WouldWait
 }
 
 // IsStalled reports whether at least two consecutive monitors have found no progress.

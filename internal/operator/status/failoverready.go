@@ -43,7 +43,7 @@ func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
 	text := d.CIB.Record(d.Resource.Name)
 	record, err := election.ParseRecord(text)
 	_, unguarded := d.GuardOff()
-	return text == "" || unguarded || err == nil && (!record.Synchronous() || record.SettledBy(append(d.Outsiders(), voters...)))
+	return text == "" || unguarded || err == nil && record.Forecast(true, voters, d.Outsiders()) != election.WouldWait
 }
 
 // failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,
