@@ -63,7 +63,7 @@ func Nominate(v Vacancy) Nomination {
 	}
 	n := v.byVotes()
 	if later := v.Record.laterOn(v.Known); later != "" && n.Node != "" && v.Guard && v.Record.Synchronous() {
-		return v.wait(n, later, later+" has stored a later record than the CIB has") // the promotion would be refused, and count as a failure
+		return v.wait(n, later, Wait{Of: []string{later}, Doubt: LaterRecord}.doubtText()) // the promotion would be refused, and count as a failure
 	}
 	return v.awaitLastPrimary(v.withInconsistentPrimary(n))
 }

@@ -30,10 +30,8 @@ func (p *planner) addCleanup(resources ...string) {
 
 // newFailure returns a failure of one of the resources on this node that the plan has not seen.
 func (p *planner) newFailure(now crm.State, resources ...string) error {
-	for _, f := range now.Failures {
-		if f.Node == p.Node && slices.Contains(resources, f.Resource()) && !slices.Contains(p.state.Failures, f) {
-			return fmt.Errorf("%s of %s failed: %s", f.Task, f.Resource(), cmp.Or(f.Reason, f.Text))
-		}
+	if f, failed := now.NewFailure(p.state, p.Node, resources...); failed {
+		return fmt.Errorf("%s of %s failed: %s", f.Task, f.Resource(), cmp.Or(f.Reason, f.Text))
 	}
 	return nil
 }

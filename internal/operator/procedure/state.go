@@ -16,16 +16,6 @@ func RunningNodes(f *survey.Survey) []string {
 	})
 }
 
-// NewFailure returns a failure of the resource on a node that is in now and not in before.
-func NewFailure(before, now crm.State, resource, node string) (crm.Failure, bool) {
-	for _, f := range now.Failures {
-		if f.Resource() == resource && f.Node == node && !slices.Contains(before.Failures, f) {
-			return f, true
-		}
-	}
-	return crm.Failure{}, false
-}
-
 // NotStarted returns those of the resources that do not run on a node, or have failed or a pending action there.
 func NotStarted(s crm.State, node string, resources ...string) (names []string) {
 	for _, name := range resources {

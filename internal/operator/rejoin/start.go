@@ -111,7 +111,7 @@ func (r *rejoiner) checkStart(ctx context.Context) error {
 	if state.Quorum && slices.ContainsFunc(state.Bans, func(b crm.Ban) bool { return b.ID == r.v.constraint() }) && r.unbanOnce(ctx) == nil {
 		r.say("the constraint has come back with another node's CIB, and is removed again")
 	}
-	if f, failed := procedure.NewFailure(crm.State{}, state, r.found.Resource.Name, r.v.Node); failed {
+	if f, failed := state.NewFailure(crm.State{}, r.v.Node, r.found.Resource.Name); failed {
 		return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 	}
 	return nil

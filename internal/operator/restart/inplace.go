@@ -132,7 +132,7 @@ func (r *restarter) awaitPrimaryBack(ctx context.Context, was survey.Survey, nod
 			back()
 			return nil, nil
 		}
-		if f, failed := procedure.NewFailure(was.State, found.State, was.Resource.Name, node); failed {
+		if f, failed := found.State.NewFailure(was.State, node, was.Resource.Name); failed {
 			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, node)
 			return nil, fmt.Errorf("%s did not come back: %s failed: %s", node, f.Operation, f.Reason)
 		}

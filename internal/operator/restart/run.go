@@ -210,7 +210,7 @@ func (r *restarter) awaitBack(ctx context.Context, was survey.Survey, i *instanc
 		if err != nil {
 			return err, nil
 		}
-		if f, failed := procedure.NewFailure(was.State, found.State, was.Resource.Name, i.Node); failed {
+		if f, failed := found.State.NewFailure(was.State, i.Node, was.Resource.Name); failed {
 			r.v.ToDo = "repair that; " + diagnosis.Cleanup(was.Resource.Name, i.Node)
 			why, _ := diagnosis.Of(found).ExitReason(f)
 			return nil, fmt.Errorf("%s did not come back: %s failed: %s", i.Node, f.Operation, cmp.Or(why, f.Text))

@@ -321,7 +321,7 @@ func (r *siteChanger) awaitPrimary(ctx context.Context) error {
 			return nil, nil
 		}
 		for _, node := range d.NodeNames() {
-			if f, failed := procedure.NewFailure(r.found.State, d.State, d.Resource.Name, node); failed {
+			if f, failed := d.State.NewFailure(r.found.State, node, d.Resource.Name); failed {
 				return fmt.Errorf("%s failed on %s: %s", f.Operation, node, cmp.Or(f.Reason, f.Text)), nil
 			}
 		}

@@ -1,6 +1,7 @@
 package switchover
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -15,7 +16,6 @@ type progress struct {
 	resource, from, target string
 	found                  survey.Survey // from before the switchover
 	followers              []string
-	before                 []crm.Failure // the failures from before the switchover
 
 	printed     []string  // the steps that were already printed
 	lastPrimary time.Time // when a primary was last seen before the gap
@@ -66,12 +66,9 @@ func (p *progress) noteFollowers(s crm.State, now time.Time) {
 
 // promotionFailed reports whether the target's promotion has failed since the start, with the agent's exit reason.
 func (p *progress) promotionFailed(s crm.State) (reason string, is bool) {
-	for _, f := range s.Failures {
-		if f.Resource() == p.resource && f.Node == p.target && f.Task == "promote" && !slices.Contains(p.before, f) {
-			if f.Reason == "" {
-				return f.Text, true
-			}
-			return f.Reason, true
+	for _, f := range s.FailuresSince(p.found.State, p.target, p.resource) {
+		if f.Task == "promote" {
+			return cmp.Or(f.Reason, f.Text), true
 		}
 	}
 	return "", false
@@ -117,15 +114,8 @@ func (p *progress) busy(s crm.State) bool { return len(s.UnderWay(p.resource)) >
 // withFollowerFailure prefixes a reason with the new failure of a colocated resource on the target, if there is one. If such
 // a resource cannot start, Pacemaker takes the role away again.
 func (p *progress) withFollowerFailure(s crm.State, outcome string) string {
-	for _, f := range s.Failures {
-		if f.Node != p.target || !slices.Contains(p.followers, f.Resource()) || slices.Contains(p.before, f) {
-			continue
-		}
-		why := f.Text
-		if f.Reason != "" {
-			why = f.Reason
-		}
-		return f.Resource() + " failed on " + p.target + " (" + f.Task + ": " + why + "), and " + outcome
+	if f, failed := s.NewFailure(p.found.State, p.target, p.followers...); failed {
+		return f.Resource() + " failed on " + p.target + " (" + f.Task + ": " + cmp.Or(f.Reason, f.Text) + "), and " + outcome
 	}
 	return outcome
 }

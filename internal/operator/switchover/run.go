@@ -35,7 +35,7 @@ func newMover(c *cli.Call, s survey.Surveyor, found survey.Survey, v View) *move
 	return &mover{
 		Runner: procedure.NewRunner(c), crm: s.Cluster, found: found, v: v, followerWait: procedure.FollowerWait, settleWait: procedure.QuietWait,
 		progress: progress{
-			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers, before: found.State.Failures,
+			found: found, resource: found.Resource.Name, from: v.From, target: v.Target, followers: v.Followers,
 		},
 	}
 }

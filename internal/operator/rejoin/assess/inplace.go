@@ -66,8 +66,7 @@ func (j *checker) volumesInPlace() {
 	}
 	switch {
 	case len(d.VacantMount) > 0:
-		j.Fail(code, check, "", d.VacantMount[0]+" is in /etc/fstab, and nothing is mounted there", expected,
-			"mount "+shell.Word(d.VacantMount[0])+"; or, if the volume no longer exists, remove its line from /etc/fstab")
+		j.notMounted(d.VacantMount[0], expected)
 	case d.Vacant != "" && !j.options.Clone:
 		j.Fail(code, check, "", d.Vacant+" has none of this instance's files", expected, "mount it; or, if the disk is a new one, add --clone")
 	}

@@ -132,8 +132,7 @@ func (j *checker) volume() {
 	for _, point := range d.Unmounted {
 		if gone || j.Damaged() || strings.HasPrefix(point, d.DataDir+"/") {
 			missing = true
-			j.Fail("volume-not-mounted", "volume", "", point+" is in /etc/fstab, and nothing is mounted there", "the volume: its data may be whole, and would hide new data after the next boot",
-				"mount "+shell.Word(point)+"; or, if the volume no longer exists, remove its line from /etc/fstab")
+			j.notMounted(point, "the volume: its data may be whole, and would hide new data after the next boot")
 		}
 	}
 	if !gone || missing {
@@ -230,4 +229,10 @@ func ParentOf(path string) string {
 		return path[:n]
 	}
 	return "/"
+}
+
+// notMounted refuses the rejoin for a volume of /etc/fstab that is missing.
+func (j *checker) notMounted(point, expected string) {
+	j.Fail("volume-not-mounted", "volume", "", point+" is in /etc/fstab, and nothing is mounted there", expected,
+		"mount "+shell.Word(point)+"; or, if the volume no longer exists, remove its line from /etc/fstab")
 }
