@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -64,7 +66,7 @@ func wellSetUp(t *testing.T) Facts {
 	return f
 }
 
-// badlySetUp returns facts with every fault that a check can find.
+// badlySetUp returns facts with many faults, for the golden file; TestCheckFindsEach has them one by one.
 func badlySetUp(t *testing.T) Facts {
 	f := wellSetUp(t)
 	f.CIB = operatortest.Captured(t, "ban", "n2").CIB
@@ -651,4 +653,17 @@ func TestCheckNamesFilesThatStopARepair(t *testing.T) {
 	require.NotContains(t, fmt.Sprint(operatortest.NotOK(ViewOf(f).Findings)), "keep a copy")
 	f.CIB.NodeNames, f.State.Nodes = f.CIB.NodeNames[:2], f.State.Nodes[:2]
 	require.Contains(t, fmt.Sprint(operatortest.NotOK(ViewOf(f).Findings)), "keep a copy")
+}
+
+// A setting that the query lacks reads as one that this version of PostgreSQL does not have, and is never reported.
+func TestEachCheckedSettingIsQueried(t *testing.T) {
+	queried, err := os.ReadFile("../../pg/query/checkup.go")
+	require.NoError(t, err)
+	checked, err := os.ReadFile("postgres.go")
+	require.NoError(t, err)
+	names := regexp.MustCompile(`(?:must\(|\bs\[|\.Settings\[)"(\w+)"`).FindAllStringSubmatch(string(checked), -1)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		require.True(t, strings.Contains(string(queried), "'"+name[1]+"'"), "add %s to checkupSQL", name[1])
+	}
 }

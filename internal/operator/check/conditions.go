@@ -34,7 +34,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			return j.Cases
 		}}
 	}
-	return diagnosis.Own{
+	return diagnosis.Own{ // a key only says before which shared condition these are listed
 		"outsider-is-node": {setup("query-of-node", (*checker).queryOfNode)},
 		"conninfo-refused": {setup("outsider-wal", (*checker).outsidersWAL), setup("permanent-slots", (*checker).permanentSlots)},
 		"setting-refused":  {setup("configurations-differ", (*checker).compareConfigurations)},

@@ -11,7 +11,7 @@ import (
 
 // Checkup is the part of an instance's configuration and state that decides whether replication and failover work.
 type Checkup struct {
-	Settings map[string]string // in PostgreSQL's own units, see pg_settings; without primary_conninfo
+	Settings map[string]string // those that checkupSQL names, in the units of pg_settings
 	Places   map[string]string // the file that sets each one, or start_opts; missing for defaults and if the role may not see it
 	Slots    []Slot
 
