@@ -30,9 +30,10 @@ func divergedFacts(t *testing.T) assess.Facts {
 	f := assess.Facts{
 		Survey: operatortest.Situation(t, "diverged"), Source: "n3", Programs: 15, Data: 15, End: operatortest.At(2, 0x1769cd0), AskedErr: survey.ErrNotAsked,
 		DataDirState: pgrejoin.DataDirState{
-			DataDir: "/var/lib/postgresql/15/main", Work: "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true, Writable: true,
+			Layout: pgrejoin.Layout{DataDir: "/var/lib/postgresql/15/main", Writable: true, Free: 20 * operatortest.Gigabyte},
+			Work:   "/var/lib/postgresql/15/main.pgsqlms-rejoin", Exists: true,
 			Files: pgrejoin.Files{Bytes: 3 * operatortest.Gigabyte, Complete: true},
-			Size:  3 * operatortest.Gigabyte, Sized: true, Free: 20 * operatortest.Gigabyte, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
+			Size:  3 * operatortest.Gigabyte, Sized: true, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
 		},
 		Disk: datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
 		Upstream: remote.Source{

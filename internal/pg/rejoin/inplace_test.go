@@ -135,7 +135,7 @@ func TestOnlyThisInstancesFilesAreRemoved(t *testing.T) {
 	w := newSpreadDir(t)
 	archive := filepath.Join(w.dir, walDir, "archive")
 	w.file(filepath.Join(archive, "segment"), "")
-	require.Equal(t, archive, w.state().Layout().OtherInWAL)
+	require.Equal(t, archive, w.state().OtherInWAL)
 	_, err := w.begin()
 	require.ErrorContains(t, err, archive+" would be removed")
 	require.NoError(t, os.RemoveAll(archive))

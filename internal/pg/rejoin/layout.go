@@ -11,32 +11,24 @@ import (
 	"pgsqlms/internal/pg/safefile"
 )
 
-// Layout is how a data directory is spread over volumes, which decides how it can be repaired. DataDirState describes the fields.
+// Layout is how a data directory is spread over volumes, which decides how it can be repaired.
 type Layout struct {
-	DataDir     string
-	Writable    bool
-	Closed      bool
-	Free        uint64
-	Mounted     []string
-	NestedLink  string
-	SharedSpace string
-	OtherInWAL  string
-	Unreadable  string
+	DataDir     string   // the path with symbolic links resolved
+	Writable    bool     // the system user can write to its parent directory
+	Closed      bool     // that parent is not root's alone either, so nothing can be put beside the data
+	Free        uint64   // bytes on the file system of that parent, for users other than root
+	Mounted     []string // mount points at or in the data directory
+	NestedLink  string   // a link of pg_wal or of a tablespace that leads into the data directory; usually empty
+	SharedSpace string   // a tablespace's directory that has other entries, too; usually empty
+	OtherInWAL  string   // a directory in pg_wal that is not PostgreSQL's; usually empty
+	Unreadable  string   // a lost+found on which pg_rewind would fail; usually empty
 	Elsewhere
-}
-
-// Layout returns that part of the state.
-func (p DataDirState) Layout() Layout {
-	return Layout{
-		DataDir: p.DataDir, Writable: p.Writable, Closed: p.Closed, Free: p.Free, Mounted: p.Mounted,
-		NestedLink: p.NestedLink, SharedSpace: p.SharedSpace, OtherInWAL: p.OtherInWAL, Unreadable: p.Unreadable, Elsewhere: p.Elsewhere,
-	}
 }
 
 // Layout returns the data directory's layout. Unlike State, it does not look at every file.
 func (d *DataDir) Layout() (Layout, error) {
 	p, err := d.inspect(func(*DataDirState, string, []string) error { return nil })
-	return p.Layout(), err
+	return p.Layout, err
 }
 
 // MountsInOwnFiles returns the mount points in the data directory that are no part of the data. pg_rewind would empty them.

@@ -23,7 +23,8 @@ import (
 
 // DataDirState is what a rejoin finds in and around a data directory. Sizes are in bytes.
 type DataDirState struct {
-	DataDir    string // the path with symbolic links resolved
+	Layout
+
 	Exists     bool   // it exists, in its place or at Aside
 	Aside      string // where an interrupted rejoin has moved it, unchanged; usually empty
 	Empty      bool   // it has no entries
@@ -41,12 +42,8 @@ type DataDirState struct {
 	Own        uint64 // of the node's own files in it
 	OwnErr     error  // why the system user cannot read one of those
 	Left       uint64 // of the leftovers in Work that are removed before new data are made
-	Free       uint64 // on the file system of Work, for users other than root
-	FreeInside uint64 // the same for the data directory
-	Writable   bool   // the system user can write to its parent directory
-	Closed     bool   // that parent is not root's alone either, so nothing can be put beside the data
+	FreeInside uint64 // like Free, but on the file system of the data directory
 
-	Mounted     []string  // mount points at or in the data directory
 	MountedWork []string  // mount points at or in Work
 	Unmounted   []string  // mount points in /etc/fstab at, above or below it that are not mounted
 	Unremovable string    // a directory in the data directory that the system user cannot empty; empty if there is none
@@ -55,15 +52,10 @@ type DataDirState struct {
 	Unarchived  []string  // WAL files that still wait to be archived
 	Segment     uint64    // segment size, from those files; 0 without one
 	WAL         []Segment // the segments in pg_wal
-	NestedLink  string    // a link of pg_wal or of a tablespace that leads into the data directory; usually empty
-	SharedSpace string    // a tablespace's directory that has other entries, too; usually empty
-	Unreadable  string    // a lost+found on which pg_rewind would fail; usually empty
-	OtherInWAL  string    // a directory in pg_wal that is not PostgreSQL's; usually empty
 	Vacant      string    // the directory of pg_wal or of a tablespace, if it has nothing of this instance; usually empty
 	VacantMount []string  // mount points in /etc/fstab at, above or below Vacant that are not mounted
 	LostMounts  []string  // mount points that half-changed data had, and that are not mounted; see VolumesFile
 	Files       Files     // on all volumes; not looked at in half-changed data
-	Elsewhere
 }
 
 // Elsewhere describes the parts of a data directory that are stored outside it.

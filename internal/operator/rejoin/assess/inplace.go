@@ -31,7 +31,7 @@ func (j *checker) roomInPlace() {
 	if j.options.Backup {
 		j.Fail("backup-in-place", "backup", "", "the data are repaired in place", "a copy from the primary: a backup is restored beside the data only", "leave --from-backup out")
 	}
-	if why, todo := InPlaceObstacle(d.Layout()); why != "" {
+	if why, todo := InPlaceObstacle(d.Layout); why != "" {
 		j.Fail("in-place-impossible", check, "", why, "a layout that allows a repair in place", todo)
 	}
 	if d.Unreadable != "" && j.Way == ByRewind {
@@ -95,7 +95,7 @@ func InPlaceObstacle(d rejoin.Layout) (why, todo string) {
 // inPlaceCloneObstacle returns why pg_basebackup cannot replace the data in place, and the remedy; "" if it can.
 func (j *checker) inPlaceCloneObstacle() (why, todo string) {
 	d := j.DataDirState
-	if points := d.Layout().MountsAgainstClone(); len(points) > 0 {
+	if points := d.MountsAgainstClone(); len(points) > 0 {
 		return points[0] + " is a mount point, which pg_basebackup cannot fill", "rejoin by hand (docs/recovery.md)"
 	}
 	if j.SQLErr != nil {
@@ -161,7 +161,7 @@ func (j *checker) estimate() {
 		space = console.Bytes(j.ExtraDisk)
 	}
 	j.Cost = []string{copying + "; " + space + " more disk space"}
-	if why, _ := InPlaceObstacle(d.Layout()); j.NoCopy || j.Way != ByRewind || why != "" {
+	if why, _ := InPlaceObstacle(d.Layout); j.NoCopy || j.Way != ByRewind || why != "" {
 		return
 	}
 	saved := rejoin.WALSelection{Diverged: true, From: j.diverged.Left.LSN}.Bytes(d.WAL)
