@@ -120,35 +120,42 @@ const (
 // Control runs pg_controldata as the system user. Its errors wrap
 // ErrControlCRC or ErrControlUnreadable, unless the program could not be run.
 func (d *Dir) Control(ctx context.Context) (ControlData, error) {
-	c, err := d.controlOnce(ctx)
+	c, _, err := d.controlWithOutput(ctx)
+	return c, err
+}
+
+// controlWithOutput is Control, and also returns what pg_controldata has printed.
+func (d *Dir) controlWithOutput(ctx context.Context) (ControlData, string, error) {
+	c, output, err := d.controlOnce(ctx)
 	for n := 0; n < tornReads && errors.Is(err, ErrControlCRC); n++ {
 		if pauseErr := command.Pause(ctx, tornReadWait); pauseErr != nil {
 			break
 		}
-		c, err = d.controlOnce(ctx)
+		c, output, err = d.controlOnce(ctx)
 	}
 	if errors.Is(err, ErrControlCRC) || errors.Is(err, ErrControlUnreadable) {
-		return ControlData{}, fmt.Errorf("%s: %w", d.Path("global/pg_control"), err)
+		return ControlData{}, "", fmt.Errorf("%s: %w", d.Path("global/pg_control"), err)
 	}
-	return c, err
+	return c, output, err
 }
 
-func (d *Dir) controlOnce(ctx context.Context) (ControlData, error) {
+func (d *Dir) controlOnce(ctx context.Context) (ControlData, string, error) {
 	out, err := command.Run(ctx, command.Cmd{
 		Path: d.cfg.Program("pg_controldata"),
 		Args: []string{"-D", d.cfg.DataDir},
 		User: &d.cfg.User,
 	})
 	if err != nil {
-		return ControlData{}, err
+		return ControlData{}, "", err
 	}
 	if warnsOfCRC(out.Stderr) {
-		return ControlData{}, ErrControlCRC
+		return ControlData{}, "", ErrControlCRC
 	}
 	if out.Code != 0 {
-		return ControlData{}, fmt.Errorf("%w: %s", ErrControlUnreadable, command.FirstLine(out.Stderr))
+		return ControlData{}, "", fmt.Errorf("%w: %s", ErrControlUnreadable, command.FirstLine(out.Stderr))
 	}
-	return ParseControlData(out.Stdout)
+	c, err := ParseControlData(out.Stdout)
+	return c, out.Stdout, err
 }
 
 func warnsOfCRC(output string) bool {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/pg/walfile"
@@ -84,15 +83,11 @@ func (d *Dir) markControlDamage(err error) error {
 
 // RejoinControl runs pg_controldata as Control does. Its errors also wrap ErrDamaged if the file itself is bad.
 func (d *Dir) RejoinControl(ctx context.Context) (RejoinControl, error) {
-	basic, err := d.Control(ctx)
+	basic, output, err := d.controlWithOutput(ctx)
 	if err != nil {
 		return RejoinControl{}, d.markControlDamage(err)
 	}
-	out, err := command.Run(ctx, command.Cmd{Path: d.cfg.Program("pg_controldata"), Args: []string{"-D", d.cfg.DataDir}, User: &d.cfg.User})
-	if err != nil {
-		return RejoinControl{}, err
-	}
-	return parseRejoinControl(basic, out.Stdout)
+	return parseRejoinControl(basic, output)
 }
 
 func parseRejoinControl(basic ControlData, output string) (RejoinControl, error) {
