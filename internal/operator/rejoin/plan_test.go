@@ -35,7 +35,7 @@ func divergedFacts(t *testing.T) assess.Facts {
 			Files: pgrejoin.Files{Bytes: 3 * operatortest.Gigabyte, Complete: true},
 			Size:  3 * operatortest.Gigabyte, Sized: true, WAL: []pgrejoin.Segment{{Start: 0, Size: 16 << 20}, {Start: 16 << 20, Size: 16 << 20}},
 		},
-		Disk: datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDown, Timeline: 2}, System: "7001", Hints: true},
+		Disk: datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDown, Timeline: 2, SystemIdentifier: "7001"}, Hints: true},
 		Upstream: remote.Source{
 			System: "7001", Major: 15, End: operatortest.At(3, 0x1742340),
 			History:    wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 1, End: 0x1742110}, {Timeline: 2, End: 0x1742228}}},
@@ -169,7 +169,7 @@ func rejoinCases(t *testing.T) map[string]rejoinCase {
 	diverged("no-room-at-all-discard", rejoinOptions{discard: true}, func(f *assess.Facts) {
 		f.DataDirState.Free, f.DataDirState.Size, f.UpstreamSize = operatortest.Gigabyte, operatortest.Gigabyte, 3*operatortest.Gigabyte
 	})
-	diverged("other-system", rejoinOptions{}, func(f *assess.Facts) { f.Disk.System = "7002" })
+	diverged("other-system", rejoinOptions{}, func(f *assess.Facts) { f.Disk.SystemIdentifier = "7002" })
 	diverged("other-version", rejoinOptions{}, func(f *assess.Facts) { f.Upstream.Major = 16 })
 	diverged("no-primary", rejoinOptions{}, func(f *assess.Facts) {
 		f.Source, f.State.Instances, f.FromErr = "", nil, survey.ErrNotAsked

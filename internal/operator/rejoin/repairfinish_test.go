@@ -92,7 +92,7 @@ func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
 }
 
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
-	standby := datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 2}, Minimum: operatortest.At(2, 0x1742228)}
+	standby := datadir.RejoinControl{ControlData: datadir.ControlData{State: datadir.StateShutDownRecovery, Timeline: 2, MinRecovery: operatortest.At(2, 0x1742228)}}
 	beforeCheckpoint := standby
 	beforeCheckpoint.Timeline = 1
 	for name, c := range map[string]struct {
@@ -317,7 +317,7 @@ func (inconsistentNode) Processes(context.Context) (pg.Processes, error) {
 }
 
 func (n inconsistentNode) StoppedEnd(context.Context, datadir.RejoinControl) (replayed, end wal.Position) {
-	return n.control.Minimum, n.control.Minimum
+	return n.control.MinRecovery, n.control.MinRecovery
 }
 
 func (inconsistentNode) ReplayEnd(context.Context, datadir.ControlData, wal.Position) (wal.Position, error) {
@@ -325,14 +325,14 @@ func (inconsistentNode) ReplayEnd(context.Context, datadir.ControlData, wal.Posi
 }
 
 func (n inconsistentNode) AskSource(_ context.Context, _ pg.Conninfo, _, end wal.Position) (s remote.Source, err error) {
-	if end != n.control.Minimum {
+	if end != n.control.MinRecovery {
 		s.Cause = n.cause
 	}
 	return s, nil
 }
 
 func TestARejoinDoesNotWaitForWALThatWasRemoved(t *testing.T) {
-	control := datadir.RejoinControl{ControlData: datadir.ControlData{BackupStart: 0x28}, Minimum: operatortest.At(3, 0x2000)}
+	control := datadir.RejoinControl{ControlData: datadir.ControlData{BackupStart: 0x28, MinRecovery: operatortest.At(3, 0x2000)}}
 	for cause, want := range map[query.Cause]string{query.CauseRemoved: "has removed WAL that the new data need", "": "not within"} {
 		r, now := newRejoinFixture(t).r, time.Now()
 		r.node, r.crm = inconsistentNode{controlledNode{control: control}, cause}, showing{}

@@ -101,6 +101,7 @@ const (
 	labelSystem      = "Database system identifier"
 	labelSegment     = "Bytes per WAL segment"
 	labelChecksums   = "Data page checksum version"
+	labelHints       = "wal_log_hints setting"
 )
 
 // crcWarning is part of the warning that pg_controldata prints, on standard output or since 17 on standard error, while still

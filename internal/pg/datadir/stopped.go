@@ -8,17 +8,14 @@ import (
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
-	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
-// RejoinControl holds the fields of pg_control that a rejoin needs.
+// RejoinControl holds the fields of pg_control that a rejoin needs. Its system identifier, segment size, checksums and minimum
+// recovery point are always known.
 type RejoinControl struct {
 	ControlData
-	System    string
-	Hints     bool // wal_log_hints was on
-	Checksums bool
-	Minimum   wal.Position // a standby's minimum recovery point; zero for a primary
+	Hints bool // wal_log_hints was on
 }
 
 // Clean reports whether the instance was shut down cleanly.
@@ -28,19 +25,10 @@ func (c RejoinControl) Clean() bool {
 
 // NeedsRecovery reports whether pg_rewind needs a crash recovery of the data first. Until PostgreSQL 15 it takes their timeline from the
 // last checkpoint, and cannot read the WAL of a later one. The recovery ends with a checkpoint there.
-func (c RejoinControl) NeedsRecovery() bool { return !c.Clean() || c.Minimum.Timeline > c.Timeline }
+func (c RejoinControl) NeedsRecovery() bool { return !c.Clean() || c.MinRecovery.Timeline > c.Timeline }
 
 // Rewindable reports whether the WAL records every changed page, as pg_rewind requires.
 func (c RejoinControl) Rewindable() bool { return c.Hints || c.Checksums }
-
-// Replayed returns the position that the data files have reached at least.
-func (c RejoinControl) Replayed() wal.Position {
-	checkpoint := wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint}
-	if c.Minimum.LSN > checkpoint.LSN {
-		return c.Minimum
-	}
-	return checkpoint
-}
 
 // ErrDamaged means that a file of the data is missing or has invalid contents. Any other read failure says nothing about the
 // data: they may be intact on a disk that is slow, failing or not mounted.
@@ -90,17 +78,14 @@ func (d *Dir) RejoinControl(ctx context.Context) (RejoinControl, error) {
 	return parseRejoinControl(basic, output)
 }
 
+// parseRejoinControl adds wal_log_hints to basic, and requires the lines that are optional for ParseControlData.
 func parseRejoinControl(basic ControlData, output string) (RejoinControl, error) {
 	r := labelReader{values: textparse.Labelled(output)}
-	c := RejoinControl{
-		ControlData: basic, System: r.text("Database system identifier"),
-		Hints: r.text("wal_log_hints setting") == "on", Checksums: r.text("Data page checksum version") != "0",
-		Minimum: wal.Position{LSN: walfile.BeforePageHeader(r.lsn("Minimum recovery ending location"), basic.Segment)},
-	}
-	if c.Minimum.LSN == 0 {
-		c.Minimum = wal.Position{}
-	} else {
-		c.Minimum.Timeline = r.timeline("Min recovery ending loc's timeline")
+	r.text(labelSystem)
+	c := RejoinControl{ControlData: basic, Hints: r.text(labelHints) == "on"}
+	r.text(labelChecksums)
+	if r.lsn(labelRecovery) != 0 {
+		r.timeline(labelRecoveryTLI)
 	}
 	if c.Segment == 0 {
 		r.fail(labelSegment, "expected a number")

@@ -111,12 +111,12 @@ func TestRealRecoveryMissesThatRewoundDataLackWAL(t *testing.T) {
 	old.recoveredAndRewound()
 	control, err := old.RejoinControl(t.Context())
 	require.NoError(t, err)
-	require.NoError(t, os.Remove(old.data("pg_wal/"+control.Minimum.SegmentFile(control.Segment))))
+	require.NoError(t, os.Remove(old.data("pg_wal/"+control.MinRecovery.SegmentFile(control.Segment))))
 
 	r := old.lockRejoin()
 	require.NoError(t, r.Begin(t.Context()))
 	require.NoError(t, r.RecoverInPlace(t.Context()))
 	recovered, err := old.RejoinControl(t.Context())
 	require.NoError(t, err)
-	require.True(t, recovered.Clean() && recovered.Checkpoint < control.Minimum.LSN, "%+v", recovered)
+	require.True(t, recovered.Clean() && recovered.Checkpoint < control.MinRecovery.LSN, "%+v", recovered)
 }

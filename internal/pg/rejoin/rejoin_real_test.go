@@ -69,7 +69,7 @@ func (s *server) compared() (datadir.RejoinControl, remote.Source) {
 	replayed, end := s.StoppedEnd(s.t.Context(), control)
 	source, err := s.AskSource(s.t.Context(), s.conninfo(), "", replayed, end)
 	require.NoError(s.t, err)
-	require.Equal(s.t, control.System, source.System)
+	require.Equal(s.t, control.SystemIdentifier, source.System)
 	require.Equal(s.t, 5*time.Minute, source.CheckpointTimeout)
 	return control, source
 }

@@ -95,7 +95,7 @@ func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 
 func (r *Rejoin) RejoinControl(ctx context.Context) (datadir.RejoinControl, error) {
 	c, err := r.Control(ctx)
-	return datadir.RejoinControl{ControlData: c, System: c.SystemIdentifier, Hints: true, Minimum: c.MinRecovery}, err
+	return datadir.RejoinControl{ControlData: c, Hints: true}, err
 }
 
 func (r *Rejoin) StoppedEnd(_ context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {

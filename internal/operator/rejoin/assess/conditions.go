@@ -249,7 +249,7 @@ func (j *checker) instance() {
 		j.must("instance-silent", check, ours, fmt.Sprintf("PostgreSQL runs here and does not answer (postmaster %d, orphans %v)", j.Processes.Postmaster, j.Processes.Orphans),
 			"a standby that Pacemaker can stop, or a stopped instance", "pgsqlms status")
 	case j.DiskErr == nil && j.FromErr == nil && j.Source != j.Node && j.Source != "":
-		j.system(j.Disk.System)
+		j.system(j.Disk.SystemIdentifier)
 	}
 }
 

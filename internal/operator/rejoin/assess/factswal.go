@@ -32,11 +32,11 @@ func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 	ctx, cancel := command.WithTimeout(ctx, endWait)
 	defer cancel()
 	held.replayed, held.end = files.StoppedEnd(ctx, f.Disk)
-	if f.End = held.end; f.Disk.Minimum.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
+	if f.End = held.end; f.Disk.MinRecovery.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
 		return held
 	}
 	end, err := files.ReplayEnd(ctx, f.Disk.ControlData, wal.Position{Timeline: f.Disk.Timeline, LSN: cmp.Or(f.Disk.Redo, f.Disk.Checkpoint)})
-	if f.EndsEarly = err == nil && end.LSN < f.Disk.Minimum.LSN; f.EndsEarly {
+	if f.EndsEarly = err == nil && end.LSN < f.Disk.MinRecovery.LSN; f.EndsEarly {
 		held.needs = end
 	}
 	return held
