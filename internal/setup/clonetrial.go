@@ -43,7 +43,7 @@ func (p *joinPlanner) verifySource(ctx context.Context) error {
 		Connect: func(ctx context.Context) error { return p.db.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
 		Files: p.trySourceFiles,
 		Backup: func(ctx context.Context) error {
-			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db, s.at)
+			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db.Client, s.at)
 			return err
 		},
 		HasData: p.data.contents != nothing && p.data.contents != unfinished,

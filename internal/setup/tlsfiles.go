@@ -74,7 +74,7 @@ func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	if len(files) == 0 {
 		return "", nil
 	}
-	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.db, p.source.at)
+	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.db.Client, p.source.at)
 	var linked []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if file, _ := filepath.Rel(p.layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {

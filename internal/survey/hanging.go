@@ -225,7 +225,7 @@ func (i Instance) TryBackup(ctx context.Context, c pg.Conninfo) error {
 }
 
 func (i Instance) RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.Conninfo) error {
-	_, err := Ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of, c) })
+	_, err := Ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of.Client, c) })
 	return err
 }
 

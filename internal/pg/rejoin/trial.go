@@ -86,7 +86,7 @@ func (t *Trial) classify(ctx context.Context, db *pg.Instance, c pg.Conninfo, fi
 	if !slices.ContainsFunc(files, func(f emptyFile) bool { _, known := t.kinds[f]; return !known }) {
 		return nil
 	}
-	warnings, err := remote.BackupTrial{Stall: trialBackupWait}.Run(ctx, db, c)
+	warnings, err := remote.BackupTrial{Stall: trialBackupWait}.Run(ctx, db.Client, c)
 	if err != nil {
 		return err
 	}

@@ -69,7 +69,7 @@ func TestRealObstaclesAreFound(t *testing.T) {
 		local, err := Of(s.Instance).Files(t.Context())
 		require.NoError(t, err)
 		require.Equal(t, found, local.Obstacles)
-		_, err = remote.BackupTrial{Whole: true, Stall: stallTest}.Run(t.Context(), other.Instance, c)
+		_, err = remote.BackupTrial{Whole: true, Stall: stallTest}.Run(t.Context(), other.Client, c)
 		require.Equal(t, one.StopsClone(), err != nil, "%s: %v", one.Path, err)
 		require.NoError(t, os.Remove(s.data(one.Path)))
 	}

@@ -24,14 +24,9 @@ type BackupTrial struct {
 // backupOptionsMajor is the first version whose BASE_BACKUP takes its options in parentheses.
 const backupOptionsMajor = 15
 
-// Connector opens replication connections. It is the client for other servers, or an instance, which embeds one.
-type Connector interface {
-	ConnectReplication(ctx context.Context, c conninfo.Conninfo) (*query.Conn, error)
-}
-
 // Run runs the trial on the server at c, and returns its warnings. There is one for each link, socket or FIFO that the backup
 // leaves out (sendDir in basebackup.c).
-func (t BackupTrial) Run(ctx context.Context, from Connector, c conninfo.Conninfo) (warnings []string, err error) {
+func (t BackupTrial) Run(ctx context.Context, from *Client, c conninfo.Conninfo) (warnings []string, err error) {
 	conn, err := bounded(ctx, t.Stall, func(ctx context.Context) (*query.Conn, error) { return from.ConnectReplication(ctx, c) })
 	if err != nil {
 		return nil, err
@@ -69,6 +64,7 @@ func (t BackupTrial) Run(ctx context.Context, from Connector, c conninfo.Conninf
 	}
 }
 
+// bounded calls do with a context that expires after wait. Unlike command.WithTimeout, it does not stretch the wait.
 func bounded[T any](ctx context.Context, wait time.Duration, do func(context.Context) (T, error)) (T, error) {
 	ctx, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
