@@ -13,7 +13,7 @@ var partsOfPg = map[string][]string{
 		"internal/pg/process", "internal/pg/textparse", "internal/wal",
 	},
 	"internal/pg/datadir": {
-		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/process", "internal/pg/safefile",
+		"internal/command", "internal/libpq", "internal/pattern", "internal/pg/conftext", "internal/pg/process", "internal/pg/safefile",
 		"internal/pg/serverlog", "internal/pg/shellwords", "internal/pg/textparse", "internal/pg/walfile", "internal/wal",
 	},
 }

@@ -45,6 +45,9 @@ func Without(text string, names ...string) string {
 	return b.String()
 }
 
+// Sets reports whether a line of a text sets that name.
+func Sets(text, name string) bool { return Without(text, strings.ToLower(name)) != text }
+
 // WithLineEnd returns a text to which a line can be added: its last line is ended.
 func WithLineEnd(text string) string {
 	if text == "" || strings.HasSuffix(text, "\n") {

@@ -3,6 +3,7 @@ package datadir
 import (
 	"strings"
 
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -17,7 +18,7 @@ func (d *Dir) SettingOverride(name string) string {
 		return "start_opts"
 	}
 	text, err := d.ReadFile(autoConf, safefile.MaxLarge)
-	if err != nil || !inAutoConf(string(text), name) {
+	if err != nil || !conftext.Sets(string(text), name) {
 		return ""
 	}
 	return d.Path(autoConf)
@@ -39,15 +40,4 @@ func SettingsInOptions(options []string) map[string]string {
 		}
 	}
 	return all
-}
-
-// inAutoConf reports whether text has a line "name = 'value'". A hand-written line may lack the equals sign.
-func inAutoConf(text, name string) bool {
-	for line := range strings.Lines(text) {
-		line = strings.TrimSpace(line)
-		if end := strings.IndexAny(line, "= \t"); end > 0 && strings.EqualFold(line[:end], name) {
-			return true
-		}
-	}
-	return false
 }
