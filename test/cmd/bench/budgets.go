@@ -126,8 +126,12 @@ func (r *report) gaps(what, agent string) summary {
 
 // ratioBudget limits an agent's write gap by that of another system.
 func (r *report) ratioBudget(a agent, what, of string, below float64) budget {
+	text := fmt.Sprintf("%s: below %.1f of %s", what, below, of)
+	if of == lab.AgentPatroni {
+		text = fmt.Sprintf("%s: below %g of Patroni at equal detection settings", what, below)
+	}
 	q := ratio(r.gaps(what, a.Name), r.gaps(what, a.peer(of)))
-	return r.all(judged(fmt.Sprintf("%s: below %.1f of %s", what, below, of), a, q, q < below, "%.2f", q), what)
+	return r.all(judged(text, a, q, q < below, "%.2f", q), what)
 }
 
 func (r *report) gapBudgets(a agent) []budget {
@@ -266,7 +270,6 @@ func (r *report) patroniBudgets(a agent) []budget {
 		if what == whatMonitor {
 			continue
 		}
-		q := ratio(r.gaps(what, a.Name), r.gaps(what, a.peer(lab.AgentPatroni)))
 		below := 0.9
 		switch {
 		case what == whatSwitchover && a.CPU > 0:
@@ -276,8 +279,7 @@ func (r *report) patroniBudgets(a agent) []budget {
 		case what == whatSwitchoverLoad:
 			below = 0.8
 		}
-		text := fmt.Sprintf("%s: below %g of Patroni at equal detection settings", what, below)
-		all = append(all, r.all(judged(text, a, q, q < below, "%.2f", q), what))
+		all = append(all, r.ratioBudget(a, what, lab.AgentPatroni, below))
 	}
 	return all
 }
