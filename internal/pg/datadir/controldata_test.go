@@ -185,3 +185,20 @@ func TestAPageHeaderIsNoWALToRecover(t *testing.T) {
 		require.Equal(t, want, c.MinRecovery.LSN)
 	}
 }
+
+func TestRejoinControlRequiresTheOptionalLines(t *testing.T) {
+	parse := func(text string) (RejoinControl, error) {
+		basic, err := ParseControlData(text)
+		require.NoError(t, err)
+		return parseRejoinControl(basic, text)
+	}
+	whole := controlSample + labelChecksums + ": 0\n"
+	c, err := parse(whole)
+	require.NoError(t, err)
+	require.Equal(t, RejoinControl{ControlData: sampleControl()}, c)
+	for _, label := range []string{labelSystem, labelHints, labelChecksums, labelRecovery, labelRecoveryTLI, labelSegment} {
+		_, err := parse(strings.Replace(whole, label, "another label", 1))
+		require.ErrorIs(t, err, ErrControlUnreadable, label)
+		require.ErrorContains(t, err, label)
+	}
+}
