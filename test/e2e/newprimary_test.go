@@ -13,6 +13,8 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
@@ -50,8 +52,10 @@ func TestNewPrimaryDiesBeforeAnybodyFollows(t *testing.T) {
 	assert.Contains(t, []string{old, other}, result.After)
 	promoted := c.lastPromotion(result.After)
 	assert.True(t, promoted.Before(booted), "%s was promoted at %s, the dead node was booted at %s", result.After, promoted, booted)
-	// Two: the number of the dead primary's timeline is not taken again, although nobody has seen anything of it.
-	c.end(outcome{primary: result.After, promotions: 2, fenced: []string{target}, restarted: []string{old, target}})
+	// The number of the dead primary's timeline is not taken again, although nobody has seen anything of it. The successor begins the next
+	// of its own.
+	own := election.SkipToOwnTimeline(wal.Timeline(c.before.timeline+1), result.After, []string{old, target, other}) + 1
+	c.end(outcome{primary: result.After, promotions: int(own) - c.before.timeline, fenced: []string{target}, restarted: []string{old, target}})
 }
 
 // switchoverWithoutFollowers moves the promoted role to a node to which no other can connect, and returns when it has given
