@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
@@ -155,7 +157,23 @@ func (l *Lab) runJoins(ctx context.Context) error {
 	if err := l.ConfigurePostgres(ctx, nil); err != nil {
 		return err
 	}
+	if err := Await(ctx, l.plan.Config.ReadyTimeout, 200*time.Millisecond, l.missingSlots); err != nil {
+		return err
+	}
 	return l.WaitReady(ctx)
+}
+
+// missingSlots returns an error until each standby of a new cluster streams through its slot. It reconnects for that, some seconds
+// after it has joined.
+func (l *Lab) missingSlots(ctx context.Context) error {
+	if l.plan.InitParams[metadata.Slots] != "true" {
+		return nil
+	}
+	found, err := l.SQL(ctx, l.Nodes()[0].Name, "select count(*) from pg_replication_slots where active")
+	if want := strconv.Itoa(len(l.Nodes()) - 1); err == nil && strings.TrimSpace(found) != want {
+		return fmt.Errorf("found %s active replication slots, expected %s", found, want)
+	}
+	return err
 }
 
 // keepsList says that init has left it to the agent which standbys confirm commits.
