@@ -2,9 +2,8 @@ package assembly_test
 
 import (
 	"encoding/json"
-	"math/rand/v2"
-	"os"
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -14,69 +13,28 @@ import (
 	"pgsqlms/internal/agent/assembly"
 )
 
-// Released agents read and write the state file with package json alone.
-func TestTheStateFileIsWhatPackageJSONWrites(t *testing.T) {
-	for seed := range uint64(50) {
-		var m assembly.ActionState
-		fill(reflect.ValueOf(&m).Elem(), rand.New(rand.NewPCG(seed, 0)))
-		want, err := json.Marshal(m)
-		require.NoError(t, err)
-
-		a, _ := agenttest.New(nil)
-		a.UseRunDir(t.TempDir())
-		a.Remember(func(now *assembly.ActionState) { *now = m })
-		require.NoError(t, a.WriteState())
-		written, err := os.ReadFile(a.StateFile().Path)
-		require.NoError(t, err)
-		require.JSONEq(t, string(want), string(written), "seed %d", seed)
-
-		var read assembly.ActionState
-		require.NoError(t, json.Unmarshal(want, &read))
-		require.Equal(t, read, agenttest.ReadState(a.StateFile()), "seed %d", seed)
-	}
-}
-
-// fill sets about half of the exported fields.
-func fill(v reflect.Value, r *rand.Rand) {
-	switch {
-	case !v.CanSet():
-	case v.Type() == reflect.TypeFor[time.Time]():
-		v.Set(reflect.ValueOf([]time.Time{{}, time.Unix(r.Int64N(1<<31), 0).UTC()}[r.IntN(2)]))
-	case v.Kind() == reflect.Struct:
-		for n := range v.NumField() {
-			fill(v.Field(n), r)
+// The sections share one JSON object. Package json silently drops two fields with the same key, and ignores case when it reads.
+func TestEachFieldOfTheStateHasItsOwnKey(t *testing.T) {
+	owners := map[string]string{}
+	var check func(section reflect.Type)
+	check = func(section reflect.Type) {
+		for field := range section.Fields() {
+			if field.Anonymous {
+				check(field.Type)
+				continue
+			}
+			name := section.String() + "." + field.Name
+			key, _, _ := strings.Cut(strings.ToLower(field.Tag.Get("json")), ",")
+			require.NotEmpty(t, key, name)
+			require.Empty(t, owners[key], "%s has the same key", name)
+			owners[key] = name
 		}
-	case r.IntN(2) == 0:
-	default:
-		set(v, r)
 	}
-}
+	check(reflect.TypeFor[assembly.ActionState]())
 
-func set(v reflect.Value, r *rand.Rand) {
-	switch {
-	case v.CanInt():
-		v.SetInt(1)
-	case v.CanUint():
-		v.SetUint(1)
-	case v.Kind() == reflect.Bool:
-		v.SetBool(true)
-	case v.Kind() == reflect.String:
-		v.SetString(`<"é>`)
-	case v.Kind() == reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		fill(v.Elem(), r)
-	case v.Kind() == reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), r.IntN(3), 2))
-		for n := range v.Len() {
-			fill(v.Index(n), r)
-		}
-	case v.Kind() == reflect.Map:
-		v.Set(reflect.MakeMap(v.Type()))
-		key, value := reflect.New(v.Type().Key()).Elem(), reflect.New(v.Type().Elem()).Elem()
-		fill(key, r)
-		fill(value, r)
-		v.SetMapIndex(key, value)
-	}
+	empty, err := json.Marshal(assembly.ActionState{})
+	require.NoError(t, err)
+	require.JSONEq(t, "{}", string(empty), "fields that are not set are left out")
 }
 
 // A healthy monitor notes the same again. Writing the file for that took a tenth of its CPU time.

@@ -27,7 +27,7 @@ type Store[T any] struct {
 // Reconcile corrects a merge. before is what this process had read, onDisk what the file has now, and own what this process has.
 type Reconcile[T any] func(merged *T, before, onDisk, own T)
 
-// Open returns the Store of a file, without reading it. T is a struct that type fields can encode.
+// Open returns the Store of a file, without reading it. T is a struct with only exported fields.
 func Open[T any](f File, log *ocf.Logger, reconcile Reconcile[T]) *Store[T] {
 	return &Store[T]{file: f, log: log, reconcile: reconcile}
 }
@@ -35,7 +35,7 @@ func Open[T any](f File, log *ocf.Logger, reconcile Reconcile[T]) *Store[T] {
 // OnDisk reads the file again. It returns an empty state if the file is missing or unreadable.
 func (s *Store[T]) OnDisk() T {
 	var found, empty T
-	if s.file.Read(fieldsOf(&found)) != nil {
+	if s.file.Read(&found) != nil {
 		return empty
 	}
 	return found
@@ -77,7 +77,7 @@ func (s *Store[T]) Flush() error {
 	if s.reconcile != nil {
 		s.reconcile(&merged, s.before, latest, s.now)
 	}
-	if err := s.file.Replace(fieldsOf(&merged)); err != nil && s.file.Overwrite(fieldsOf(&merged)) != nil {
+	if err := s.file.Replace(&merged); err != nil && s.file.Overwrite(&merged) != nil {
 		return fmt.Errorf("cannot write %s: %w", s.file.Path, err)
 	}
 	s.before, s.now = merged, merged
@@ -111,6 +111,13 @@ func isSame(a, b reflect.Value) bool {
 		return at.Equal(other)
 	}
 	return isEmpty(a) && isEmpty(b) || reflect.DeepEqual(a.Addr().Interface(), b.Addr().Interface())
+}
+
+func isEmpty(field reflect.Value) bool {
+	if kind := field.Kind(); kind == reflect.Slice || kind == reflect.Map {
+		return field.Len() == 0
+	}
+	return field.IsZero()
 }
 
 // Reset replaces the whole state, including what other processes have written.
