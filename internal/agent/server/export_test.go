@@ -2,4 +2,4 @@ package server
 
 const OrphanTimeout = orphanTimeout
 
-func (s *Server) NoteRestart() error { return s.restarted.set() }
+func (s *Server) NoteRestart() error { return s.markRestarted() }

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/reason"
-	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
@@ -38,7 +37,7 @@ func (s *Server) CheckInPlace(ctx context.Context) error {
 // (ClaimRestart).
 func (s *Server) LaunchInPlace(ctx context.Context) (Launch, error) {
 	defer func() { _ = s.Claim.EndRestart() }() // by then the actions can find the server, or none will come
-	if err := s.restarted.set(); err != nil {   // without the mark the server would be restarted after every crash
+	if err := s.markRestarted(); err != nil {   // without the mark the server would be restarted after every crash
 		return Launch{}, err
 	}
 	if err := s.EndOrphans(ctx); err != nil {
@@ -68,28 +67,18 @@ func (s *Server) AwaitInPlace(ctx context.Context, launch Launch) error {
 		return s.DB.PostmasterStatus() == pg.StatusReady, nil
 	})
 	if err == nil {
-		_ = s.restarted.set() // the standbys' time to reconnect begins now
+		_ = s.markRestarted() // the standbys' time to reconnect begins now
 	}
 	return err
 }
 
 // RestartedFile returns the path of an empty file whose modification time is that of the last restart in place.
-func (v *View) RestartedFile() string { return v.restarted.path() }
+func (v *View) RestartedFile() string { return v.dir.Path(".restarted") }
 
-// RestartedWithin reports whether the primary was restarted in place during the last d.
-func (v *View) RestartedWithin(d time.Duration) bool { return v.restarted.within(d) }
-
-// restartMark is the file that records the time of the last restart in place.
-type restartMark struct {
-	host system.Host
-	dir  *state.Dir
+// RestartedWithin reports whether the primary was restarted in place during the last d, after a crash or on request.
+func (v *View) RestartedWithin(d time.Duration) bool {
+	info, err := v.Host.Stat(v.RestartedFile())
+	return err == nil && system.Within(v.Host, info.Modified, d)
 }
 
-func (m restartMark) path() string { return m.dir.Path(".restarted") }
-
-func (m restartMark) set() error { return m.host.WriteFile(m.path(), nil) }
-
-func (m restartMark) within(d time.Duration) bool {
-	info, err := m.host.Stat(m.path())
-	return err == nil && system.Within(m.host, info.Modified, d)
-}
+func (s *Server) markRestarted() error { return s.Host.WriteFile(s.RestartedFile(), nil) }

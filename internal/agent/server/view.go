@@ -20,15 +20,15 @@ type View struct {
 	action.Env
 	Replay *replay.Tracker
 
-	state     state.Section[State]
-	restarted restartMark
+	state state.Section[State]
+	dir   *state.Dir
 }
 
 // NewView returns the View of one action.
 func NewView(env action.Env, dir *state.Dir, own state.Section[State], ofReplay state.Section[replay.State]) *View {
-	restarted := restartMark{host: env.Host, dir: dir}
-	tracker := &replay.Tracker{Env: env, State: ofReplay, RestartedWithin: restarted.within}
-	return &View{Env: env, Replay: tracker, state: own, restarted: restarted}
+	v := &View{Env: env, state: own, dir: dir}
+	v.Replay = &replay.Tracker{Env: env, State: ofReplay, RestartedWithin: v.RestartedWithin}
+	return v
 }
 
 // PostmasterRuns reports whether there is a postmaster that is not stopped by a signal.
