@@ -69,7 +69,7 @@ func (s *DemotedStarter) DeferStart(ctx context.Context, until Deferral) error {
 	if until == NotDeferred {
 		return s.Server.StartStandby(ctx)
 	}
-	if err := s.Server.PrepareStandby(ctx); err != nil {
+	if err := s.Server.createStandbySignal(ctx); err != nil {
 		return err
 	}
 	s.State.Update(func(m *DemotedState) { m.StartDeferred = until })

@@ -43,7 +43,7 @@ func (s *Server) StartAfterCrash(ctx context.Context, failover bool) (replaying 
 // startStandby starts the instance as a standby. In the start action it waits only as long as wait for a crash recovery that
 // makes progress, and then returns replaying.
 func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replaying bool, err error) {
-	if err := s.PrepareStandby(ctx); err != nil {
+	if err := s.createStandbySignal(ctx); err != nil {
 		return false, err
 	}
 	failpoint.Hit("start-signal")
@@ -72,12 +72,12 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	return replaying, nil
 }
 
-// PrepareStandby creates standby.signal, and turns a failure into an exit reason.
+// createStandbySignal creates standby.signal, and turns a failure into an exit reason.
 //
 // It refuses to act as anybody but system_user, also in a demotion, which validates nothing: the data directory may have
 // changed its owner since the last start (see action.Config.StartRefusal). A user that could not be looked up in time does not
 // ban the node.
-func (s *Server) PrepareStandby(ctx context.Context) error {
+func (s *Server) createStandbySignal(ctx context.Context) error {
 	if s.Conf.StartRefusal != nil {
 		return s.Req.SoftenIfLate(s.Conf.StartRefusal)
 	}
