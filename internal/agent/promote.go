@@ -86,10 +86,11 @@ func (a *agent) promoteStandby(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	failpoint.Hit("promote-writes")
 	a.RememberPromotion()
-	if status.Closed != datadir.NotClosed {
+	if status.Closed == datadir.NotClosed {
+		a.Promoter.SwitchSegment(ctx, attempt.Conn)
+	} else { // the attempt has no connection
 		a.Promoter.SwitchSegmentLate(ctx)
 	}
-	a.Promoter.SwitchSegment(ctx, attempt.Conn)
 	a.Claim.EnsureWatcher(ctx)
 	return ocf.Success, nil
 }
