@@ -23,6 +23,3 @@ func (r *Request) UnansweredInterval() time.Duration {
 
 // MonitorsFor returns how many monitors in a row d takes at this monitor's interval.
 func (r *Request) MonitorsFor(d timing.Debounce) int { return d.MonitorsAt(r.Interval) }
-
-// MonitorsPerSettled returns how many monitor intervals timing.Settled spans.
-func (r *Request) MonitorsPerSettled() int { return r.MonitorsFor(timing.Settled) - 1 }

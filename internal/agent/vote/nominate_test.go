@@ -9,6 +9,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
@@ -89,7 +90,7 @@ func TestAStandbyWithoutAPrimaryHasLostScoresWrittenAgain(t *testing.T) {
 	for _, c := range []struct {
 		looks    int
 		unstored string
-	}{{0, "b"}, {a.Req.MonitorsPerSettled(), ""}} {
+	}{{0, "b"}, {a.Req.MonitorsFor(timing.Settled) - 1, ""}} {
 		a.Remember(func(m *assembly.ActionState) { m.NotStreamingCount = c.looks })
 		_, err := a.Voter.Nominate(t.Context(), vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()})
 		assert.NoError(t, err)
