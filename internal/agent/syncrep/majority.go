@@ -46,7 +46,7 @@ func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
 }
 
 // allKeepMajority reports whether that is known of all nodes, or is ruled out. A node publishes its version in a monitor and, unless
-// repair is off, in a probe. So a missing version may be that of a stopped instance, and decides nothing.
+// repair is off, in a probe and a stop. So a missing version may be that of a stopped instance, and decides nothing.
 func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) (all, ruledOut bool) {
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
