@@ -70,7 +70,7 @@ func hasData(dir string) bool {
 	if _, err := datadir.ParseVersionFile(string(text)); err != nil {
 		return false
 	}
-	control, err := os.Lstat(filepath.Join(dir, "global", "pg_control"))
+	control, err := os.Lstat(filepath.Join(dir, controlFile))
 	return err == nil && control.Mode().IsRegular() && control.Size() == datadir.ControlSize
 }
 

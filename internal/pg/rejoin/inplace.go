@@ -82,7 +82,7 @@ func (p *InPlace) checkSafe() error {
 // save fills the work directory, and returns this node's tablespaces. It runs as the system user.
 func (p *InPlace) save(ctx context.Context, selected WALSelection) (Tablespaces, error) {
 	r := p.r
-	if link := nestedLink(r.dir); link != "" {
+	if link := nestedLink(r.dir, linkedTablespaces(r.dir)); link != "" {
 		return nil, fmt.Errorf("%s leads into the data directory, expected a place outside of it; nothing was changed", link)
 	}
 	if other := foreignInWAL(r.dir); other != "" {
@@ -115,7 +115,7 @@ func (p *InPlace) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration
 		if _, changed := readNote(r.work); changed {
 			return errHalfChanged(r.dir)
 		}
-		if space := sharedTablespace(r.dir); space != "" {
+		if space := sharedTablespace(linkedTablespaces(r.dir)); space != "" {
 			return fmt.Errorf("%s has more than this instance's tablespace, and pg_rewind would remove the rest", space)
 		}
 		return p.note(false)

@@ -38,9 +38,9 @@ func TestALinkIntoTheDataDirectoryIsFound(t *testing.T) {
 	dir, err := filepath.EvalSymlinks(t.TempDir())
 	require.NoError(t, err)
 	require.NoError(t, errors.Join(os.Mkdir(dir+"/pg_wal", 0o700), os.Mkdir(dir+"/pg_tblspc", 0o700), os.Symlink("/elsewhere", dir+"/pg_tblspc/1")))
-	require.Empty(t, nestedLink(dir))
+	require.Empty(t, nestedLink(dir, linkedTablespaces(dir)))
 	require.NoError(t, os.Symlink("../space", dir+"/pg_tblspc/2"))
-	require.Equal(t, dir+"/pg_tblspc/2", nestedLink(dir))
+	require.Equal(t, dir+"/pg_tblspc/2", nestedLink(dir, linkedTablespaces(dir)))
 }
 
 // spreadDir is a fake data directory whose pg_wal and tablespace are links, with fake programs and mount points.

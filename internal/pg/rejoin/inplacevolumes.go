@@ -57,7 +57,7 @@ func missingVolumes(work string, mounted []string) (points []string, err error) 
 
 // vacantPlace returns the directory of pg_wal or of a tablespace that has nothing of this instance, as when its volume is not mounted;
 // empty if there is none.
-func vacantPlace(dir string) string {
+func vacantPlace(dir string, spaces Tablespaces) string {
 	log := filepath.Join(dir, walDir)
 	names, err := safefile.ListNames(log)
 	isVacant := err == nil && !slices.ContainsFunc(names, func(name string) bool { return name != lostAndFound })
@@ -69,7 +69,7 @@ func vacantPlace(dir string) string {
 	if major, err := datadir.ParseVersionFile(string(text)); err == nil {
 		prefix = volumes.TablespacePrefix(major)
 	}
-	for _, space := range slices.Sorted(maps.Values(linkedTablespaces(dir))) {
+	for _, space := range slices.Sorted(maps.Values(spaces)) {
 		if !hasEntry(space, prefix) {
 			return space
 		}

@@ -35,8 +35,7 @@ func (d *DataDir) Layout() (Layout, error) {
 func (p Layout) MountsInOwnFiles() []string {
 	return slices.DeleteFunc(slices.Clone(p.Mounted), func(point string) bool {
 		below, inside := strings.CutPrefix(point, p.DataDir+"/")
-		top, _, _ := strings.Cut(below, "/")
-		return !inside || !isOwn(top)
+		return !inside || !isOwn(topOf(below))
 	})
 }
 
@@ -47,8 +46,8 @@ func (p Layout) MountsAgainstClone() []string {
 
 // unreadableLostAndFound returns a lost+found on one of the data's volumes that this user cannot read; empty if there is none. mkfs
 // gives it to root, and pg_rewind reads every directory.
-func unreadableLostAndFound(dir string) string {
-	for _, volume := range append([]string{dir, filepath.Join(dir, walDir)}, slices.Sorted(maps.Values(linkedTablespaces(dir)))...) {
+func unreadableLostAndFound(dir string, spaces Tablespaces) string {
+	for _, volume := range append([]string{dir, filepath.Join(dir, walDir)}, slices.Sorted(maps.Values(spaces))...) {
 		path := filepath.Join(volume, lostAndFound)
 		if _, err := safefile.ListNames(path); errors.Is(err, fs.ErrPermission) {
 			return path

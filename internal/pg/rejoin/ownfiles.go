@@ -71,7 +71,8 @@ func copyEntries(ctx context.Context, from, to string, fits func(string) bool) e
 type copier struct {
 	ctx      context.Context //nolint:containedctx // of one copy
 	sync     bool            // each file is on disk when it is done
-	progress func(bytes uint64)
+	progress func(done uint64)
+	done     uint64 // bytes
 }
 
 func (c *copier) copy(from, to string) error {
@@ -163,8 +164,8 @@ const copyChunk = 32 << 20
 func (c *copier) content(to, from *os.File) error {
 	for {
 		n, err := io.CopyN(to, from, copyChunk)
-		if c.progress != nil {
-			c.progress(uint64(max(n, 0)))
+		if c.done += uint64(max(n, 0)); c.progress != nil {
+			c.progress(c.done)
 		}
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -184,7 +185,6 @@ func (r *Rejoin) Copy(ctx context.Context, told func(done uint64)) error {
 	if err := r.checkNotRunning(); err != nil {
 		return err
 	}
-	done := uint64(0)
-	c := copier{ctx: ctx, progress: func(bytes uint64) { done += bytes; told(done) }}
+	c := copier{ctx: ctx, progress: told}
 	return r.data.asUser(func() error { return c.copy(r.dir, filepath.Join(r.work, newData)) })
 }

@@ -218,11 +218,7 @@ func (r *Rejoin) markComplete() error {
 
 // unmarkComplete durably removes that marker. Call it before changing or replacing the data.
 func (r *Rejoin) unmarkComplete() error {
-	err := os.Remove(filepath.Join(r.work, completeMarker))
-	if errors.Is(err, fs.ErrNotExist) {
-		return nil
-	}
-	return errors.Join(err, safefile.SyncDirectory(r.work))
+	return safefile.RemoveDurably(filepath.Join(r.work, completeMarker))
 }
 
 // TakeBack moves complete data that an interrupted rejoin left in the work directory to the data directory's place: either

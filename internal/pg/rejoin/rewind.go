@@ -165,7 +165,7 @@ const ensureShutdownMajor = 13
 
 // rewind runs pg_rewind on dir and reports whether it may have changed anything.
 func (r *Rejoin) rewind(ctx context.Context, dir string, c pg.Conninfo, stall time.Duration, told Progress, more ...string) (changed bool, err error) {
-	major, err := r.programMajor(ctx)
+	major, err := r.data.db.ProgramVersion(ctx)
 	if err != nil {
 		return false, err
 	}
@@ -257,6 +257,3 @@ func (d *DataDir) baseBackup(ctx context.Context, dir string, c pg.Conninfo, fas
 	}, more...), env, stall, told)
 	return err
 }
-
-// programMajor returns the major version of the programs, since the data may be gone.
-func (r *Rejoin) programMajor(ctx context.Context) (int, error) { return r.data.db.ProgramVersion(ctx) }

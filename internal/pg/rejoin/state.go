@@ -108,19 +108,20 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 		return p, err
 	}
 	dir, leftovers := p.place(found)
+	spaces := linkedTablespaces(dir)
 	if p.Exists {
 		if other, err := otherDevice(dir, parent); err != nil {
 			return p, err
 		} else if other && len(p.Mounted) == 0 {
 			p.Mounted = []string{dir}
 		}
-		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir), unreadableLostAndFound(dir)
+		p.Elsewhere, p.NestedLink, p.Unreadable = elsewhere(dir), nestedLink(dir, spaces), unreadableLostAndFound(dir, spaces)
 	}
 	if p.Exists && !p.Changed { // otherwise these may be the primary's
-		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), datadir.Unarchived(dir), sharedTablespace(dir)
+		p.Slots, p.Unarchived, p.SharedSpace = slotsOf(dir), datadir.Unarchived(dir), sharedTablespace(spaces)
 		p.Segment = datadir.SegmentSize(dir, p.Unarchived)
 	}
-	if err := p.inspectVolumes(dir, mounted, fstab); err != nil {
+	if err := p.inspectVolumes(dir, spaces, mounted, fstab); err != nil {
 		return p, err
 	}
 	err = measure(&p, dir, leftovers)
@@ -128,12 +129,12 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 }
 
 // inspectVolumes looks for volumes that are not mounted, and for what shares that of pg_wal.
-func (p *DataDirState) inspectVolumes(dir string, mounted []string, fstab string) (err error) {
+func (p *DataDirState) inspectVolumes(dir string, spaces Tablespaces, mounted []string, fstab string) (err error) {
 	if p.Changed {
 		p.LostMounts, err = missingVolumes(p.Work, mounted)
 		return err
 	}
-	if p.OtherInWAL, p.Vacant = foreignInWAL(dir), vacantPlace(dir); p.Vacant != "" {
+	if p.OtherInWAL, p.Vacant = foreignInWAL(dir), vacantPlace(dir, spaces); p.Vacant != "" {
 		p.VacantMount = volumes.Unmounted(fstab, mounted, safefile.Resolve(p.Vacant))
 	}
 	return nil

@@ -43,9 +43,9 @@ func takenTablespaces(work string) Tablespaces {
 
 // nestedLink returns a link of pg_wal or of a tablespace that leads into the data directory; empty if there is none. What it leads
 // to would count among the node's own files.
-func nestedLink(dir string) string {
+func nestedLink(dir string, spaces Tablespaces) string {
 	links := []string{filepath.Join(dir, walDir)}
-	for _, oid := range slices.Sorted(maps.Keys(linkedTablespaces(dir))) {
+	for _, oid := range slices.Sorted(maps.Keys(spaces)) {
 		links = append(links, filepath.Join(dir, tablespaceDir, oid))
 	}
 	for _, link := range links {
@@ -58,8 +58,8 @@ func nestedLink(dir string) string {
 
 // sharedTablespace returns a tablespace's directory that has more than one instance's entry; empty if there is none. pg_rewind would
 // remove the others, such as those of another major version.
-func sharedTablespace(dir string) string {
-	for _, space := range slices.Sorted(maps.Values(linkedTablespaces(dir))) {
+func sharedTablespace(spaces Tablespaces) string {
+	for _, space := range slices.Sorted(maps.Values(spaces)) {
 		names, _ := safefile.ListNames(space)
 		if len(slices.DeleteFunc(names, func(name string) bool { return name == lostAndFound || name == stagingDir })) > 1 {
 			return space
@@ -70,7 +70,7 @@ func sharedTablespace(dir string) string {
 
 // tablespacePrefix returns volumes.TablespacePrefix for the installed PostgreSQL.
 func (p *InPlace) tablespacePrefix(ctx context.Context) (string, error) {
-	major, err := p.r.programMajor(ctx)
+	major, err := p.r.data.db.ProgramVersion(ctx)
 	return volumes.TablespacePrefix(major), err
 }
 

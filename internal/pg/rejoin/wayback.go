@@ -32,7 +32,8 @@ const (
 	copiedSpaces   = "pgsqlms-tablespaces"
 )
 
-var controlFile = filepath.Join("global", "pg_control")
+// controlFile is the path of pg_control in a data directory.
+const controlFile = "global/pg_control"
 
 // wayBackNote says when a copy is no longer needed, and what stays of it then.
 type wayBackNote struct {
@@ -93,8 +94,7 @@ func (p *InPlace) KeepWayBack(ctx context.Context, now time.Time, fork wal.Posit
 	if err != nil {
 		return err
 	}
-	done := uint64(0)
-	c := copier{ctx: ctx, sync: true, progress: func(bytes uint64) { done += bytes; told(done) }}
+	c := copier{ctx: ctx, sync: true, progress: told}
 	return r.data.asUser(func() error {
 		if err := safefile.Replace(filepath.Join(back, wayBackFile), string(note)+"\n", 0o600); err != nil {
 			return err
@@ -227,7 +227,7 @@ func (r *Rejoin) dropWayBack() error {
 		if back = wayBackOf(r.dir); back == "" {
 			return nil
 		}
-		return ignoreNotExist(removeControlFile(back))
+		return removeControlFile(back)
 	})
 	if err != nil || back == "" {
 		return err
@@ -292,7 +292,7 @@ func cutDown(back string, keep WALSelection) (hasWAL bool, err error) {
 	log := filepath.Join(back, walDir)
 	names, err := keep.namesIn(context.Background(), log)
 	if err == nil {
-		err = ignoreNotExist(removeControlFile(back))
+		err = removeControlFile(back)
 	}
 	if err == nil {
 		err = ignoreNotExist(removeEntries(log, func(name string) bool { return !names[name] && !isHistoryFile(name) }))
