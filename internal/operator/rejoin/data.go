@@ -1,6 +1,7 @@
 package rejoin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,11 +24,14 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 	if r.v.InPlace {
 		return r.rebuildInPlace(ctx)
 	}
-	return r.rebuildBeside(ctx)
+	if err := r.rebuildBeside(ctx); err != nil {
+		return r.cleanUp(err, r.work.Beside().Abandon)
+	}
+	r.ready = true
+	return nil
 }
 
 func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
-	defer func() { err = r.cleanUpAfterError(err) }()
 	if err := r.work.TakeBack(); err != nil {
 		return err
 	}
@@ -39,9 +43,8 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 		r.say("removes %s", r.work.Dir())
 		unfinished, err := r.work.Beside().Abandon()
 		if err == nil && unfinished {
-			err = errors.New("the data are not whole, and what was put aside of them stays")
+			err = errNotWhole
 		}
-		r.ready = err == nil
 		return err
 	case assess.ByRewind:
 		if err := r.beforeRewind(ctx); err != nil {
@@ -58,25 +61,23 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 	if r.v.Kept, err = r.work.Beside().Finish(r.v.Keep, r.Call.Now()); (err == nil || r.v.Kept != "") && r.found.Archives {
 		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
 	}
-	r.ready = err == nil
 	return err
 }
 
-// cleanUpAfterError removes what a failed rebuild has left, as far as it is of no use. It returns nil if only the cleanup
-// had failed, and has succeeded now.
-func (r *rejoiner) cleanUpAfterError(why error) error {
-	if why == nil {
-		return nil
+var errNotWhole = errors.New("the data are not whole, and what was put aside of them stays")
+
+// cleanUp removes what a rebuild that ended with err has left, as far as it is of no use. It returns nil if the data are ready.
+func (r *rejoiner) cleanUp(err error, abandon func() (unfinished bool, err error)) error {
+	unfinished, left := abandon()
+	switch {
+	case unfinished || left != nil:
+		r.v.HalfDone, r.v.Placed = r.work.Dir(), r.work.Placed()
+		return cmp.Or(errors.Join(err, left), errNotWhole)
+	case err != nil && !r.work.Placed(): // once they are placed, only the cleanup can have failed, and it has succeeded now
+		return err
 	}
-	unfinished, err := r.work.Beside().Abandon()
-	r.v.Placed = r.work.Placed()
-	if unfinished || err != nil {
-		r.v.HalfDone = r.work.Dir()
-	} else if r.v.Placed { // and the cleanup is complete
-		r.v.Placed, r.ready = false, true
-		return nil
-	}
-	return errors.Join(why, err)
+	r.ready = true
+	return nil
 }
 
 // makeData makes the new data as planned, and falls back to a new copy if pg_rewind fails.

@@ -25,19 +25,7 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	} else if err != nil {
 		err = errors.Join(err, r.putBack(ctx, work))
 	}
-	unfinished, left := work.Abandon()
-	switch {
-	case unfinished || left != nil:
-		r.v.HalfDone, r.v.Placed = r.work.Dir(), r.work.Placed()
-		if err == nil && left == nil {
-			err = errors.New("the data are not whole, and what was put aside of them stays")
-		}
-	case r.work.Placed(): // at most the cleanup had failed, and it has succeeded now
-		err = nil
-	}
-	err = errors.Join(err, left)
-	r.ready = err == nil
-	return err
+	return r.cleanUp(err, work.Abandon)
 }
 
 // changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.

@@ -43,7 +43,7 @@ func isSourceLost(err error) bool {
 // verifySource returns an error unless the planned primary is reachable and unchanged. It is called before old data are
 // modified or removed.
 func (r *rejoiner) verifySource(ctx context.Context) error {
-	state, err := survey.Bounded(ctx, survey.ToolWait, r.crm.State)
+	state, err := r.state(ctx)
 	if err == nil {
 		err = r.stillPrimary(state)
 	}
