@@ -64,7 +64,7 @@ func (w *rejoinFixture) runUntilCleanup() {
 	ctx, cancel := context.WithCancel(w.T.Context())
 	defer cancel()
 	w.whenFileExists("cleaned", cancel)
-	_, err := w.r.execute(ctx)
+	_, err := w.r.execute(ctx, nil)
 	require.NoError(w.T, err)
 }
 

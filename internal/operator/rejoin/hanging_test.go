@@ -43,7 +43,7 @@ func TestRejoinOnStorageThatHangs(t *testing.T) {
 		<-h.Stood
 		cancel()
 	}()
-	code, err := w.r.execute(ctx)
+	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
@@ -123,7 +123,7 @@ func TestToldTwiceToEnd(t *testing.T) {
 			c.breaks(w)
 			close(again)
 		}()
-		code := w.r.Call.RunAction(ctx, "rejoin", func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) { return w.r.execute(ctx) })
+		code := w.r.Call.RunAction(ctx, "rejoin", func(ctx context.Context, _ *cli.Call) (cli.ExitCode, error) { return w.r.execute(ctx, nil) })
 		require.Equal(t, cli.ExitUnknown, code, name)
 		require.Contains(t, w.out.String(), c.says, name)
 		require.Contains(t, w.out.String(), "whatever it has made in "+w.data+".pgsqlms-rejoin is left", name)

@@ -67,7 +67,7 @@ func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 	w.r.v = View{rejoinPlan: planRejoin(w.r.found, o), Resource: "pgsqld-clone", primitive: "pgsqld"}
 	require.False(w.T, w.r.v.Refused, "%v", w.r.v.Checks)
 	w.out.Reset()
-	_, err = w.r.execute(w.T.Context())
+	_, err = w.r.execute(w.T.Context(), nil)
 	require.NoError(w.T, err)
 	w.requireBanRemoved()
 	return strings.Join(strings.Fields(w.out.String()), " ")

@@ -34,8 +34,8 @@ func (l *planLock) release() {
 
 // lock locks the data directory, and reports whether the plan still holds without another survey. One that only removes a constraint
 // does not: Pacemaker was asked before the lock was taken, and the constraint may be that of a rejoin which has just ended.
-func (r *rejoiner) lock(ctx context.Context) (current bool, err error) {
-	if r.work = r.planLock.take(); r.work == nil {
+func (r *rejoiner) lock(ctx context.Context, planned *planLock) (current bool, err error) {
+	if r.work = planned.take(); r.work == nil {
 		r.work, err = r.node.Lock(r.found.Instance)
 		return false, err
 	}

@@ -103,9 +103,7 @@ func (p *rejoinProcedure) Recheck(context.Context) (procedure.Outcome, error) {
 }
 
 func (p *rejoinProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
-	r := newRejoiner(p.c, p.s, p.o, p.found.facts, p.v)
-	r.planLock = p.found.lock
-	return r.execute(ctx)
+	return newRejoiner(p.c, p.s, p.o, p.found.facts, p.v).execute(ctx, p.found.lock)
 }
 
 func (p *rejoinProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { return p.v.end(p.c, o) }

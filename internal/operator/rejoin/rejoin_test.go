@@ -170,7 +170,7 @@ func TestRejoinPutsNewDataInPlace(t *testing.T) {
 	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel) // no PostgreSQL will start here
-	code, err := w.r.execute(ctx)
+	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome, w.out.String())
@@ -197,7 +197,7 @@ func TestRejoinDiscardsOldData(t *testing.T) {
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
-	_, err := w.r.execute(ctx)
+	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Empty(t, w.r.v.Kept)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
@@ -214,7 +214,7 @@ func TestRejoinDropsNothingForNoCopy(t *testing.T) {
 	w.r.tryBackup = func(context.Context) error {
 		return fmt.Errorf("a second connection for replication: %w", serverError{errors.New("too many clients"), "53300"})
 	}
-	code, err := w.r.execute(t.Context())
+	code, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Contains(t, w.r.v.Reason, "n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second connection for replication: too many clients")
@@ -231,7 +231,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 			w.Write("hang", "")
 			ctx, stop := signal.NotifyContext(t.Context(), s)
 			w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), s) })
-			code, err := w.r.execute(ctx)
+			code, err := w.r.execute(ctx, nil)
 			stop()
 			require.NoError(t, err)
 			require.Equal(t, cli.ExitUnknown, code)
@@ -244,7 +244,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	t.Run("when pg_basebackup fails", func(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.Tool("pg_basebackup", `echo "pg_basebackup: error: no space" >&2; exit 1`)
-		code, err := w.r.execute(t.Context())
+		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
 		require.Contains(t, w.out.String(), "pg_basebackup ended with exit code 1: pg_basebackup: error: no space")
@@ -254,7 +254,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 	t.Run("when the constraint may have been made", func(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; exit 124;; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
-		code, err := w.r.execute(t.Context())
+		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
 		require.NotContains(t, w.Calls(), "pg_basebackup")
@@ -265,7 +265,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.Tool("pg_basebackup", "exit 1")
 		w.Write("stuck", "")
-		_, err := w.r.execute(t.Context())
+		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		w.requireBanRemoved()
 	})
@@ -274,7 +274,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		w.running()
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
-		_, err := w.r.execute(ctx)
+		_, err := w.r.execute(ctx, nil)
 		require.NoError(t, err)
 		require.NotContains(t, w.Calls(), "pg_basebackup")
 		w.requireBanRemoved()
@@ -284,7 +284,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		w := newRejoinFixture(t)
 		w.Write("after", w.promoted("n2"))
 		w.Tool("cibadmin", `case "$1" in --create) touch "$d/constraint"; cp "$d/after" "$d/mon";; --delete) rm -f "$d/constraint";; *) cat "$d/cib";; esac`)
-		code, err := w.r.execute(t.Context())
+		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
 		require.Contains(t, w.out.String(), "n3 is no longer the primary: promoted is n2; nothing was done")
@@ -298,7 +298,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		other, err := w.r.found.Instance.LockRejoin()
 		require.NoError(t, err)
 		defer other.Close()
-		code, err := w.r.execute(t.Context())
+		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, cli.ExitUnknown, code)
 		require.NoFileExists(t, filepath.Join(w.Dir, "calls"))
@@ -333,7 +333,7 @@ func (w *rejoinFixture) promoted(node string) string {
 func TestRejoinAsksAgainBeforeTheConstraint(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.Write("mon", w.promoted("n2"))
-	code, err := w.r.execute(t.Context())
+	code, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Contains(t, w.out.String(), "n3 is no longer the primary: promoted is n2; nothing was done")
@@ -343,7 +343,7 @@ func TestRejoinAsksAgainBeforeTheConstraint(t *testing.T) {
 	w = newRejoinFixture(t)
 	w.Write("constraint", "") // since the survey
 	w.Tool("pg_basebackup", "exit 1")
-	_, err = w.r.execute(t.Context())
+	_, err = w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Contains(t, w.Calls(), "pg_basebackup")
 	require.NotContains(t, w.Calls(), "--create")
@@ -352,7 +352,7 @@ func TestRejoinAsksAgainBeforeTheConstraint(t *testing.T) {
 	w = newRejoinFixture(t) // the survey has seen one that is not there any more
 	w.r.found.CIB.Locations = leftoverBan("n1")
 	w.Tool("pg_basebackup", "exit 1")
-	_, err = w.r.execute(t.Context())
+	_, err = w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	w.requireBanRemoved()
 }
@@ -390,7 +390,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 			err = c.now(&p)
 			return w.r.found, p, err
 		}
-		code, err := w.r.execute(t.Context())
+		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, c.outcome, w.r.v.Outcome, name)
 		require.Equal(t, c.code, code, name)
@@ -401,7 +401,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	_, err := w.r.execute(ctx)
+	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
 	require.NoFileExists(t, filepath.Join(w.Dir, "calls"))
@@ -511,7 +511,7 @@ func TestRejoinReleases(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	w.whenFileExists("cleaned", cancel)
-	code, err := w.r.execute(ctx)
+	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Contains(t, w.out.String(), "the data of n1 is unchanged")
@@ -531,7 +531,7 @@ func TestRejoinForgetsFailuresWhenInterrupted(t *testing.T) {
 		}
 		return w.out.Write(text)
 	})
-	code, err := w.r.execute(ctx)
+	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
 	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome, w.out.String())
@@ -563,7 +563,7 @@ func TestRejoinHalfDone(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	w.Tool("pg_basebackup", `exit 1`)
-	_, err := w.r.execute(t.Context())
+	_, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	w.requireBanRemoved()
 	require.NoDirExists(t, w.data)
@@ -577,7 +577,7 @@ func TestRejoinHalfDone(t *testing.T) {
 	w.whenFileExists("cleaned", cancel)
 	again := newRejoiner(w.r.Call, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")), rejoinOptions{}, w.r.found, w.r.v)
 	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
-	_, err = again.execute(ctx)
+	_, err = again.execute(ctx, nil)
 	require.NoError(t, err)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
 	require.NoDirExists(t, w.data+".pgsqlms-rejoin")
@@ -590,7 +590,7 @@ func TestRejoinSweeps(t *testing.T) {
 	w.r.v.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
-	_, err := w.r.execute(ctx)
+	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.NotContains(t, w.Calls(), "pg_basebackup")
 	w.requireBanRemoved()
@@ -601,7 +601,7 @@ func TestRejoinSweeps(t *testing.T) {
 	require.NoError(t, os.Mkdir(w.data+".pgsqlms-rejoin", 0o700))
 	require.NoError(t, os.WriteFile(w.data+".pgsqlms-rejoin/own.complete", nil, 0o600))
 	w.r.v.Way = assess.BySweep
-	_, err = w.r.execute(t.Context())
+	_, err = w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Contains(t, w.out.String(), "the data are not whole")
 	require.FileExists(t, w.data+".pgsqlms-rejoin/own.complete")

@@ -300,8 +300,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
 	v := View{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
 	w := r.rejoin(found, v)
-	w.planLock = found.lock
-	_, err := w.execute(ctx)
+	_, err := w.execute(ctx, found.lock)
 	if err != nil {
 		r.log.Infof("repair: %v", err)
 	}

@@ -270,7 +270,7 @@ func TestACommandNotesItsConstraint(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.Tool("crm_attribute", "")
 	w.Tool("pg_basebackup", "exit 1")
-	_, err := w.r.execute(t.Context())
+	_, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Regexp(t, `(?s)attrd_updater [^\n]*`+name+`.*-n `+name+` -v node=n1 on=n1\n.*cibadmin --create.*cibadmin --delete.*-n `+name+` -D`, w.Calls())
 }

@@ -66,7 +66,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT)
 		defer stop()
 		w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
-		_, err := w.r.execute(ctx)
+		_, err := w.r.execute(ctx, nil)
 		require.NoError(t, err)
 		require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
 		require.Contains(t, w.out.String(), "the data of n1 is unchanged")
@@ -78,7 +78,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		w := newNoCopyFixture(t)
 		w.r.v.NoRoom = true
 		w.setRewindScript(`echo "pg_rewind: error: could not connect to server: Connection refused" >&2; exit 1`)
-		_, err := w.r.execute(t.Context())
+		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
 		require.Contains(t, w.out.String(), "could not connect to server")
@@ -97,7 +97,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 			return w.r.found.Upstream, nil
 		}
 		w.setRewindScript(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
-		_, err := w.r.execute(t.Context())
+		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Contains(t, w.r.v.Reason, "could not find previous WAL record; and no new copy takes its place: n3 cannot be asked any more")
 		require.NotContains(t, w.Calls(), "pg_basebackup")
@@ -111,7 +111,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 			again.End.Timeline++
 			return again, nil
 		}
-		_, err := w.r.execute(t.Context())
+		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		require.Contains(t, w.out.String(), "n3 writes timeline 4, expected 3: it was promoted again")
 		require.NotContains(t, w.Calls(), "--progress")
@@ -128,7 +128,7 @@ func TestRejoinClonesInsteadOfARewindInPlace(t *testing.T) {
 for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
-	_, err := w.r.execute(ctx)
+	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, assess.ByClone, w.r.v.Used, w.out.String())
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
@@ -143,7 +143,7 @@ func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 		w.setRewindScript("exit 1")
 		w.Tool("pg_basebackup", "exit 1")
 		w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{discard: discard})
-		_, err := w.r.execute(t.Context())
+		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		dir := w.data
 		if !discard {
@@ -161,7 +161,7 @@ func TestRejoinWithoutACopyHalfDone(t *testing.T) {
 	require.NoError(t, os.Symlink("/wal/15", filepath.Join(w.data, "pg_wal")))
 	w.setRewindScript(`echo "pg_rewind: need to copy 12 MB (total source directory size is 40 MB)" >&2
 echo "pg_rewind: error: server closed the connection unexpectedly" >&2; exit 1`)
-	_, err := w.r.execute(t.Context())
+	_, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	w.requireBanRemoved()
 	require.Contains(t, w.out.String(), "the work is half-done in "+w.data+".pgsqlms-rejoin")
@@ -196,7 +196,7 @@ func TestRejoinMovesDataBack(t *testing.T) {
 	w.r.v.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
 	w.whenFileExists("cleaned", cancel)
-	_, err = w.r.execute(ctx)
+	_, err = w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	w.requireDataUnchanged()
 }
@@ -268,7 +268,7 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 				clock = clock.Add(10 * time.Second)
 				return c.ask(w, times)
 			}
-			_, err := w.r.execute(t.Context())
+			_, err := w.r.execute(t.Context(), nil)
 			require.NoError(t, err)
 			require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
 			require.Contains(t, w.out.String(), c.says)

@@ -38,8 +38,6 @@ type rejoiner struct {
 	found assess.Facts
 	v     View
 
-	planLock *planLock // under which the plan was made, if any
-
 	checkpoint bool // request an immediate checkpoint of the primary
 	automatic  bool // the repair process runs it
 
@@ -98,13 +96,14 @@ func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, v V
 }
 
 // execute locks the data directory, checks the plan again unless it was just made under that lock, bans the resource from this
-// node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended.
-func (r *rejoiner) execute(ctx context.Context) (cli.ExitCode, error) {
+// node, makes the new data, and removes the ban. The ban is removed on every path, even after ctx has ended. planned is the lock
+// under which the plan was made, if any.
+func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode, error) {
 	if r.Began = r.Call.Now(); !r.automatic { // the repair process has neither a terminal nor a pipe
 		stop := procedure.IgnorePipeAndSuspend()
 		defer stop()
 	}
-	current, err := r.lock(ctx)
+	current, err := r.lock(ctx, planned)
 	if err != nil {
 		return r.v.endUnchanged(r.Call, procedure.OutcomeFailed, err.Error())
 	}

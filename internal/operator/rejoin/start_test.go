@@ -28,7 +28,7 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 			w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{inPlace: true})
 			w.setRewindScript(`touch "$d/rewinds"; echo "pg_rewind: error: could not connect to server" >&2; exit 1`)
 			w.Tool("crm_resource", `until [ -e "$d/rewinds" ]; do sleep 0.01; done; touch "$d/cleaned"`) // until its timeout
-			_, err := w.r.execute(t.Context())
+			_, err := w.r.execute(t.Context(), nil)
 			require.NoError(t, err)
 			before, _, cleared := strings.Cut(w.Calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
 			require.Equal(t, c.early, cleared, w.out.String())
