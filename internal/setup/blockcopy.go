@@ -16,8 +16,13 @@ import (
 type blockCopy struct {
 	DataDir  string   `json:"data_directory"`
 	Settings []string `json:"settings,omitempty"`
-	Nodes    []string `json:"nodes,omitempty"`
-	Clients  []string `json:"clients,omitempty"`
+	rulesCopy
+}
+
+// rulesCopy holds the lines of the blocks of pg_hba.conf as the last run has left them.
+type rulesCopy struct {
+	Nodes   []string `json:"nodes,omitempty"`
+	Clients []string `json:"clients,omitempty"`
 
 	// OtherRules are the rules outside the blocks, in brief. Only a rule that has appeared since can be meant to replace a block.
 	OtherRules []string `json:"other_rules,omitempty"`
@@ -46,7 +51,7 @@ func (p *planner) lastBlocks() (c blockCopy) {
 // copyBlocks stores the blocks as the files have them. While the block for the nodes is absent, its lines stay in the copy, together
 // with the rules that were outside it.
 func (p *planner) copyBlocks() error {
-	others, err := p.rulesOutsideBlocks()
+	others, err := p.hba().rulesOutsideBlocks()
 	linesIn := func(block conftext.Block, path string) []string {
 		text, unread := p.disk().Read(path)
 		found, _ := block.Find(text) // the edit of that block reports broken marks
@@ -56,9 +61,9 @@ func (p *planner) copyBlocks() error {
 	l, file := p.layout, p.blockCopyFile()
 	c := blockCopy{
 		DataDir: l.DataDir, Settings: linesIn(conftext.Cluster, l.ConfigFile),
-		Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile), OtherRules: briefsOf(others),
+		rulesCopy: rulesCopy{Nodes: linesIn(conftext.Cluster, l.HBAFile), Clients: linesIn(conftext.Clients, l.HBAFile), OtherRules: briefsOf(others)},
 	}
-	rules, _ := splitRules(conftext.Cluster, p.ownHBA().text)
+	rules, _ := conftext.Cluster.Find(p.hba().ownHBA().text)
 	file.change = func(old string) (string, error) {
 		var last blockCopy
 		if json.Unmarshal([]byte(old), &last) == nil && last.DataDir == c.DataDir && len(last.Nodes) > 0 && !rules.Exists {
@@ -74,8 +79,8 @@ func (p *planner) copyBlocks() error {
 }
 
 // rulesOutsideBlocks returns the administrator's own rules.
-func (p *planner) rulesOutsideBlocks() ([]conftext.Entry, error) {
-	emptied := edit{path: p.layout.HBAFile, change: func(text string) (string, error) {
+func (h hbaEditor) rulesOutsideBlocks() ([]conftext.Entry, error) {
+	emptied := edit{path: h.layout.HBAFile, change: func(text string) (string, error) {
 		for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients} {
 			if found, _ := block.Find(text); found.Exists {
 				text = found.Replace(nil, conftext.Top)
@@ -83,6 +88,6 @@ func (p *planner) rulesOutsideBlocks() ([]conftext.Entry, error) {
 		}
 		return text, nil
 	}}
-	loaded, err := conftext.Load(edited{p.disk(), []edit{emptied}}, conftext.Roots{HBA: p.layout.HBAFile})
+	loaded, err := conftext.Load(edited{Files: h.disk(), edits: []edit{emptied}}, conftext.Roots{HBA: h.layout.HBAFile})
 	return loaded.Rules, err
 }

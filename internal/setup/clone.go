@@ -155,11 +155,11 @@ func (p *joinPlanner) checkRoom(ctx context.Context) error {
 // clone appends the steps that replace the node's instance by a copy of the primary.
 func (p *joinPlanner) clone(ctx context.Context) error {
 	p.keepPacemakerOff()
-	if err := p.run(ctx, p.prepareNode, p.takeFromService); err != nil {
+	if err := p.run(ctx, p.prepareNode, p.host().takeFromService); err != nil {
 		return err
 	}
-	if p.isDebian() && (p.data.contents == nothing || p.data.contents == unfinished) {
-		p.addEdit(p.manualStartEdit())
+	if p.isDebian() && p.data.isVacant() {
+		p.addEdit(p.host().manualStartEdit())
 	}
 	p.addConfigurationCopy()
 	p.addBaseBackup()
@@ -169,7 +169,7 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 	}
 	p.compareClone(edits)
 	if p.source.config.files != nil {
-		p.checkRuleOrder(edited{p.afterClone(), edits}, false)
+		p.hba().checkRuleOrder(edited{Files: p.afterClone(), edits: edits}, false)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (p *joinPlanner) verifySource(ctx context.Context) error {
 			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db.Client, s.at)
 			return err
 		},
-		HasData: p.data.contents != nothing && p.data.contents != unfinished,
+		HasData: !p.data.isVacant(),
 	}.Run(ctx)
 	if len(all) > 0 {
 		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.layout.User.Name))

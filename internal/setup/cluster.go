@@ -125,7 +125,7 @@ func (p *planner) isAdmitted() bool {
 	return !p.cib.AwaitsJoin(p.resource, p.Node) && !p.cib.HasJoinBan(p.resource.Clone, p.Node)
 }
 
-func (p *planner) isActive() bool { return runsOn(p.state, p.Resource, p.Node) }
+func (p *joinPlanner) isActive() bool { return runsOn(p.state, p.Resource, p.Node) }
 
 // runsOn reports whether Pacemaker runs a resource on a node, or is acting on it.
 func runsOn(s crm.State, resource, node string) bool {

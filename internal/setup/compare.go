@@ -63,7 +63,7 @@ func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Ro
 			p.compared.rules = append(p.compared.rules, e)
 		}
 	}
-	found, err := p.differences(p.source.config, edited{files, edits}, roots)
+	found, err := p.differences(p.source.config, edited{Files: files, edits: edits}, roots)
 	if err != nil {
 		p.refuse(checkConfiguration, console.FirstLine(err), "files with which PostgreSQL starts", "correct that file")
 	}
@@ -125,7 +125,7 @@ func (p *joinPlanner) isUncomparedClone() bool {
 
 // differences names what a server with these files has otherwise than the primary's files.
 func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, roots conftext.Roots) ([]string, error) {
-	theirs, err := conftext.Load(edited{primarys.files, p.compared.rules}, primarys.roots)
+	theirs, err := conftext.Load(edited{Files: primarys.files, edits: p.compared.rules}, primarys.roots)
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.source.node, err)
 	}

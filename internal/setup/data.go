@@ -43,6 +43,9 @@ type data struct {
 	standby    bool // it has standby.signal
 }
 
+// isVacant reports whether the directory holds at most what an interrupted run has left.
+func (d data) isVacant() bool { return d.contents == nothing || d.contents == unfinished }
+
 const checkData = "data"
 
 // lookAtData finds out what the data directory holds.
@@ -144,7 +147,7 @@ func (p *planner) list(dir string) (names []string, err error) {
 	return names, err
 }
 
-func (p *planner) asUser(do func() error) error { return command.AsUser(p.layout.User, do) }
+func (b *builder) asUser(do func() error) error { return command.AsUser(b.layout.User, do) }
 
 // nearest returns a directory, or its nearest parent that exists.
 func nearest(dir string) string {

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"syscall"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/safefile"
@@ -37,54 +36,54 @@ func fileEdit(text, path, content string) edit {
 }
 
 // userFileEdit is fileEdit for a file of the system user's.
-func (p *planner) userFileEdit(text, path, content string) edit {
-	e, user := fileEdit(text, path, content), p.layout.User.Name
+func (b *builder) userFileEdit(text, path, content string) edit {
+	e, user := fileEdit(text, path, content), b.layout.User.Name
 	e.root, e.shown = false, shell.As(user, "mkdir", "-p", filepath.Dir(path))+"\n"+shell.As(user, "tee", path)+" "+shell.Input(content)
 	return e
 }
 
 // addEdit appends the step for an edit, unless the file has it already. It reports whether it has added one.
-func (p *planner) addEdit(e edit) bool {
-	old, err := p.read(e)
+func (b *builder) addEdit(e edit) bool {
+	old, err := b.read(e)
 	changed := old
 	if err == nil {
 		changed, err = e.change(old)
 	}
 	if err != nil {
-		p.refuse("files", e.path+": "+console.FirstLine(err), "a file that can be changed", "correct that file")
+		b.refuse("files", e.path+": "+console.FirstLine(err), "a file that can be changed", "correct that file")
 	}
 	if err != nil || changed == old {
 		return false
 	}
-	if !e.root && p.belongsToAnother(e.path) {
-		p.warn("files", e.path+" belongs to another user, and will belong to "+p.layout.User.Name, "a file of "+p.layout.User.Name,
+	if !e.root && b.belongsToAnother(e.path) {
+		b.warn("files", e.path+" belongs to another user, and will belong to "+b.layout.User.Name, "a file of "+b.layout.User.Name,
 			"to keep its owner, make the change by hand, as --dry-run shows it")
 	}
-	p.addLateEdit(e)
+	b.addLateEdit(e)
 	return true
 }
 
 // belongsToAnother reports whether a file exists, and is not the system user's.
-func (p *planner) belongsToAnother(path string) bool {
+func (b *builder) belongsToAnother(path string) bool {
 	var status syscall.Stat_t
-	return p.asUser(func() error { return syscall.Stat(path, &status) }) == nil && status.Uid != p.layout.User.UID
+	return b.asUser(func() error { return syscall.Stat(path, &status) }) == nil && status.Uid != b.layout.User.UID
 }
 
 // addLateEdit appends the step for an edit of a file that an earlier step creates.
-func (p *planner) addLateEdit(e edit) {
-	p.add(e.text+": "+e.path, e.shown, func(context.Context) error { return p.apply(e) })
+func (b *builder) addLateEdit(e edit) {
+	b.add(e.text+": "+e.path, e.shown, func(context.Context) error { return b.apply(e) })
 }
 
-func (p *planner) asOwner(e edit, do func() error) error {
+func (b *builder) asOwner(e edit, do func() error) error {
 	if e.root {
 		return do()
 	}
-	return command.AsUser(p.layout.User, do)
+	return b.asUser(do)
 }
 
 // read returns the text of an edit's file; empty if it is missing.
-func (p *planner) read(e edit) (text string, err error) {
-	err = p.asOwner(e, func() error {
+func (b *builder) read(e edit) (text string, err error) {
+	err = b.asOwner(e, func() error {
 		content, err := safefile.Read(safefile.Resolve(e.path), safefile.MaxLarge)
 		text = string(content)
 		return err
@@ -96,8 +95,8 @@ func (p *planner) read(e edit) (text string, err error) {
 }
 
 // apply makes an edit to the file as it is now.
-func (p *planner) apply(e edit) error {
-	old, err := p.read(e)
+func (b *builder) apply(e edit) error {
+	old, err := b.read(e)
 	if err != nil {
 		return err
 	}
@@ -106,7 +105,7 @@ func (p *planner) apply(e edit) error {
 		return err
 	}
 	dirMode := map[bool]fs.FileMode{true: 0o755, false: 0o700}[e.root] // the system user's will hold copies of the primary's files
-	return p.asOwner(e, func() error {
+	return b.asOwner(e, func() error {
 		if err := os.MkdirAll(filepath.Dir(e.path), dirMode); err != nil {
 			return err
 		}

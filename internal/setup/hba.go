@@ -7,11 +7,23 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/crm"
+
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/secret"
 )
 
 const checkAccess = "access"
+
+// hbaEditor returns edits of an instance's pg_hba.conf, and adds its findings to the plan.
+type hbaEditor struct {
+	*builder
+	cib       crm.CIB
+	primitive crm.Resource // zero until it is created
+	others    []string     // the other nodes
+	network   network
+	ssl       string // the instance's value of that setting
+}
 
 // hbaOccasion is what is known of a pg_hba.conf before it is edited.
 type hbaOccasion struct {
@@ -23,18 +35,18 @@ type hbaOccasion struct {
 }
 
 // ownHBA returns the occasion for the file that this node has now.
-func (p *planner) ownHBA() hbaOccasion {
-	text, _ := p.read(edit{path: p.layout.HBAFile}) // the edit of that file reports its errors
+func (h hbaEditor) ownHBA() hbaOccasion {
+	text, _ := h.read(edit{path: h.layout.HBAFile}) // the edit of that file reports its errors
 	return hbaOccasion{text: text}
 }
 
 // accessEdits returns the edits of pg_hba.conf for the nodes, and for the clients if there are any.
-func (p *planner) accessEdits(on hbaOccasion, clients []netip.Prefix) []edit {
-	admit := func(f hbaFile) (admission, error) { return p.admitNodes(f, on) }
-	return append([]edit{p.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)}, p.clientEdits(on, clients)...)
+func (h hbaEditor) accessEdits(on hbaOccasion, clients []netip.Prefix) []edit {
+	admit := func(f hbaFile) (admission, error) { return h.admitNodes(f, on) }
+	return append([]edit{h.rulesEdit("let the other nodes replicate", conftext.Cluster, conftext.Top, on, admit)}, h.clientEdits(on, clients)...)
 }
 
-func (p *planner) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
+func (h hbaEditor) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
 	if len(clients) == 0 && len(on.lost[conftext.Clients]) == 0 {
 		return nil
 	}
@@ -44,12 +56,12 @@ func (p *planner) clientEdits(on hbaOccasion, clients []netip.Prefix) []edit {
 		}
 		return admitClients(f, clients, on.first)
 	}
-	return []edit{p.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
+	return []edit{h.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
 }
 
 // rulesEdit returns the edit of a block, which stays where it is. It adds the findings about what gets no rule.
-func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Place, on hbaOccasion, admit func(hbaFile) (admission, error)) edit {
-	path := p.layout.HBAFile
+func (h hbaEditor) rulesEdit(text string, block conftext.Block, place conftext.Place, on hbaOccasion, admit func(hbaFile) (admission, error)) edit {
+	path := h.layout.HBAFile
 	rewrite := func(old string) (admission, string, error) {
 		f, err := splitRules(block, old)
 		if lost := on.lost[block]; err == nil && !f.Exists && len(lost) > 0 {
@@ -68,10 +80,10 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 	}
 	planned, _, err := rewrite(on.text)
 	if errors.Is(err, errRulesDiffer) {
-		p.refuse(checkAccess, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
+		h.refuse(checkAccess, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
 	}
 	for _, w := range planned.withheld {
-		p.warnOfWithheld(w)
+		h.warnOfWithheld(w)
 	}
 	if len(planned.removed) > 0 {
 		text += ", and remove the rules for " + strings.Join(planned.removed, ", ")
@@ -83,11 +95,11 @@ func (p *planner) rulesEdit(text string, block conftext.Block, place conftext.Pl
 	}}
 }
 
-func (p *planner) warnOfWithheld(w withheld) {
+func (h hbaEditor) warnOfWithheld(w withheld) {
 	because := "the rules were changed by hand"
 	if w.because != "" {
 		because = fmt.Sprintf("of the line %q", w.because)
 	}
-	p.warn(checkAccess, p.layout.HBAFile+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
+	h.warn(checkAccess, h.layout.HBAFile+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
 		"if they do not, add the rule yourself, and reload PostgreSQL")
 }

@@ -49,8 +49,8 @@ type initPlanner struct {
 func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
-	p := &initPlanner{planner: planner{Machine: m, setsPassword: o.Password != ""}, o: o}
-	p.Resource = cmp.Or(o.Resource, DefaultResource)
+	p := &initPlanner{o: o}
+	p.Machine, p.Resource = m, cmp.Or(o.Resource, DefaultResource)
 	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
 		if p.findResource(o.Resource) {
 			return p.run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish)
@@ -131,7 +131,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		}
 	}
 	firstDown := len(p.Steps)
-	if err := p.takeFromService(ctx); err != nil {
+	if err := p.host().takeFromService(ctx); err != nil {
 		return err
 	}
 	if p.enablesChecksums() {
@@ -151,7 +151,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	p.addRole()
 	p.addLoginTrial()
 	p.Remember = p.copyBlocks
-	p.adviseHolds()
+	p.host().adviseHolds()
 	p.adviseJoin(p.others())
 	return nil
 }
@@ -195,7 +195,7 @@ func (p *initPlanner) checkOwnResource(context.Context) error {
 func (p *initPlanner) finish(ctx context.Context) error {
 	followers := p.cib.MandatoryFollowers(p.resource)
 	p.compareOptions(followers)
-	if err := p.refresh(ctx, p.o.Password, p.o.Clients); err != nil || p.Refused() {
+	if err := p.refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.cib.AwaitsJoin(p.resource, node) }))

@@ -52,6 +52,10 @@ func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
 	}
 }
 
+func (i *instance) tryLogins() error {
+	return (&initPlanner{planner: i.planner}).tryLogins(i.t.Context())
+}
+
 func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	i := newInstance(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
@@ -64,28 +68,28 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	i.append(texts{configName: "port = " + i.layout.port() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
 	i.ctl("start")
 	i.createRole()
-	require.ErrorContains(t, i.tryLogins(t.Context()), "listen_addresses")
+	require.ErrorContains(t, i.tryLogins(), "listen_addresses")
 
 	i.append(texts{configName: "listen_addresses = '127.0.0.1'"})
 	i.ctl("restart")
-	require.NoError(t, i.tryLogins(t.Context()), "the rules need not admit this node itself")
+	require.NoError(t, i.tryLogins(), "the rules need not admit this node itself")
 
-	i.append(texts{hbaName: nodeRules[1].At("127.0.0.1/32").Line()})
+	i.append(texts{hbaName: "host postgres " + query.ReplicationRole + " 127.0.0.1/32 " + scram})
 	i.ctl("restart")
-	require.ErrorContains(t, i.tryLogins(t.Context()), "password authentication failed")
+	require.ErrorContains(t, i.tryLogins(), "password authentication failed")
 	i.login.password = "a"
 	require.NoError(t, i.apply(i.passwordEdit()))
-	require.NoError(t, i.tryLogins(t.Context()))
+	require.NoError(t, i.tryLogins())
 
-	i.append(texts{hbaName: clientRules[0].At("127.0.0.0/8").Line()})
-	require.ErrorContains(t, i.tryLogins(t.Context()), "the rule for the clients")
+	i.append(texts{hbaName: "host all all 127.0.0.0/8 " + scram})
+	require.ErrorContains(t, i.tryLogins(), "the rule for the clients")
 	i.ctl("restart")
-	require.NoError(t, i.tryLogins(t.Context()))
+	require.NoError(t, i.tryLogins())
 
 	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+query.ReplicationRole+":a\n"))
-	require.Error(t, i.tryLogins(t.Context()), "the standbys need a password for the virtual IP")
+	require.Error(t, i.tryLogins(), "the standbys need a password for the virtual IP")
 	i.Node, i.cib.NodeNames = "127.0.0.1", []string{"127.0.0.1", "n2"}
-	require.NoError(t, i.tryLogins(t.Context()), "no node needs a password for itself")
+	require.NoError(t, i.tryLogins(), "no node needs a password for itself")
 }
 
 func TestRealAMemberWithoutAlterSystemGetsAWarning(t *testing.T) {

@@ -31,9 +31,7 @@ func (p *initPlanner) findInstance(ctx context.Context) error {
 }
 
 // isNew reports whether init creates the instance.
-func (p *initPlanner) isNew() bool {
-	return p.data.contents == nothing || p.data.contents == unfinished
-}
+func (p *initPlanner) isNew() bool { return p.data.isVacant() }
 
 // enablesChecksums reports whether init turns checksums on in an existing instance. It does not if there are user data,
 // because that rewrites them all while PostgreSQL is down.
@@ -143,9 +141,9 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		return err
 	}
 	l := p.layout
-	hba := p.ownHBA()
-	hba.first = true
-	edits := append([]edit{p.settingsEdit(settings)}, p.accessEdits(hba, p.o.Clients)...)
+	on := p.hba().ownHBA()
+	on.first = true
+	edits := append([]edit{p.settingsEdit(settings)}, p.hba().accessEdits(on, p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
 		p.addCreation(ctx)
@@ -159,7 +157,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		for _, e := range edits {
 			p.addEdit(e)
 		}
-		p.checkRuleOrder(edited{p.disk(), edits}, true)
+		p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, true)
 		linked, err := volumes.Directories(l.User, l.PGData, l.DataDir)
 		if err != nil {
 			return err
@@ -167,7 +165,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		dirs = append(dirs, linked...)
 	}
 	p.addEdit(p.passwordEdit())
-	return p.prepareHost(ctx, dirs)
+	return p.host().prepareHost(ctx, dirs)
 }
 
 // settings returns what init writes to postgresql.conf.

@@ -38,8 +38,8 @@ type joinPlanner struct {
 func Join(ctx context.Context, m Machine, o JoinOptions) (Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
-	p := &joinPlanner{planner: planner{Machine: m}, o: o}
-	p.Resource = o.Resource
+	p := &joinPlanner{o: o}
+	p.Machine, p.Resource = m, o.Resource
 	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
 }
 
@@ -86,7 +86,7 @@ func (p *joinPlanner) isMember(ctx context.Context) bool {
 
 // keepMember plans for a node that has joined.
 func (p *joinPlanner) keepMember(ctx context.Context) error {
-	if err := p.refresh(ctx, p.o.Password, p.o.Clients); err != nil || p.Refused() {
+	if err := p.refresh(ctx, p.o.Password, p.o.Clients, false); err != nil || p.Refused() {
 		return err
 	}
 	if p.o.DiscardData {
@@ -118,7 +118,7 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	edits := append(p.ownEdits(p.ownHBA().text, settings...), p.resetEdit(conninfoSetting))
+	edits := append(p.ownEdits(p.hba().ownHBA().text, settings...), p.resetEdit(conninfoSetting))
 	for _, s := range settings {
 		edits = append(edits, p.resetEdit(s.Name))
 	}
@@ -128,8 +128,8 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if err := p.compareStandby(ctx, edits); err != nil {
 		return err
 	}
-	p.checkRuleOrder(edited{p.disk(), edits}, false)
-	return p.run(ctx, p.checkAlterSystem, p.prepareNode, p.takeFromService)
+	p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, false)
+	return p.run(ctx, p.checkAlterSystem, p.prepareNode, p.host().takeFromService)
 }
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
@@ -161,16 +161,16 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 		p.checkPassFile()
 		p.addEdit(p.passwordEdit())
 	}
-	return p.prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
+	return p.host().prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
 }
 
-// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. hba is the
+// ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. rules is the
 // text that pg_hba.conf has before them.
-func (p *joinPlanner) ownEdits(hba string, more ...conftext.Setting) []edit {
-	on := hbaOccasion{text: hba, primary: p.source.node, primarys: p.source.config.hba()}
+func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []edit {
+	on := hbaOccasion{text: rules, primary: p.source.node, primarys: p.source.config.hba()}
 	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
 	if p.usesOwnRole() {
-		return append(edits, p.accessEdits(on, p.o.Clients)...)
+		return append(edits, p.hba().accessEdits(on, p.o.Clients)...)
 	}
 	from, path := p.source.node, p.layout.HBAFile
 	edits = append(edits, edit{
@@ -180,15 +180,14 @@ func (p *joinPlanner) ownEdits(hba string, more ...conftext.Setting) []edit {
 			return conftext.RejectInstead(old, p.network.fieldsOf(from), p.Node), nil
 		},
 	})
-	return append(edits, p.clientEdits(on, p.o.Clients)...)
+	return append(edits, p.hba().clientEdits(on, p.o.Clients)...)
 }
 
 // admit appends the last steps, which let Pacemaker start the standby.
 func (p *joinPlanner) admit(context.Context) error {
 	clone := p.resource.Clone
 	for _, text := range p.cib.Addresses(p.cib.MandatoryFollowers(p.resource)) {
-		a, err := netip.ParseAddr(text)
-		if _, near := p.network.subnetOf(a); err == nil && !near {
+		if a, err := netip.ParseAddr(text); err == nil && !p.network.isNear(a) {
 			p.warn(checkAddress, text+" is in none of this node's networks, so clients may not reach a primary here", "a node in that network", "")
 		}
 	}
@@ -206,7 +205,7 @@ func (p *joinPlanner) admit(context.Context) error {
 	if p.usesOwnRole() {
 		p.Remember = p.copyBlocks
 	}
-	p.adviseHolds()
+	p.host().adviseHolds()
 	p.adviseOthers()
 	return nil
 }

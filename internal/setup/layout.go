@@ -49,8 +49,8 @@ func (m Machine) debianName(l layout) (major, name string) {
 	return "", ""
 }
 
-func (p *planner) isDebian() bool {
-	major, _ := p.debianName(p.layout)
+func (b *builder) isDebian() bool {
+	major, _ := b.debianName(b.layout)
 	return major != ""
 }
 

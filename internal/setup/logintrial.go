@@ -31,7 +31,7 @@ func (p *initPlanner) addLoginTrial() {
 
 // tryLogins logs in with this node's primary_conninfo, and as a client if this node is among the clients. These are SQL
 // connections, because notFromItself rejects replication. If the rules do not admit this node itself, PostgreSQL only has to answer.
-func (p *planner) tryLogins(ctx context.Context) error {
+func (p *initPlanner) tryLogins(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	own, err := p.db.ConfiguredConninfo(ctx)
@@ -39,7 +39,7 @@ func (p *planner) tryLogins(ctx context.Context) error {
 		return err
 	}
 	host, role := cmp.Or(p.addressIn(ctx, own), p.Node), cmp.Or(own.Value("user"), p.layout.User.Name)
-	rules, err := p.rulesIn(p.disk())
+	rules, err := p.hba().rulesIn(p.disk())
 	if err != nil {
 		return err
 	}
@@ -52,9 +52,9 @@ func (p *planner) tryLogins(ctx context.Context) error {
 	switch {
 	case query.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
-	case err != nil && p.network.admits(rules, from, conninfo.Database, role):
+	case err != nil && p.hba().admits(rules, from, conninfo.Database, role):
 		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.passFile())
-	case !p.network.admits(rules, from, clientDatabase, role):
+	case !p.hba().admits(rules, from, clientDatabase, role):
 		return nil
 	}
 	if err := p.logIn(ctx, client, clientDatabase); query.IsAuth(err) { // other errors concern the database
@@ -65,14 +65,14 @@ func (p *planner) tryLogins(ctx context.Context) error {
 
 // withStoredPassword adds the role's password to a primary_conninfo that leaves it to .pgpass. That file needs no line for this
 // node itself, nor for clientDatabase.
-func (p *planner) withStoredPassword(own pg.Conninfo) pg.Conninfo {
+func (p *initPlanner) withStoredPassword(own pg.Conninfo) pg.Conninfo {
 	if own.Value("user") != p.login.user || own.Value("password") != "" || own.Value("passfile") != "" {
 		return own
 	}
 	return own.WithPassword(p.login.password)
 }
 
-func (p *planner) logIn(ctx context.Context, at pg.Conninfo, database string) error {
+func (p *initPlanner) logIn(ctx context.Context, at pg.Conninfo, database string) error {
 	conn, err := p.db.InDatabase(database).ConnectRemote(ctx, at)
 	if err == nil {
 		conn.Close()
@@ -94,10 +94,10 @@ func (n network) sourcesFor(ctx context.Context, host string) (from []netip.Addr
 }
 
 // admits reports whether it is certain that the rules ask a role only for its password, from each of the addresses.
-func (n network) admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
+func (h hbaEditor) admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
 	return !slices.ContainsFunc(from, func(a netip.Addr) bool {
 		for _, e := range rules {
-			if some, all := n.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
+			if some, all := h.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
 				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) || !slices.Contains([]string{"all", database}, e.Databases)
 			}
 		}

@@ -12,8 +12,8 @@ import (
 )
 
 // refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
-// given password and clients.
-func (p *planner) refresh(ctx context.Context, password string, clients []netip.Prefix) error {
+// given password and clients. setsPassword means that the plan can give the role that password, as that of init can.
+func (p *planner) refresh(ctx context.Context, password string, clients []netip.Prefix, setsPassword bool) error {
 	if !p.readPlaces(ctx) {
 		return nil
 	}
@@ -22,7 +22,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		if password != "" || len(clients) > 0 {
 			p.warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
 		}
-		return p.mendUnits(ctx)
+		return p.host().mendUnits(ctx)
 	}
 	p.chooseLogin(password, true)
 	earlier, err := p.refreshBlocks(ctx, clients)
@@ -30,14 +30,14 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		return err
 	}
 	if _, stored := p.storedLogin(); (password != "" || !stored) && p.addEdit(p.passwordEdit()) {
-		p.checkPassword(ctx, earlier)
+		p.checkPassword(ctx, earlier, setsPassword)
 	}
 	stages := []stage{p.checkAlterSystem}
 	if len(clients) > 0 {
 		p.warnOfMD5(ctx)
 		stages = append(stages, p.warnOfNewMD5)
 	}
-	return errors.Join(p.run(ctx, stages...), p.prepareHost(ctx, []string{p.layout.DataDir}))
+	return errors.Join(p.run(ctx, stages...), p.host().prepareHost(ctx, []string{p.layout.DataDir}))
 }
 
 // refreshBlocks appends the steps that restore and update the blocks. It returns the node's primary_conninfo.
@@ -60,14 +60,14 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 		p.Next = append(p.Next, "pgsqlms restart --pending, if PostgreSQL was started without the block")
 	}
 	p.addEdit(p.hostsEdit(restored...))
-	on := p.ownHBA()
-	on.lost = p.lostRules(on.text, last)
-	edits := p.accessEdits(on, clients)
+	on := p.hba().ownHBA()
+	on.lost = p.hba().lostRules(on.text, last.rulesCopy)
+	edits := p.hba().accessEdits(on, clients)
 	p.addEdit(edits[0])
 	if len(edits) > 1 && p.addEdit(edits[1]) && len(clients) > 0 {
 		p.Next = append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
 	}
-	p.checkRuleOrder(edited{p.disk(), edits}, false)
+	p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, false)
 	if len(p.Steps) > before {
 		p.addReload()
 	}
@@ -86,9 +86,9 @@ func (p *planner) addReload() {
 
 // checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby
 // would stream until the next failover, and no longer.
-func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo) {
+func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPassword bool) {
 	primary := p.primary()
-	if p.setsPassword && (primary == "" || primary == p.Node) {
+	if setsPassword && (primary == "" || primary == p.Node) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)

@@ -20,8 +20,10 @@ func (n neighbor) hasOwner() bool {
 	return n.state&(unix.NUD_REACHABLE|unix.NUD_STALE|unix.NUD_DELAY|unix.NUD_PROBE|unix.NUD_PERMANENT) != 0
 }
 
-// isUnanswered reports whether the kernel has asked for the address, and has no answer.
-func (n neighbor) isUnanswered() bool { return n.state&(unix.NUD_INCOMPLETE|unix.NUD_FAILED) != 0 }
+// isUnanswered reports whether the kernel has asked for an address, and has no answer.
+func isUnanswered(a netip.Addr) bool {
+	return slices.ContainsFunc(neighborsAt(a), func(n neighbor) bool { return n.state&(unix.NUD_INCOMPLETE|unix.NUD_FAILED) != 0 })
+}
 
 // neighborsAt returns the entries for an address; none if the table cannot be read.
 func neighborsAt(a netip.Addr) (found []neighbor) {

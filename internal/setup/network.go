@@ -104,7 +104,7 @@ func (n network) place(a netip.Addr) (netip.Prefix, error) {
 const answerWait = 500 * time.Millisecond
 
 // checkVirtualIP checks that an address is unused and can be added here, and returns it with its prefix length.
-func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
+func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
 	p.checkAgent("IPaddr2", "install the package resource-agents, or resource-agents-base on Ubuntu")
 	placed, err := p.network.place(a)
 	var proxy netip.Addr
@@ -117,7 +117,7 @@ func (p *planner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix
 	case proxy.IsValid():
 		p.warn(checkAddress, "the gateway "+proxy.String()+" answers for "+a.String()+", as with proxy ARP, so it is not known whether a machine has that address",
 			"no answer", "make sure that the address is unused")
-	case slices.ContainsFunc(neighborsAt(a), neighbor.isUnanswered):
+	case isUnanswered(a):
 		p.pass(checkAddress, "nothing answers at "+placed.String())
 	default:
 		p.warn(checkAddress, "it is not known whether a machine with a firewall has "+a.String(), "an unanswered request for it in the neighbor table",

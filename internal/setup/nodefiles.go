@@ -37,7 +37,7 @@ func (t texts) paths() []string { return slices.Sorted(maps.Keys(t)) }
 // disk is this node's files, as a user finds them.
 type disk struct{ user command.User }
 
-func (p *planner) disk() disk { return disk{p.layout.User} }
+func (b *builder) disk() disk { return disk{b.layout.User} }
 
 func (d disk) Read(path string) (string, error) {
 	content, err := safefile.ReadAs(d.user, d.resolve(path), safefile.MaxLarge)

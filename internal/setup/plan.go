@@ -15,7 +15,7 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Plan is what Init or Join has found, and what is left to do.
+// Plan is what init or join has found, and what is left to do.
 type Plan struct {
 	Resource string // the primitive's name
 	Node     string
@@ -49,14 +49,18 @@ type Step struct {
 	Down bool
 }
 
-// The timeouts of a plan and its steps.
+// The timeouts of steps.
 const (
-	planWait     = time.Minute      // for all that a plan looks at
 	stepWait     = time.Minute      // for a step that changes files or calls a tool
 	shutdownWait = 30 * time.Minute // for a checkpoint or a shutdown, which writes all dirty buffers
-	startWait    = 5 * time.Minute  // for Pacemaker to start the instance, until it is promoted or streams
-	stallWait    = time.Hour        // for pg_basebackup to report progress
-	connectWait  = 10 * time.Second // for a connection and a few queries
+)
+
+// The timeouts of init and join.
+const (
+	planWait    = time.Minute      // for all that a plan looks at
+	startWait   = 5 * time.Minute  // for Pacemaker to start the instance, until it is promoted or streams
+	stallWait   = time.Hour        // for pg_basebackup to report progress
+	connectWait = 10 * time.Second // for a connection and a few queries
 )
 
 // Machine is the machine that is set up.
@@ -66,31 +70,44 @@ type Machine struct {
 	Root    string // is put before the paths that distributions fix; empty except in tests
 }
 
-// planner holds what Init and Join have in common while they make a plan.
-type planner struct {
+// builder makes a plan for one instance on a machine.
+type builder struct {
 	Plan
 	Machine
+	layout layout
+}
+
+// planner holds what Init and Join have in common while they make a plan.
+type planner struct {
+	builder
 
 	cib      crm.CIB
 	state    crm.State
 	resource crm.Resource // zero until it is created
-	layout   layout
 	db       *pg.Instance
 	data     data
 	login    login
 	network  network
 	ssl      string // the instance's value of that setting
+}
 
-	setsPassword bool // the plan can give the role its password, as that of init can
+// hba returns the editor of pg_hba.conf, with what is known by now.
+func (p *planner) hba() hbaEditor {
+	return hbaEditor{builder: &p.builder, cib: p.cib, primitive: p.resource, others: p.others(), network: p.network, ssl: p.ssl}
+}
+
+// host returns the editor of the operating system, with what is known by now.
+func (p *planner) host() hostEditor {
+	return hostEditor{builder: &p.builder, db: p.db, postmaster: p.data.postmaster, hasData: !p.data.isVacant()}
 }
 
 // stage is one part of the planning. It adds checks and steps; its error means that something could not be found out.
 type stage func(context.Context) error
 
 // run runs stages until one has a failed check.
-func (p *planner) run(ctx context.Context, stages ...stage) error {
+func (b *builder) run(ctx context.Context, stages ...stage) error {
 	for _, s := range stages {
-		if p.Refused() {
+		if b.Refused() {
 			break
 		}
 		if err := s(ctx); err != nil {
@@ -101,31 +118,31 @@ func (p *planner) run(ctx context.Context, stages ...stage) error {
 }
 
 // result returns the plan, without steps if it is refused.
-func (p *planner) result(err error) (Plan, error) {
-	if p.Refused() || p.Steps == nil {
-		p.Steps, p.Downtime = []Step{}, ""
+func (b *builder) result(err error) (Plan, error) {
+	if b.Refused() || b.Steps == nil {
+		b.Steps, b.Downtime = []Step{}, ""
 	}
-	if p.Refused() {
-		p.Next = nil
+	if b.Refused() {
+		b.Next = nil
 	}
-	return p.Plan, err
+	return b.Plan, err
 }
 
-func (p *planner) pass(check, found string) {
-	p.Checks.Add(check, "", true, diagnosis.LevelOK, found, "", "")
+func (b *builder) pass(check, found string) {
+	b.Checks.Add(check, "", true, diagnosis.LevelOK, found, "", "")
 }
 
-func (p *planner) warn(check, found, expected, todo string) {
-	p.Checks.Add(check, "", false, diagnosis.LevelWarning, found, expected, todo)
+func (b *builder) warn(check, found, expected, todo string) {
+	b.Checks.Add(check, "", false, diagnosis.LevelWarning, found, expected, todo)
 }
 
-func (p *planner) refuse(check, found, expected, todo string) {
-	p.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
+func (b *builder) refuse(check, found, expected, todo string) {
+	b.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
 }
 
 // add appends a step that only does something, within stepWait.
-func (p *planner) add(text, byHand string, do func(context.Context) error) {
-	p.Steps = append(p.Steps, Step{Text: text, ByHand: byHand, Do: withoutProgress(do), Timeout: stepWait})
+func (b *builder) add(text, byHand string, do func(context.Context) error) {
+	b.Steps = append(b.Steps, Step{Text: text, ByHand: byHand, Do: withoutProgress(do), Timeout: stepWait})
 }
 
 func withoutProgress(do func(context.Context) error) func(context.Context, rejoin.Progress) error {
@@ -133,15 +150,15 @@ func withoutProgress(do func(context.Context) error) func(context.Context, rejoi
 }
 
 // addProgram appends a step that runs a program: as user, or as root if that is nil.
-func (p *planner) addProgram(text string, user *command.User, path string, args ...string) {
+func (b *builder) addProgram(text string, user *command.User, path string, args ...string) {
 	c := command.Cmd{Path: path, Args: args, User: user}
-	p.add(text, byHand(c), func(ctx context.Context) error { return runProgram(ctx, c) })
+	b.add(text, byHand(c), func(ctx context.Context) error { return runProgram(ctx, c) })
 }
 
 // addChange appends a step that changes the CIB.
-func (p *planner) addChange(text string, change crm.Change) {
+func (b *builder) addChange(text string, change crm.Change) {
 	script := "cibadmin " + shell.Line(change.Args...) + " --xml-pipe " + shell.Input(change.XML)
-	p.add(text, script, func(ctx context.Context) error { return p.Cluster.Apply(ctx, change) })
+	b.add(text, script, func(ctx context.Context) error { return b.Cluster.Apply(ctx, change) })
 }
 
 // byHand returns the command line that runs a program.
@@ -178,7 +195,7 @@ func (p *planner) withConn(ctx context.Context, use func(*query.Conn) error) err
 }
 
 // sqlByHand returns the command that runs SQL on the local instance.
-func (p *planner) sqlByHand(sql string) string {
+func (p *initPlanner) sqlByHand(sql string) string {
 	l := p.layout
 	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.port(), "-d", "postgres"}, User: &l.User}
 	return byHand(psql) + " " + shell.Input(sql)

@@ -21,7 +21,7 @@ import (
 func newPlanner(t *testing.T) *planner {
 	root := t.TempDir()
 	user := command.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
-	p := &planner{Machine: Machine{Root: root}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}, layout: plainLayout(user, root, root+"/data")}
+	p := &planner{builder: builder{Machine: Machine{Root: root}, layout: plainLayout(user, root, root+"/data")}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}}
 	p.Resource, p.Node, p.layout.Port, p.login.user = "pgsqld", "n1", 5432, query.ReplicationRole
 	return p
 }
@@ -185,7 +185,7 @@ func TestAnEditKeepsLinkAndMode(t *testing.T) {
 	write(t, target, "local all all peer\n")
 	p.layout.HBAFile = p.Root + "/link"
 	require.NoError(t, os.Symlink(target, p.layout.HBAFile))
-	e := p.accessEdits(p.ownHBA(), nil)[0]
+	e := p.hba().accessEdits(p.hba().ownHBA(), nil)[0]
 	require.True(t, p.addEdit(e))
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
 	assert.False(t, p.addEdit(e))
@@ -200,7 +200,7 @@ func TestAnEditKeepsLinkAndMode(t *testing.T) {
 }
 
 func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
-	p := newPlanner(t)
+	p := &initPlanner{planner: *newPlanner(t)}
 	for _, dir := range []string{"/usr/bin", "/usr/pgsql-9/bin", "/usr/lib/postgresql/15/bin", "/usr/pgsql-17/bin"} {
 		write(t, p.Root+dir+"/initdb", "")
 	}
@@ -215,7 +215,7 @@ func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
 	write(t, p.Root+"/etc/postgresql/15/shop/postgresql.conf", "")
 	p.chooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, p.Root+"/var/lib/postgresql/15/shop", p.layout.DataDir)
-	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.bootUnits(t.Context()))
+	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.bootUnits(t.Context(), p.layout))
 
 	assert.False(t, p.Refused())
 	write(t, p.Root+"/var/lib/pgsql/17/data/PG_VERSION", "17\n")
@@ -224,21 +224,21 @@ func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
 }
 
 func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
-	p := newPlanner(t)
-	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", suseScript, "/usr/bin/zypper"} {
+	p := &initPlanner{planner: *newPlanner(t)}
+	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", "/usr/share/postgresql/postgresql-script", "/usr/bin/zypper"} {
 		write(t, p.Root+path, "")
 	}
 	user := p.layout.User
 	p.chooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql17/bin", user.Home+"/data"), p.layout)
 
-	write(t, p.Root+suseSettings, "#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
+	write(t, p.Root+"/etc/sysconfig/postgresql", "#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
 	write(t, user.Home+"/own/PG_VERSION", "15\n")
 	p.chooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql15/bin", user.Home+"/own"), p.layout)
-	assert.Equal(t, []string{"postgresql.service"}, p.bootUnits(t.Context()))
+	assert.Equal(t, []string{"postgresql.service"}, p.bootUnits(t.Context(), p.layout))
 
-	p.adviseHolds()
+	p.host().adviseHolds()
 	require.Len(t, p.Next, 1)
 	assert.Contains(t, p.Next[0], "zypper addlock")
 }

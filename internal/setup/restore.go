@@ -126,9 +126,9 @@ func (p *planner) restoreEdit(lines []string) edit {
 
 // lostRules returns the blocks to restore in a pg_hba.conf that lacks the block for the nodes. If only that for the clients is missing,
 // the administrator has deleted it.
-func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]string {
+func (h hbaEditor) lostRules(text string, last rulesCopy) map[conftext.Block][]string {
 	found, err := conftext.Cluster.Find(text)
-	outside, loadErr := p.rulesOutsideBlocks()
+	outside, loadErr := h.rulesOutsideBlocks()
 	if errors.Join(err, loadErr) != nil || found.Exists { // the edit and checkRuleOrder report these errors
 		return nil
 	}
@@ -138,20 +138,20 @@ func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]st
 		added.above = append(added.above, e.Rule)
 	}
 	lost := map[conftext.Block][]string{}
-	moved := func(e conftext.Entry) bool { return p.decidesOnNodes(e.Rule, outside) }
+	moved := func(e conftext.Entry) bool { return h.decidesOnNodes(e.Rule, outside) }
 	switch known := len(last.Nodes) > 0; {
 	case slices.ContainsFunc(appeared, moved), !known && slices.ContainsFunc(outside, moved):
 	case !known && slices.ContainsFunc(outside, func(e conftext.Entry) bool { return isForNodes(e.Rule) && !isLoopback(e.Rule) }):
-		p.warn(checkAccess, p.layout.HBAFile+" has its own rules for replication, and neither the block \""+string(conftext.Cluster)+"\" nor a copy of it",
+		h.warn(checkAccess, h.layout.HBAFile+" has its own rules for replication, and neither the block \""+string(conftext.Cluster)+"\" nor a copy of it",
 			"rules that admit "+query.ReplicationRole+" from the other nodes, to replication and to the database postgres", "add the missing rules, and reload PostgreSQL")
 	default:
 		lost[conftext.Cluster] = last.Nodes
-		p.warnOfLoss(p.layout.HBAFile, last.Nodes)
+		h.warnOfLoss(h.layout.HBAFile, last.Nodes)
 	}
 	for _, r := range conftext.Rules(strings.Join(last.Clients, "\n")) {
 		network, known := r.Network()
 		if line, decided := decidedOutside(added, network); known && r.Allows() && decided {
-			p.warnOfWithheld(withheld{network.String(), line})
+			h.warnOfWithheld(withheld{network.String(), line})
 		} else {
 			lost[conftext.Clients] = append(lost[conftext.Clients], r.Line())
 		}
@@ -161,9 +161,9 @@ func (p *planner) lostRules(text string, last blockCopy) map[conftext.Block][]st
 
 // decidesOnNodes reports whether a rule for another node's replication takes the block's place. It does if it names the role, or
 // rejects a group. Any other may be a template's, and counts only if the file also admits the role to the database postgres.
-func (p *planner) decidesOnNodes(r conftext.Rule, all []conftext.Entry) bool {
-	return isForNodes(r) && slices.ContainsFunc(p.others(), func(node string) bool {
-		return p.network.matches(r, node) && (namesOwnRole(r) || r.Rejects() && r.Users != "all" || r.Allows() && p.mayQuery(all, node, r.Users))
+func (h hbaEditor) decidesOnNodes(r conftext.Rule, all []conftext.Entry) bool {
+	return isForNodes(r) && slices.ContainsFunc(h.others, func(node string) bool {
+		return h.matches(r, node) && (namesOwnRole(r) || r.Rejects() && r.Users != "all" || r.Allows() && h.mayQuery(all, node, r.Users))
 	})
 }
 
@@ -172,17 +172,17 @@ func namesOwnRole(r conftext.Rule) bool {
 }
 
 // mayQuery reports whether a rule admits the role from a node to the database postgres. users is a field that stands for the role.
-func (p *planner) mayQuery(rules []conftext.Entry, node, users string) bool {
+func (h hbaEditor) mayQuery(rules []conftext.Entry, node, users string) bool {
 	return slices.ContainsFunc(rules, func(e conftext.Entry) bool {
-		return e.Allows() && e.MayOpen(conninfo.Database) && (e.Users == "all" || e.Users == users || namesOwnRole(e.Rule)) && p.network.matches(e.Rule, node)
+		return e.Allows() && e.MayOpen(conninfo.Database) && (e.Users == "all" || e.Users == users || namesOwnRole(e.Rule)) && h.matches(e.Rule, node)
 	})
 }
 
 // warnOfLoss says that a file has lost its block, and what comes back. last is the copy of that block.
-func (p *planner) warnOfLoss(path string, last []string) {
+func (b *builder) warnOfLoss(path string, last []string) {
 	found, todo := "it is restored as the last init or join has left it", "repeat any later change of yours"
 	if len(last) == 0 {
 		found, todo = "this node has no copy of it", "repeat any change of yours, and any --clients"
 	}
-	p.warn("files", path+" lacks the block \""+string(conftext.Cluster)+"\"; "+found, "that your configuration tool keeps the block", todo)
+	b.warn("files", path+" lacks the block \""+string(conftext.Cluster)+"\"; "+found, "that your configuration tool keeps the block", todo)
 }

@@ -30,7 +30,7 @@ func newMember(t *testing.T) (i *instance, templates texts) {
 	templates = i.files()
 	needed, err := i.neededSettings(t.Context(), false)
 	require.NoError(t, err)
-	for _, e := range append(i.accessEdits(hbaOccasion{first: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
+	for _, e := range append(i.hba().accessEdits(hbaOccasion{first: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
 		require.NoError(t, i.apply(e))
 	}
 	return i, templates
@@ -156,12 +156,12 @@ func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
 	i.overwrite(texts{i.layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
 	for range 2 {
 		i.runAgain()
-		assert.NotContains(t, i.ownHBA().text, query.ReplicationRole, "these rules replace the block")
+		assert.NotContains(t, i.hba().ownHBA().text, query.ReplicationRole, "these rules replace the block")
 		assert.Equal(t, want, i.lastBlocks().Nodes)
 	}
 	i.overwrite(texts{i.layout.HBAFile: replication})
 	i.runAgain()
-	assert.Contains(t, i.ownHBA().text, conftext.Cluster.Text(want))
+	assert.Contains(t, i.hba().ownHBA().text, conftext.Cluster.Text(want))
 
 	require.NoError(t, os.Remove(i.blockCopyFile().path))
 	i.overwrite(texts{i.layout.HBAFile: replication})

@@ -13,56 +13,56 @@ import (
 // The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the same clients out.
 
 // rulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
-func (p *planner) rulesIn(files conftext.Files) ([]conftext.Entry, error) {
-	loaded, err := conftext.Load(files, conftext.Roots{HBA: p.layout.HBAFile})
-	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[p.ssl == "on"]}
+func (h hbaEditor) rulesIn(files conftext.Files) ([]conftext.Entry, error) {
+	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.layout.HBAFile})
+	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[h.ssl == "on"]}
 	return slices.DeleteFunc(loaded.Rules, func(e conftext.Entry) bool { return !slices.Contains(types, e.Type) }), err
 }
 
 // checkRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that admit nobody.
-func (p *planner) checkRuleOrder(files conftext.Files, first bool) {
-	if p.Refused() {
+func (h hbaEditor) checkRuleOrder(files conftext.Files, first bool) {
+	if h.Refused() {
 		return
 	}
-	rules, err := p.rulesIn(files)
+	rules, err := h.rulesIn(files)
 	if err != nil {
-		p.refuse(checkAccess, console.FirstLine(err), "every file that "+p.layout.HBAFile+" names", "provide that file, or remove the line")
+		h.refuse(checkAccess, console.FirstLine(err), "every file that "+h.layout.HBAFile+" names", "provide that file, or remove the line")
 		return
 	}
-	for _, node := range p.others() {
-		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !p.network.matches(e.Rule, node) })
+	for _, node := range h.others {
+		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !h.matches(e.Rule, node) })
 		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
-			p.warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
+			h.warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
 				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+"\", and reload PostgreSQL")
 		}
 	}
-	text, _ := files.Read(p.layout.HBAFile)
+	text, _ := files.Read(h.layout.HBAFile)
 	block, _ := splitRules(conftext.Clients, text) // the edit of that block reports its errors
 	for _, r := range block.inside {
 		n := slices.IndexFunc(rules, func(e conftext.Entry) bool { return e.Brief() == r.Brief() })
 		if clients, known := r.Network(); known && r.Allows() && n >= 0 {
-			p.checkLinesAbove(without(rules[:n], briefsOf(block.inside)), clients, first)
+			h.checkLinesAbove(without(rules[:n], briefsOf(block.inside)), clients, first)
 		}
 	}
 }
 
 // checkLinesAbove looks at the lines above the rule for a network of clients.
-func (p *planner) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
+func (h hbaEditor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
 	for _, e := range above {
-		some, all := p.network.covers(e.Rule, clients)
+		some, all := h.covers(e.Rule, clients)
 		all = all && isForAll(e.Rule)
 		line := fmt.Sprintf("the line %q in %s", e.Brief(), e.File)
 		switch {
 		case !some || !hindersClients(e.Rule):
 		case all && e.Rejects() && e.Type != "hostssl": // after a rejection with TLS, libpq tries without
-			report := p.warn
+			report := h.warn
 			if first {
-				report = p.refuse
+				report = h.refuse
 			}
 			report(checkAccess, line+" shuts out the clients in "+clients.String(), "no such line above their rule",
 				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and leave out --clients")
 		default:
-			p.warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
+			h.warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
 				"that they can log in with a password", "if they should, move that line below the block \""+string(conftext.Clients)+"\", and reload PostgreSQL")
 		}
 		if all {
@@ -82,17 +82,17 @@ func takesPassword(r conftext.Rule) bool {
 }
 
 // rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host name are not.
-func (n network) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
+func (h hbaEditor) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
 	if r.Address == "samenet" {
-		return n.own, true
+		return h.network.own, true
 	}
 	own, known := r.Network()
 	return []netip.Prefix{own}, known
 }
 
 // covers reports whether a rule's address may match some of a network, and whether it matches all of it.
-func (n network) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
-	ranges, known := n.rangesOf(r)
+func (h hbaEditor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
+	ranges, known := h.rangesOf(r)
 	if !known {
 		return true, r.Address == "all"
 	}

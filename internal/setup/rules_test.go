@@ -55,7 +55,7 @@ func playNodes(t *testing.T, n3 string, on hbaOccasion, cases map[string]hbaCase
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			p := plannerIn(t, n3)
-			c.play(t, p, "pgsqlms", func(text string) edit { on.text = text; return p.accessEdits(on, nil)[0] })
+			c.play(t, p, "pgsqlms", func(text string) edit { on.text = text; return p.hba().accessEdits(on, nil)[0] })
 		})
 	}
 }
@@ -114,7 +114,7 @@ func TestALaterRunKeepsTheRulesForTheClients(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, networks := newPlanner(t), []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16"), netip.MustParsePrefix("10.2.0.0/16")}
-			c.play(t, p, "pgsqlms clients", func(text string) edit { return p.clientEdits(hbaOccasion{text: text}, networks)[0] })
+			c.play(t, p, "pgsqlms clients", func(text string) edit { return p.hba().clientEdits(hbaOccasion{text: text}, networks)[0] })
 		})
 	}
 }
@@ -126,7 +126,7 @@ func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
 		stays + "host a all 10.2.0.0/16 md5\nhost b all 10.2.0.0/16 md5\nhost all all fd00::/64 md5\n": "let clients log in, and remove the rules for 10.2.0.0/16, fd00::/64",
 	} {
 		on := hbaOccasion{text: "# BEGIN pgsqlms clients\n" + rules + "# END pgsqlms clients\n"}
-		assert.Equal(t, want, newPlanner(t).clientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].text)
+		assert.Equal(t, want, newPlanner(t).hba().clientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].text)
 	}
 }
 
@@ -153,8 +153,8 @@ func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
 		p := plannerIn(t, "10.0.0.3")
 		p.ssl = "on"
 		files := texts{p.layout.HBAFile: lines + "\n", p.layout.DataDir + "/last": "host all all all reject", p.layout.DataDir + "/everybody": "all"}
-		edits := p.accessEdits(hbaOccasion{text: lines, first: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
-		p.checkRuleOrder(edited{files, edits}, true)
+		edits := p.hba().accessEdits(hbaOccasion{text: lines, first: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
+		p.hba().checkRuleOrder(edited{Files: files, edits: edits}, true)
 		if want == "" {
 			assert.Empty(t, p.Checks, lines)
 		} else if assert.Len(t, p.Checks, 1, lines) {

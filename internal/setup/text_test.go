@@ -18,23 +18,23 @@ const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
 
 func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
 	p := newPlanner(t)
-	require.NoError(t, p.apply(p.mountsEdit([]string{"/data", nameWithLines, "/a b"})))
-	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.dropIn(systemd.Pacemaker)))
+	require.NoError(t, p.apply(p.host().mountsEdit([]string{"/data", nameWithLines, "/a b"})))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.host().dropIn(systemd.Pacemaker)))
 	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
-	assert.False(t, p.addEdit(p.mountsEdit([]string{"/data"})), "a later run knows fewer directories")
+	assert.False(t, p.addEdit(p.host().mountsEdit([]string{"/data"})), "a later run knows fewer directories")
 }
 
 func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
 	p := newPlanner(t)
-	path := p.dropIn(systemd.Pacemaker)
+	path := p.host().dropIn(systemd.Pacemaker)
 	write(t, p.Root+"/run/systemd/system/any", "")
 	write(t, string(p.systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
 	require.NoError(t, os.Chmod(string(p.systemctl()), 0o700))
-	require.NoError(t, p.mendUnits(t.Context()))
+	require.NoError(t, p.host().mendUnits(t.Context()))
 	require.Empty(t, p.Steps, "a node without the file gets none")
 
 	write(t, path, "[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
-	require.NoError(t, p.mendUnits(t.Context()))
+	require.NoError(t, p.host().mendUnits(t.Context()))
 	require.Len(t, p.Steps, 2)
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
 	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", contentOf(t, path))
@@ -53,7 +53,7 @@ func TestPathsThatCouldBeMisreadAreRefused(t *testing.T) {
 	}
 	p := newPlanner(t)
 	p.layout.ConfigFile = p.Root + systemd.DebianConfigs + "/15/a ; b/" + configName
-	assert.False(t, p.addEdit(p.reloadEdit()))
+	assert.False(t, p.addEdit(p.host().reloadEdit()))
 	assert.True(t, p.Refused())
 }
 

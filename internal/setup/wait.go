@@ -38,7 +38,7 @@ func (p *planner) newFailure(now crm.State, resources ...string) error {
 
 // addFirstScore appends the steps that make this node promotable, if it is the only one with data and was never promoted. The
 // agent does that itself, unless a failed start or a reboot has removed the sign that the instance was a primary.
-func (p *planner) addFirstScore() {
+func (p *initPlanner) addFirstScore() {
 	isFirst := func(cib crm.CIB) bool {
 		return cib.Record(p.Resource) == "" && slices.Equal(cib.DatabaseNodes(p.Resource), []string{p.Node})
 	}
@@ -69,7 +69,7 @@ func (p *planner) notStarted(ctx context.Context) (missing, fatal error) {
 }
 
 // addWaitForStop appends the step that waits until Pacemaker runs no instance on this node.
-func (p *planner) addWaitForStop() {
+func (p *joinPlanner) addWaitForStop() {
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
 		if err == nil && runsOn(now, p.Resource, p.Node) {
@@ -81,7 +81,7 @@ func (p *planner) addWaitForStop() {
 }
 
 // addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
-func (p *planner) addWaitForPrimary(params map[string]string, followers []string) {
+func (p *initPlanner) addWaitForPrimary(params map[string]string, followers []string) {
 	goesOnAlone := parametersOf(params).Sync == metadata.SyncPrefer
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
@@ -110,7 +110,7 @@ func (p *planner) addWaitForPrimary(params map[string]string, followers []string
 
 // commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
 // nodes, and a later one lets it go on alone.
-func (p *planner) commitsMayWait(ctx context.Context) error {
+func (p *initPlanner) commitsMayWait(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	if err != nil {
 		return err
@@ -132,7 +132,7 @@ func commitsWait(s query.Status) error {
 }
 
 // addWaitForStreaming appends the step that waits until this node's instance streams from the primary.
-func (p *planner) addWaitForStreaming() {
+func (p *joinPlanner) addWaitForStreaming() {
 	until := func(ctx context.Context) (missing, fatal error) {
 		if missing, fatal := p.notStarted(ctx); missing != nil {
 			return missing, fatal
