@@ -20,6 +20,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/secret"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 )
 
@@ -67,7 +68,7 @@ func (p *planner) derivedLogin() (login, error) {
 
 // storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
 func (p *planner) storedLogin() (login, bool) {
-	text, _ := p.read(edit{path: p.passFile()}) // the edit of that file reports its errors
+	text, _ := p.Read(plan.Edit{Path: p.passFile()}) // the edit of that file reports its errors
 	for line := range strings.Lines(text) {
 		if entry, is := p.entryOf(query.ReplicationRole, line); is {
 			return login{user: entry.User, password: entry.Password, from: "in " + p.passFile()}, true
@@ -79,7 +80,7 @@ func (p *planner) storedLogin() (login, bool) {
 // entryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and databases.
 func (p *planner) entryOf(user, line string) (libpq.PassEntry, bool) {
 	entry, is := libpq.ParsePassEntry(line)
-	return entry, is && entry.User == user && (entry.Port == p.layout.port() || entry.Port == "*")
+	return entry, is && entry.User == user && (entry.Port == p.Layout.PortText() || entry.Port == "*")
 }
 
 // chooseLogin takes the given password of the replication role, or else the stored one if keep is set, or else derives one.
@@ -94,30 +95,30 @@ func (p *planner) chooseLogin(given string, keep bool) {
 		p.login, err = p.derivedLogin()
 	}
 	if err != nil {
-		p.refuse("password", "none can be derived: "+console.FirstLine(err), "Corosync's key", "add --password-file FILE, with the same password on every node")
+		p.Refuse("password", "none can be derived: "+console.FirstLine(err), "Corosync's key", "add --password-file FILE, with the same password on every node")
 	}
 }
 
 // loginAt returns the settings for a connection to a node, with the encryption of an existing primary_conninfo.
 func (p *planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
 	keywords := like.Shared()
-	keywords["port"], keywords["user"], keywords["password"] = p.layout.port(), p.login.user, p.login.password
+	keywords["port"], keywords["user"], keywords["password"] = p.Layout.PortText(), p.login.user, p.login.password
 	maps.DeleteFunc(keywords, func(_, value string) bool { return value == "" })
-	return conninfo.New(keywords).ForMajor(p.layout.Major).At(node)
+	return conninfo.New(keywords).ForMajor(p.Layout.Major).At(node)
 }
 
-func (p *planner) passFile() string { return filepath.Join(p.layout.User.Home, ".pgpass") }
+func (p *planner) passFile() string { return filepath.Join(p.Layout.User.Home, ".pgpass") }
 
 // passwordEdit returns the edit that stores the password. The lines for other instances stay in the block, and the role's own
 // keep their hosts and databases.
-func (p *planner) passwordEdit() edit {
-	usual := libpq.PassEntry{Host: "*", Port: p.layout.port(), Database: "*", User: p.login.user, Password: secret.Mask}
+func (p *planner) passwordEdit() plan.Edit {
+	usual := libpq.PassEntry{Host: "*", Port: p.Layout.PortText(), Database: "*", User: p.login.user, Password: secret.Mask}
 	shown, _ := usual.Line() // the change reports the error
-	return edit{
-		text: "store the password of " + p.login.user, path: p.passFile(), mode: 0o600,
-		shown: showBlock(p.passFile(), conftext.Cluster, conftext.Top, []string{shown}) +
+	return plan.Edit{
+		Text: "store the password of " + p.login.user, Path: p.passFile(), Mode: 0o600,
+		Shown: plan.ShowBlock(p.passFile(), conftext.Cluster, conftext.Top, []string{shown}) +
 			"# with mode 0600; by hand, choose a password, and give it to pgsqlms with --password-file from then on",
-		change: func(old string) (string, error) {
+		Change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
 			lines, stored := found.Lines, false
 			store := func(entry libpq.PassEntry) string {
@@ -141,10 +142,10 @@ func (p *planner) passwordEdit() edit {
 
 // checkPassFile refuses a .pgpass that libpq would ignore.
 func (p *planner) checkPassFile() {
-	_ = p.asUser(func() error {
+	_ = p.AsUser(func() error {
 		if info, err := os.Stat(p.passFile()); err == nil && info.Mode().Perm()&0o077 != 0 {
-			p.refuse("password", fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
-				shell.As(p.layout.User.Name, "chmod", "0600", p.passFile()))
+			p.Refuse("password", fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
+				shell.As(p.Layout.User.Name, "chmod", "0600", p.passFile()))
 		}
 		return nil
 	})

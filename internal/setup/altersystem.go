@@ -14,14 +14,14 @@ const (
 
 // checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM. A node that has joined only gets a warning.
 func (p *planner) checkAlterSystem(ctx context.Context) error {
-	if p.layout.Major < alterSystemMajor {
+	if p.Layout.Major < alterSystemMajor {
 		return nil
 	}
 	s, err := p.db.Settings(ctx, alterSystemSetting)
 	if s[alterSystemSetting] == "off" {
-		report := p.refuse
+		report := p.Refuse
 		if p.resource.Name != "" && p.isAdmitted() {
-			report = p.warn
+			report = p.Warn
 		}
 		p.reportAlterSystem(report, p.Node)
 	}

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/shell"
 )
 
@@ -27,7 +28,7 @@ func (p *planner) systemUser(ctx context.Context, name string) (command.User, bo
 		err = fmt.Errorf("%q is root", name)
 	}
 	if err != nil {
-		p.refuse(checkInstance, "no owner for the data: "+console.FirstLine(err), "the system user "+name, "install PostgreSQL's server package")
+		p.Refuse(checkInstance, "no owner for the data: "+console.FirstLine(err), "the system user "+name, "install PostgreSQL's server package")
 	}
 	return user, err == nil
 }
@@ -35,8 +36,8 @@ func (p *planner) systemUser(ctx context.Context, name string) (command.User, bo
 // chooseInstance finds the instance that init takes, or the place for a new one. dataDir and binDir are what the
 // administrator has named; either may be empty.
 func (p *initPlanner) chooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
-	known := p.instances(ctx, user)
-	matching := slices.DeleteFunc(slices.Clone(known), func(l layout) bool {
+	known := p.Instances(ctx, user)
+	matching := slices.DeleteFunc(slices.Clone(known), func(l local.Layout) bool {
 		named := func(dir string) bool { return safefile.Resolve(dir) == safefile.Resolve(dataDir) }
 		return dataDir != "" && !named(l.DataDir) && !named(filepath.Dir(l.ConfigFile))
 	})
@@ -44,14 +45,14 @@ func (p *initPlanner) chooseInstance(ctx context.Context, user command.User, dat
 	case 0:
 		p.chooseUnknown(ctx, user, dataDir, binDir)
 	case 1:
-		p.layout = matching[0]
-		p.layout.BinDir = cmp.Or(binDir, p.layout.BinDir)
+		p.Layout = matching[0]
+		p.Layout.BinDir = cmp.Or(binDir, p.Layout.BinDir)
 	default:
 		var dirs []string
 		for _, l := range matching {
 			dirs = append(dirs, l.DataDir)
 		}
-		p.refuse(checkInstance, "this node has instances in "+strings.Join(dirs, " and "), "one of them to be named", "add --pgdata DIRECTORY")
+		p.Refuse(checkInstance, "this node has instances in "+strings.Join(dirs, " and "), "one of them to be named", "add --pgdata DIRECTORY")
 	}
 }
 
@@ -60,25 +61,25 @@ func (p *initPlanner) chooseUnknown(ctx context.Context, user command.User, data
 	major, err := pg.New(pg.Config{User: user, PGData: dataDir}).Version()
 	hasData := dataDir != "" && err == nil
 	if binDir == "" {
-		dirs := slices.DeleteFunc(p.binDirs(), func(dir string) bool { return hasData && majorIn(dir) != 0 && majorIn(dir) != major })
+		dirs := slices.DeleteFunc(p.BinDirs(), func(dir string) bool { return hasData && local.MajorIn(dir) != 0 && local.MajorIn(dir) != major })
 		if len(dirs) == 0 {
-			p.refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of the distribution or of the PGDG",
+			p.Refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of the distribution or of the PGDG",
 				"install the server package, or add --bindir DIRECTORY")
 			return
 		}
 		binDir = dirs[0]
 	}
 	if hasData {
-		p.layout = plainLayout(user, binDir, dataDir)
+		p.Layout = local.PlainLayout(user, binDir, dataDir)
 		return
 	}
-	p.layout = p.usualLayout(ctx, user, binDir)
-	if !p.isDebian() {
-		p.layout = plainLayout(user, binDir, cmp.Or(dataDir, p.layout.DataDir))
+	p.Layout = p.UsualLayout(ctx, user, binDir)
+	if !p.IsDebian() {
+		p.Layout = local.PlainLayout(user, binDir, cmp.Or(dataDir, p.Layout.DataDir))
 		return
 	}
-	p.layout = debianLayout(user, binDir, cmp.Or(dataDir, p.layout.DataDir), filepath.Dir(p.layout.ConfigFile))
-	if exists(user, p.layout.ConfigFile) {
+	p.Layout = local.DebianLayout(user, binDir, cmp.Or(dataDir, p.Layout.DataDir), filepath.Dir(p.Layout.ConfigFile))
+	if local.Exists(user, p.Layout.ConfigFile) {
 		p.refuseOtherInstance()
 	}
 }
@@ -87,38 +88,38 @@ func (p *initPlanner) chooseUnknown(ctx context.Context, user command.User, data
 func (p *planner) refuseOtherInstance() {
 	todo := "move that file away"
 	inUse := slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
-	if major, name := p.debianName(p.layout); inUse {
+	if major, name := p.DebianName(p.Layout); inUse {
 		todo = "create the instance with pg_createcluster and a name of its own first"
 	} else if major != "" {
-		todo = "if you do not need that instance: " + shell.As(p.layout.User.Name, "pg_dropcluster", "--stop", major, name)
+		todo = "if you do not need that instance: " + shell.As(p.Layout.User.Name, "pg_dropcluster", "--stop", major, name)
 	}
-	p.refuse(checkInstance, p.layout.ConfigFile+" belongs to an instance whose data is not in "+p.layout.DataDir, "no such instance", todo)
+	p.Refuse(checkInstance, p.Layout.ConfigFile+" belongs to an instance whose data is not in "+p.Layout.DataDir, "no such instance", todo)
 }
 
 // takeResourcesInstance takes the layout from the resource's parameters.
 func (p *planner) takeResourcesInstance(ctx context.Context) error {
 	params := parametersOf(p.resource.Params)
 	for _, w := range params.Wrong {
-		p.refuse("resource", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name), "pgsqlms check, on the primary")
+		p.Refuse("resource", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name), "pgsqlms check, on the primary")
 	}
 	if len(p.resource.Undecided) > 0 || !p.resource.Promotable() {
-		p.refuse("resource", p.Resource+" is not a promotable clone, or a rule leaves its parameters open", "a working resource", "pgsqlms check, on the primary")
+		p.Refuse("resource", p.Resource+" is not a promotable clone, or a rule leaves its parameters open", "a working resource", "pgsqlms check, on the primary")
 	}
 	if user, found := p.systemUser(ctx, params.SystemUser); found {
-		p.layout = layoutOf(user, params)
+		p.Layout = local.LayoutOf(user, params)
 	}
 	return nil
 }
 
 // checkPrograms checks that the layout's programs are installed, and finds their version.
 func (p *planner) checkPrograms(ctx context.Context) error {
-	p.db = pg.New(p.layout.Config)
+	p.db = pg.New(p.Layout.Config)
 	err := p.db.CheckBinaries()
 	if err == nil {
-		p.layout.Major, err = p.db.ProgramVersion(ctx)
+		p.Layout.Major, err = p.db.ProgramVersion(ctx)
 	}
 	if err != nil {
-		p.refuse(checkInstance, console.FirstLine(err), "PostgreSQL 12 or newer in "+p.layout.BinDir, "install the server package of that version")
+		p.Refuse(checkInstance, console.FirstLine(err), "PostgreSQL 12 or newer in "+p.Layout.BinDir, "install the server package of that version")
 	}
 	return nil
 }
@@ -127,10 +128,10 @@ func (p *planner) checkPrograms(ctx context.Context) error {
 func (p *planner) readPlaces(ctx context.Context) bool {
 	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "ssl", "unix_socket_directories")
 	if err != nil {
-		p.refuse(checkInstance, "its configuration cannot be read: "+console.FirstLine(err), "one with which PostgreSQL starts", "correct it")
+		p.Refuse(checkInstance, "its configuration cannot be read: "+console.FirstLine(err), "one with which PostgreSQL starts", "correct it")
 		return false
 	}
-	l := &p.layout
+	l := &p.Layout
 	l.ConfigFile, l.HBAFile, p.ssl = s["config_file"], s["hba_file"], s["ssl"]
 	var named []string // a resource's pghost need not be a path
 	if l.Port == 0 {
@@ -140,7 +141,7 @@ func (p *planner) readPlaces(ctx context.Context) bool {
 		named = append(named, l.Host)
 	}
 	if l.Host == "" || l.Host[0] == '@' {
-		p.refuse(checkInstance, fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]), "a directory first",
+		p.Refuse(checkInstance, fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]), "a directory first",
 			"set it to /var/run/postgresql, and restart PostgreSQL")
 		return false
 	}

@@ -16,31 +16,34 @@ import (
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/setup/host"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 )
 
 // checkDisposable checks that what the data directory holds may be removed.
 func (p *joinPlanner) checkDisposable(context.Context) error {
-	dir := p.layout.DataDir
+	dir := p.Layout.DataDir
 	const expected = "an empty directory, or an instance without user data"
 	todo := "to delete the data, add --discard-data; to keep it: " + p.moveDataAway()
 	switch d := p.data; {
 	case d.contents == nothing:
-		p.pass(checkData, dir+" is empty")
+		p.Pass(checkData, dir+" is empty")
 	case d.contents == unfinished:
-		p.pass(checkData, dir+" has what an interrupted run has left, which is removed")
+		p.Pass(checkData, dir+" has what an interrupted run has left, which is removed")
 	case d.contents == unused:
-		p.pass(checkData, dir+" has an instance without user data, which is removed with all files in that directory")
-	case d.contents == foreign && !exists(p.layout.User, filepath.Join(dir, "PG_VERSION")):
-		p.refuse(checkData, dir+" has files, and is no data directory", "an empty directory, or an instance", "move those files away")
+		p.Pass(checkData, dir+" has an instance without user data, which is removed with all files in that directory")
+	case d.contents == foreign && !local.Exists(p.Layout.User, filepath.Join(dir, "PG_VERSION")):
+		p.Refuse(checkData, dir+" has files, and is no data directory", "an empty directory, or an instance", "move those files away")
 	case p.o.DiscardData:
-		p.warn(checkData, "everything in "+dir+" is deleted, as --discard-data asks", "that you do not need those data", "")
+		p.Warn(checkData, "everything in "+dir+" is deleted, as --discard-data asks", "that you do not need those data", "")
 	case d.contents == foreign:
-		p.refuse(checkData, dir+" has data that cannot be read: "+d.why, expected, todo)
+		p.Refuse(checkData, dir+" has data that cannot be read: "+d.why, expected, todo)
 	case d.contents == undecided:
-		p.refuse(checkData, dir+" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
+		p.Refuse(checkData, dir+" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
 	default:
-		p.refuse(checkData, dir+" has an instance with user data, or files that are not PostgreSQL's", expected, todo)
+		p.Refuse(checkData, dir+" has an instance with user data, or files that are not PostgreSQL's", expected, todo)
 	}
 	return nil
 }
@@ -48,14 +51,14 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 // moveDataAway returns the steps that empty the data directory without a running instance in it.
 func (p *joinPlanner) moveDataAway() string {
 	if p.isAdmitted() || p.isActive() {
-		return diagnosis.MoveDataAway(p.Node, p.layout.DataDir)
+		return diagnosis.MoveDataAway(p.Node, p.Layout.DataDir)
 	}
-	return "stop PostgreSQL if it runs, then move all that is in " + p.layout.DataDir + " away, and leave the empty directory"
+	return "stop PostgreSQL if it runs, then move all that is in " + p.Layout.DataDir + " away, and leave the empty directory"
 }
 
 // checkPlaces checks that this node has room for the primary's data and configuration, and the files that it names.
 func (p *joinPlanner) checkPlaces(ctx context.Context) error {
-	l, s := p.layout, p.source
+	l, s := p.Layout, p.source
 	dirs := slices.Concat([]string{l.DataDir, l.User.Home, filepath.Dir(l.ConfigFile), filepath.Dir(l.HBAFile)}, s.tablespaces)
 	p.checkCopies()
 	p.checkListening()
@@ -80,7 +83,7 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 func (p *joinPlanner) checkListening() {
 	listed := p.source.settings["listen_addresses"]
 	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool { return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a)) }) {
-		p.warn("files", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed, p.source.node), "this node's addresses among them",
+		p.Warn("files", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed, p.source.node), "this node's addresses among them",
 			"correct it here afterwards; then pgsqlms restart "+shell.Word(p.Node))
 	}
 }
@@ -94,7 +97,7 @@ func (p *joinPlanner) checkTablespaces() {
 			names = slices.DeleteFunc(names, p.isTablespaceEntry)
 		}
 		if err != nil || len(names) > 0 {
-			p.refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node,
+			p.Refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node,
 				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace on "+p.source.node)
 		}
 	}
@@ -103,19 +106,19 @@ func (p *joinPlanner) checkTablespaces() {
 // checkVolumes looks for parts of the data directory that are on other volumes, which a base backup does not keep.
 func (p *joinPlanner) checkVolumes() error {
 	var dir, walDir string
-	_ = p.asUser(func() error {
-		dir = safefile.Resolve(p.layout.DataDir)
+	_ = p.AsUser(func() error {
+		dir = safefile.Resolve(p.Layout.DataDir)
 		walDir, _ = os.Readlink(filepath.Join(dir, "pg_wal"))
 		return nil
 	})
 	if walDir != "" {
-		p.warn(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "disk space for the WAL there",
+		p.Warn(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "disk space for the WAL there",
 			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
 	}
 	mounts, err := volumes.Mounted("/proc")
 	for _, point := range mounts {
 		if isBelow(point, dir) {
-			p.refuse(checkData, point+" is a mount point inside the data directory", "none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
+			p.Refuse(checkData, point+" is a mount point inside the data directory", "none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
 		}
 	}
 	return err
@@ -123,9 +126,9 @@ func (p *joinPlanner) checkVolumes() error {
 
 // isOwnTablespace reports whether a directory is a tablespace of the instance that is removed.
 func (p *joinPlanner) isOwnTablespace(dir string) (own bool) {
-	links := filepath.Join(p.layout.DataDir, "pg_tblspc")
+	links := filepath.Join(p.Layout.DataDir, "pg_tblspc")
 	names, _ := p.list(links)
-	_ = p.asUser(func() error {
+	_ = p.AsUser(func() error {
 		own = slices.ContainsFunc(names, func(name string) bool { target, _ := os.Readlink(filepath.Join(links, name)); return target == dir })
 		return nil
 	})
@@ -139,53 +142,53 @@ func (p *joinPlanner) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the size of the data on %s: %w", s.node, err)
 	}
-	p.pass(checkPrimary, fmt.Sprintf("%s, with PostgreSQL %d and %s of data", s.node, p.layout.Major, console.Bytes(size)))
-	free, err := p.freeSpace(p.layout.DataDir)
+	p.Pass(checkPrimary, fmt.Sprintf("%s, with PostgreSQL %d and %s of data", s.node, p.Layout.Major, console.Bytes(size)))
+	free, err := p.freeSpace(p.Layout.DataDir)
 	if err != nil || free > size {
 		return err
 	}
-	report := p.refuse
+	report := p.Refuse
 	if len(s.tablespaces) > 0 || p.data.contents != nothing && p.data.contents != unused {
-		report = p.warn
+		report = p.Warn
 	}
-	report("free space", console.Bytes(free)+" for "+p.layout.DataDir, "more than "+console.Bytes(size), "free disk space")
+	report("free space", console.Bytes(free)+" for "+p.Layout.DataDir, "more than "+console.Bytes(size), "free disk space")
 	return nil
 }
 
 // clone appends the steps that replace the node's instance by a copy of the primary.
 func (p *joinPlanner) clone(ctx context.Context) error {
 	p.keepPacemakerOff()
-	if err := p.run(ctx, p.prepareNode, p.host().takeFromService); err != nil {
+	if err := p.Run(ctx, p.prepareNode, p.host().TakeFromService); err != nil {
 		return err
 	}
-	if p.isDebian() && p.data.isVacant() {
-		p.addEdit(p.host().manualStartEdit())
+	if p.IsDebian() && p.data.isVacant() {
+		p.AddEdit(p.host().ManualStartEdit())
 	}
 	p.addConfigurationCopy()
 	p.addBaseBackup()
 	edits := p.ownEdits(p.source.config.hba())
 	for _, e := range edits {
-		p.addLateEdit(e)
+		p.AddLateEdit(e)
 	}
 	p.compareClone(edits)
 	if p.source.config.files != nil {
-		p.hba().checkRuleOrder(edited{Files: p.afterClone(), edits: edits}, false)
+		p.hba().CheckRuleOrder(plan.Edited{Files: p.afterClone(), Edits: edits}, false)
 	}
 	return nil
 }
 
 // addBaseBackup appends the step that removes the old contents and copies the primary's data.
 func (p *joinPlanner) addBaseBackup() {
-	l, s := p.layout, p.source
+	l, s := p.Layout, p.source
 	reset := p.resetEdit(conninfoSetting, "primary_slot_name") // they are the primary's
 	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
-		"-D", l.DataDir, "-h", s.node, "-p", l.port(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
+		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User}
-	p.Steps = append(p.Steps, Step{
+	p.Steps = append(p.Steps, plan.Step{
 		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
-		ByHand: strings.Join([]string{p.emptyByHand(f), byHand(backup), byHand(signal), copyLinkedByHand, reset.shown}, "\n"),
+		ByHand: strings.Join([]string{p.emptyByHand(f), plan.ByHand(backup), plan.ByHand(signal), copyLinkedByHand, reset.Shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
@@ -197,7 +200,7 @@ func (p *joinPlanner) addBaseBackup() {
 				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
 					return err
 				}
-				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.apply(reset), p.markUncompared())
+				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.Apply(reset), p.markUncompared())
 			})
 		},
 	})
@@ -205,18 +208,18 @@ func (p *joinPlanner) addBaseBackup() {
 
 // checkStillDisposable looks at the data again just before they are removed, since a client may have written until the stop.
 func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, stepWait)
+	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
 	processes, err := p.db.Processes()
 	if err == nil && processes.Running() {
-		err = errStillRuns
+		err = host.ErrStillRuns
 	}
 	if err != nil {
 		return err
 	}
 	now, err := p.readData(ctx)
 	if err == nil && !p.o.DiscardData && !slices.Contains([]contents{nothing, unfinished, unused}, now.contents) {
-		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed", shell.Word(p.layout.DataDir))
+		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed", shell.Word(p.Layout.DataDir))
 	}
 	return err
 }

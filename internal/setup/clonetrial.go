@@ -12,10 +12,10 @@ import (
 
 // checkSourceFiles refuses a primary with files on which pg_basebackup would fail.
 func (p *joinPlanner) checkSourceFiles(ctx context.Context) error {
-	node, user := p.source.node, p.layout.User.Name
+	node, user := p.source.node, p.Layout.User.Name
 	all, _, err := p.trySourceFiles(ctx)
 	if len(all) > 0 {
-		p.refuse("files", diagnosis.SourceObstaclesText(all, node, user), "files that PostgreSQL can read: pg_basebackup would fail halfway",
+		p.Refuse("files", diagnosis.SourceObstaclesText(all, node, user), "files that PostgreSQL can read: pg_basebackup would fail halfway",
 			diagnosis.SourceObstacleToDo(all[0], node, user))
 	}
 	return err
@@ -49,7 +49,7 @@ func (p *joinPlanner) verifySource(ctx context.Context) error {
 		HasData: !p.data.isVacant(),
 	}.Run(ctx)
 	if len(all) > 0 {
-		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.layout.User.Name))
+		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.Layout.User.Name))
 	}
 	if err != nil {
 		return fmt.Errorf("%s would not give pg_basebackup what it needs, and nothing was removed: %w", s.node, err)

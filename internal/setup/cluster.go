@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -33,28 +34,28 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 		p.Node, err = p.Cluster.NodeName(ctx)
 	}
 	if err != nil {
-		p.refuse(check, "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
+		p.Refuse(check, "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
 			"pcs cluster start --all --wait; a cluster is created as in "+diagnosis.QuickStart)
 		return nil
 	}
 	if p.cib.Properties["cluster-name"] == "debian" && slices.Equal(p.cib.NodeNames, []string{"node1"}) {
-		p.refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
+		p.Refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
 			"create the cluster as in "+diagnosis.QuickStart+", or add this node to it as in docs/setup.md")
 		return nil
 	}
 	node, known := p.state.Node(p.Node)
 	switch {
 	case !known || !node.Online || p.state.DC == "":
-		p.refuse(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
+		p.Refuse(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
 	case !p.state.Quorum:
-		p.refuse(check, "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")
+		p.Refuse(check, "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")
 	case p.state.Maintenance || node.Maintenance:
-		p.refuse(check, "maintenance mode is on, in which Pacemaker starts nothing", "off",
+		p.Refuse(check, "maintenance mode is on, in which Pacemaker starts nothing", "off",
 			"pcs property set maintenance-mode=false; pcs node unmaintenance "+shell.Word(p.Node))
 	case node.Standby:
-		p.refuse(check, p.Node+" is in standby mode, in which it runs nothing", "off", "pcs node unstandby "+shell.Word(p.Node))
+		p.Refuse(check, p.Node+" is in standby mode, in which it runs nothing", "off", "pcs node unstandby "+shell.Word(p.Node))
 	default:
-		p.pass(check, "nodes "+strings.Join(p.cib.NodeNames, ", ")+", with quorum")
+		p.Pass(check, "nodes "+strings.Join(p.cib.NodeNames, ", ")+", with quorum")
 	}
 	p.checkNames()
 	p.checkAgent(crm.AgentType, "install the package pgsqlms")
@@ -73,7 +74,7 @@ func IsName(name string) bool {
 func (p *planner) checkNames() {
 	for _, node := range p.cib.NodeNames {
 		if !IsName(node) {
-			p.refuse("names", fmt.Sprintf("a node is called %q", node), "at most 63 letters, digits, dots, hyphens and underscores",
+			p.Refuse("names", fmt.Sprintf("a node is called %q", node), "at most 63 letters, digits, dots, hyphens and underscores",
 				"give the node another name in the nodelist of corosync.conf")
 		}
 	}
@@ -81,7 +82,7 @@ func (p *planner) checkNames() {
 
 func (p *planner) checkAgent(name, todo string) {
 	if err := datadir.CheckExecutable(p.Root + agentDir + name); err != nil {
-		p.refuse("agents", agentDir+name+" cannot be run", "the resource agent ocf:heartbeat:"+name, todo)
+		p.Refuse("agents", agentDir+name+" cannot be run", "the resource agent ocf:heartbeat:"+name, todo)
 	}
 }
 
@@ -95,7 +96,7 @@ func (p *planner) checkFencing() {
 		p.Checks = append(p.Checks, c.Finding)
 	}
 	if len(found) == 0 {
-		p.pass("fencing", "on, with a way to fence each node")
+		p.Pass("fencing", "on, with a way to fence each node")
 	}
 }
 
@@ -111,7 +112,7 @@ func (p *planner) findResource(name string) (found bool) {
 		for _, r := range all {
 			names = append(names, r.Name)
 		}
-		p.refuse("resource", "the cluster has the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
+		p.Refuse("resource", "the cluster has the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
 	}
 	if found {
 		p.resource = p.cib.On(p.Node, p.resource)
@@ -155,7 +156,7 @@ func (p *planner) addValidation(params map[string]string) {
 			c.Env = append(c.Env, "OCF_RESKEY_"+parameter.Name+"="+value)
 		}
 	}
-	p.add("check that PostgreSQL and the resource agent accept the configuration", byHand(c), func(ctx context.Context) error {
+	p.Add("check that PostgreSQL and the resource agent accept the configuration", plan.ByHand(c), func(ctx context.Context) error {
 		out, err := command.Run(ctx, c)
 		if err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/setup/local"
 )
 
 // clusterOfOne returns a cluster with one node, whose tools print what a new one has.
@@ -34,7 +35,7 @@ func TestAClusterThatCannotRunTheResourceIsRefused(t *testing.T) {
 		"node1 is not online yet":   clusterOfOne(t, "pg", "node1"),
 		"Pacemaker does not answer": crm.New(t.TempDir(), nil),
 	} {
-		plan, err := Join(t.Context(), Machine{Cluster: cluster, Root: t.TempDir()}, JoinOptions{})
+		plan, err := Join(t.Context(), local.Machine{Cluster: cluster, Root: t.TempDir()}, JoinOptions{})
 		require.NoError(t, err)
 		assert.True(t, plan.Refused())
 		assert.Contains(t, plan.Checks[0].Found, found)

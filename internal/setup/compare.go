@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup/plan"
 )
 
 // A joining node's configuration is compared with the primary's twice: the plan compares what its steps will leave, and a step compares
@@ -19,32 +20,32 @@ import (
 
 // comparison is what the plan leaves to that step.
 type comparison struct {
-	rules []edit   // that join makes to pg_hba.conf. They are made to the primary's text too, so that they cause no difference
-	shown []string // the differences of which the plan has warned
+	rules []plan.Edit // that join makes to pg_hba.conf. They are made to the primary's text too, so that they cause no difference
+	shown []string    // the differences of which the plan has warned
 }
 
 // compareClone refuses a node whose own files would change the configuration that it gets from the primary.
-func (p *joinPlanner) compareClone(edits []edit) {
+func (p *joinPlanner) compareClone(edits []plan.Edit) {
 	if found := p.plannedDifferences(p.afterClone(), p.source.config.roots, edits); len(found) > 0 {
-		p.refuse(checkConfiguration, "it would differ from that of "+p.source.node+" in "+strings.Join(found, ", "), "the same settings and rules",
+		p.Refuse(checkConfiguration, "it would differ from that of "+p.source.node+" in "+strings.Join(found, ", "), "the same settings and rules",
 			"move those files away, or install them on "+p.source.node+" too; if this node is meant to differ, put them back after the join")
 	}
 }
 
 func (p *joinPlanner) afterClone() conftext.Files {
-	return cloned{primarys: p.source.config.files, own: p.disk(), dataDir: p.layout.DataDir}
+	return cloned{primarys: p.source.config.files, own: p.Disk(), dataDir: p.Layout.DataDir}
 }
 
 // compareStandby warns of what differs on a standby that keeps its configuration. It refuses a clone that has yet to pass.
-func (p *joinPlanner) compareStandby(ctx context.Context, edits []edit) error {
+func (p *joinPlanner) compareStandby(ctx context.Context, edits []plan.Edit) error {
 	places, err := p.db.Settings(ctx, rootSettings...)
 	if err != nil {
 		return err
 	}
-	if p.compared.shown = p.plannedDifferences(p.disk(), rootsOf(places), edits); len(p.compared.shown) > 0 {
-		report, found := p.warn, "this standby keeps its own, which"
+	if p.compared.shown = p.plannedDifferences(p.Disk(), rootsOf(places), edits); len(p.compared.shown) > 0 {
+		report, found := p.Warn, "this standby keeps its own, which"
 		if p.isUncomparedClone() {
-			report, found = p.refuse, "that of the clone from an earlier join"
+			report, found = p.Refuse, "that of the clone from an earlier join"
 		}
 		report(checkConfiguration, found+" differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
 			"the same settings and rules, since this node can become the primary", "correct this node's files; or add --discard-data for a clone with the primary's")
@@ -53,19 +54,19 @@ func (p *joinPlanner) compareStandby(ctx context.Context, edits []edit) error {
 }
 
 // plannedDifferences returns the differences that files will have after edits. It refuses files that cannot be read.
-func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Roots, edits []edit) []string {
+func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Roots, edits []plan.Edit) []string {
 	if p.source.config.files == nil || p.Refused() {
 		return nil
 	}
 	for _, e := range edits {
-		if e.path == p.layout.HBAFile {
-			e.path = p.source.config.roots.HBA
+		if e.Path == p.Layout.HBAFile {
+			e.Path = p.source.config.roots.HBA
 			p.compared.rules = append(p.compared.rules, e)
 		}
 	}
-	found, err := p.differences(p.source.config, edited{Files: files, edits: edits}, roots)
+	found, err := p.differences(p.source.config, plan.Edited{Files: files, Edits: edits}, roots)
 	if err != nil {
-		p.refuse(checkConfiguration, console.FirstLine(err), "files with which PostgreSQL starts", "correct that file")
+		p.Refuse(checkConfiguration, console.FirstLine(err), "files with which PostgreSQL starts", "correct that file")
 	}
 	return found
 }
@@ -73,7 +74,7 @@ func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Ro
 // addComparison appends the step that fails on a difference which the plan has not shown.
 func (p *joinPlanner) addComparison() {
 	if p.source.config.files != nil {
-		p.add("compare the settings and access rules with those of "+p.source.node, "# once the standby runs: pgsqlms check", p.compareResult)
+		p.Add("compare the settings and access rules with those of "+p.source.node, "# once the standby runs: pgsqlms check", p.compareResult)
 	}
 }
 
@@ -91,20 +92,20 @@ func (p *joinPlanner) compareResult(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	found, err := p.differences(primarys, p.disk(), rootsOf(places))
+	found, err := p.differences(primarys, p.Disk(), rootsOf(places))
 	if found = slices.DeleteFunc(found, func(one string) bool { return slices.Contains(p.compared.shown, one) }); len(found) > 0 {
 		return fmt.Errorf("found differences in %s, expected none", strings.Join(found, ", "))
 	}
 	if err != nil {
 		return err
 	}
-	return safefile.RemoveDurably(p.uncomparedMark().path)
+	return safefile.RemoveDurably(p.uncomparedMark().Path)
 }
 
 // uncomparedMark returns the edit that notes a clone of the primary. The file stays until that clone has passed the comparison.
-func (p *joinPlanner) uncomparedMark() edit {
+func (p *joinPlanner) uncomparedMark() plan.Edit {
 	path := filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".uncompared-clone")
-	return fileEdit("", path, p.source.report.System+" "+p.layout.DataDir+"\n")
+	return plan.FileEdit("", path, p.source.report.System+" "+p.Layout.DataDir+"\n")
 }
 
 // markUncompared writes that file if a comparison follows.
@@ -112,20 +113,20 @@ func (p *joinPlanner) markUncompared() error {
 	if p.source.config.files == nil {
 		return nil
 	}
-	return p.apply(p.uncomparedMark())
+	return p.Apply(p.uncomparedMark())
 }
 
 // isUncomparedClone reports whether the standby may be a clone by join that has not passed the comparison.
 func (p *joinPlanner) isUncomparedClone() bool {
 	mark := p.uncomparedMark()
-	text, err := p.read(mark)
-	wanted, _ := mark.change(text)
+	text, err := p.Read(mark)
+	wanted, _ := mark.Change(text)
 	return err != nil || text == wanted
 }
 
 // differences names what a server with these files has otherwise than the primary's files.
 func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, roots conftext.Roots) ([]string, error) {
-	theirs, err := conftext.Load(edited{Files: primarys.files, edits: p.compared.rules}, primarys.roots)
+	theirs, err := conftext.Load(plan.Edited{Files: primarys.files, Edits: p.compared.rules}, primarys.roots)
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.source.node, err)
 	}

@@ -23,7 +23,7 @@ func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
 		{"/data/conf.d/z.conf", "archive_mode = off", false},
 	} {
 		p := &joinPlanner{planner: *newPlanner(t)}
-		roots := conftext.Roots{Config: p.layout.ConfigFile, HBA: p.layout.HBAFile}
+		roots := conftext.Roots{Config: p.Layout.ConfigFile, HBA: p.Layout.HBAFile}
 		p.source = source{node: "n2", config: sourceConfig{roots: roots, files: texts{
 			roots.Config:              "include_dir '../conf.d'\ninclude_dir 'conf.d'\ninclude_if_exists '../optional'",
 			roots.HBA:                 "include_dir ../hba.d\nhost replication all n2 reject",

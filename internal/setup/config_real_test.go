@@ -11,14 +11,15 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/local"
 	"pgsqlms/metadata"
 )
 
 // append adds text to files, whose paths are relative to the data directory.
 func (i *instance) append(files texts) {
 	for name, text := range files {
-		path := filepath.Join(i.layout.DataDir, name)
-		old, _ := i.disk().Read(path)
+		path := filepath.Join(i.Layout.DataDir, name)
+		old, _ := i.Disk().Read(path)
 		require.NoError(i.t, i.writeCopy(path, old+text+"\n"))
 	}
 }
@@ -38,9 +39,9 @@ func (i *instance) createRole() {
 
 func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 	i := newInstance(t)
-	require.NoError(t, os.Symlink(i.Root+"/far/away", i.layout.DataDir+"/linked.d"))
+	require.NoError(t, os.Symlink(i.Root+"/far/away", i.Layout.DataDir+"/linked.d"))
 	files := texts{
-		configName:        "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists 'none'\ninclude plain\ninclude.a = 'private'",
+		local.ConfigName:  "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists 'none'\ninclude plain\ninclude.a = 'private'",
 		autoConfigName:    "",
 		"plain":           "include'" + i.Root + "/it''s ä'",
 		"../it's ä":       "",
@@ -48,7 +49,7 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 		"b":               "include_dir '../site'",
 		"../site/1.conf":  "work_mem = 1MB",
 		"../site/2.conf":  "Work_Mem 77MB",
-		hbaName:           `host @"a b",@lists/c x@private,"@private","a #, @private",@../admins ::1/128 md5 # @private`,
+		local.HBAName:     `host @"a b",@lists/c x@private,"@private","a #, @private",@../admins ::1/128 md5 # @private`,
 		"a b":             "one",
 		"lists/c":         "two, @d # @private",
 		"lists/d":         "three\r\nfour",
@@ -57,7 +58,7 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 		"person":          "bob",
 	}
 	if here.Major >= 16 {
-		files[hbaName] = "include_dir \\\n \"hba.d\"\n" + files[hbaName]
+		files[local.HBAName] = "include_dir \\\n \"hba.d\"\n" + files[local.HBAName]
 		files["hba.d/a.conf"], files["e"] = "include ../e\ninclude_if_exists none", ""
 		files["pg_ident.conf"] += "\n  include_if_exists f"
 		files["f"] = "other a b"
@@ -66,7 +67,7 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 	i.append(texts{"private": "", "../site/.a.conf": "", "../site/a.conf.bak": "", "../site/dir.conf/a.conf": ""})
 	var want []string
 	for name := range files {
-		want = append(want, filepath.Join(i.layout.DataDir, name))
+		want = append(want, filepath.Join(i.Layout.DataDir, name))
 	}
 	i.ctl("start")
 	for _, prepare := range []func(){func() {}, i.createRole} {
@@ -90,7 +91,7 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 
 func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	i := newInstance(t)
-	i.append(texts{configName: "include_dir 'conf.d'", "conf.d/a.conf": "work_mem = 1MB"})
+	i.append(texts{local.ConfigName: "include_dir 'conf.d'", "conf.d/a.conf": "work_mem = 1MB"})
 	i.ctl("start")
 	i.createRole()
 	i.sql("postgres", `CREATE OR REPLACE FUNCTION pgsqlms.configuration_files() RETURNS TABLE (path text, content bytea) LANGUAGE sql AS $$
@@ -112,11 +113,11 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 
 func TestRealACloneGetsTheLinkedFiles(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
-	require.NoError(t, os.Symlink(primary.Root+"/kept", primary.layout.DataDir+"/linked.conf"))
-	primary.append(texts{configName: "include_if_exists 'linked.conf'", "linked.conf": "work_mem = 77MB"})
+	require.NoError(t, os.Symlink(primary.Root+"/kept", primary.Layout.DataDir+"/linked.conf"))
+	primary.append(texts{local.ConfigName: "include_if_exists 'linked.conf'", "linked.conf": "work_mem = 77MB"})
 	primary.ctl("start")
 	primary.askAs(&n.joinPlanner)
-	n.source.config.files = texts{n.layout.DataDir + "/linked.conf": n.source.config.files[primary.layout.DataDir+"/linked.conf"]} // as if at the same path
+	n.source.config.files = texts{n.Layout.DataDir + "/linked.conf": n.source.config.files[primary.Layout.DataDir+"/linked.conf"]} // as if at the same path
 	n.addBaseBackup()
 	n.addComparison()
 	for _, s := range n.Steps {
@@ -126,8 +127,8 @@ func TestRealACloneGetsTheLinkedFiles(t *testing.T) {
 
 func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
-	primary.append(texts{configName: "archive_command = 'KEY=made-up true'\nwork_mem = 8192"})
-	n.append(texts{configName: "work_mem = 8MB\nenable_sort = yes\ncluster_name = 'own'"})
+	primary.append(texts{local.ConfigName: "archive_command = 'KEY=made-up true'\nwork_mem = 8192"})
+	n.append(texts{local.ConfigName: "work_mem = 8MB\nenable_sort = yes\ncluster_name = 'own'"})
 	primary.ctl("start")
 	primary.askAs(&n.joinPlanner)
 	require.NoError(t, n.compareStandby(t.Context(), nil))
@@ -138,17 +139,17 @@ func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.
 	n.addComparison()
 	step := n.Steps[0]
 	require.NoError(t, step.Do(t.Context(), nil))
-	primary.append(texts{configName: "work_mem = 9MB", hbaName: "host all all all reject", "pg_ident.conf": "a b c"})
+	primary.append(texts{local.ConfigName: "work_mem = 9MB", local.HBAName: "host all all all reject", "pg_ident.conf": "a b c"})
 	assert.Regexp(t, `work_mem .*pg_hba.conf:\d+ on n1.*pg_ident.conf`, step.Do(t.Context(), nil))
 }
 
 func TestRealRulesWithWhichNoServerStartsAreNotCopied(t *testing.T) {
 	i := newInstance(t)
-	i.append(texts{hbaName: "hostssl all all all md5"})
+	i.append(texts{local.HBAName: "hostssl all all all md5"})
 	i.ctl("start")
 	i.askAs(&i.joinPlanner)
 	require.False(t, i.Refused())
-	i.append(texts{hbaName: "host mistake"})
+	i.append(texts{local.HBAName: "host mistake"})
 	i.askAs(&i.joinPlanner)
 	assert.True(t, i.Refused())
 }
@@ -157,22 +158,22 @@ func TestRealACloneIsRefusedUntilItHasPassedTheComparison(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
 	primary.ctl("start")
 	primary.askAs(&n.joinPlanner)
-	n.layout.Major = here.Major
+	n.Layout.Major = here.Major
 	n.addBaseBackup()
 	require.NoError(t, n.Steps[0].Do(t.Context(), func(_, _ uint64) {}))
 	refusesAgain := func() bool {
 		primary.askAs(&n.joinPlanner)
-		require.NoError(t, n.run(t.Context(), n.lookAtData, n.adopt))
+		require.NoError(t, n.Run(t.Context(), n.lookAtData, n.adopt))
 		return n.Refused()
 	}
-	primary.append(texts{configName: "work_mem = 9MB"})
+	primary.append(texts{local.ConfigName: "work_mem = 9MB"})
 	require.ErrorContains(t, n.compareResult(t.Context()), "work_mem")
 	assert.True(t, refusesAgain())
 
-	n.append(texts{configName: "work_mem = 9MB"})
+	n.append(texts{local.ConfigName: "work_mem = 9MB"})
 	require.False(t, refusesAgain(), n.Checks)
 	require.NoError(t, n.compareResult(t.Context()))
-	n.append(texts{configName: "work_mem = 10MB"})
+	n.append(texts{local.ConfigName: "work_mem = 10MB"})
 	assert.False(t, refusesAgain(), "it has passed")
 }
 
@@ -180,7 +181,7 @@ func TestRealSettingsForAllNodesAreNotCompared(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
 	primary.ctl("start")
 	primary.askAs(&n.joinPlanner)
-	n.overwrite(texts{n.layout.ConfigFile: contentOf(t, primary.layout.ConfigFile)})
+	n.overwrite(texts{n.Layout.ConfigFile: contentOf(t, primary.Layout.ConfigFile)})
 	n.resource.Params = map[string]string{metadata.Settings: "work_mem=9MB"}
 	primary.append(texts{autoConfigName: "work_mem = 9MB\nenable_sort = off\npgsqlms.settings = 'enable_sort=off'"})
 	n.append(texts{autoConfigName: "geqo = off\npgsqlms.settings = 'geqo=off'"})
@@ -190,12 +191,12 @@ func TestRealSettingsForAllNodesAreNotCompared(t *testing.T) {
 func TestRealLinkedCertificatesAreNamedBeforeAnyChange(t *testing.T) {
 	i := newInstance(t)
 	i.append(texts{"../tls/a.crt": "a", "regular.crt": "a"})
-	require.NoError(t, os.Symlink("../tls/a.crt", i.layout.DataDir+"/server.crt"))
-	require.NoError(t, os.Symlink("../tls", i.layout.DataDir+"/certs"))
+	require.NoError(t, os.Symlink("../tls/a.crt", i.Layout.DataDir+"/server.crt"))
+	require.NoError(t, os.Symlink("../tls", i.Layout.DataDir+"/certs"))
 	i.ctl("start")
-	for file, linked := range map[string]bool{"server.crt": true, i.layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false} {
+	for file, linked := range map[string]bool{"server.crt": true, i.Layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false} {
 		i.askAs(&i.joinPlanner)
-		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.layout.User.Home = "on", file, i.Root
+		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.Layout.User.Home = "on", file, i.Root
 		require.NoError(t, i.checkPlaces(t.Context()))
 		assert.Equal(t, linked, i.Refused(), "%s: %v", file, i.Checks)
 		assert.Equal(t, linked, i.verifySource(t.Context()) != nil, file)

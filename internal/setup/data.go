@@ -15,10 +15,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/shell"
 )
 
@@ -52,13 +52,13 @@ const checkData = "data"
 func (p *planner) lookAtData(ctx context.Context) (err error) {
 	p.data, err = p.readData(ctx)
 	if err != nil {
-		p.refuse(checkData, console.FirstLine(err), "a directory that "+p.layout.User.Name+" can read", "correct its owner and mode")
+		p.Refuse(checkData, console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read", "correct its owner and mode")
 	}
 	return nil
 }
 
 func (p *planner) readData(ctx context.Context) (d data, err error) {
-	names, err := p.list(p.layout.DataDir)
+	names, err := p.list(p.Layout.DataDir)
 	if err != nil || len(names) == 0 {
 		return d, err
 	}
@@ -96,7 +96,7 @@ const (
 
 // isUsersEntry reports whether an entry of the data directory is not PostgreSQL's, as a dump or a key is.
 func isUsersEntry(name string) bool {
-	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", configName, autoConfigName, startedMark, "postmaster.pid", datadir.StandbySignalFile}
+	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", local.ConfigName, autoConfigName, startedMark, "postmaster.pid", datadir.StandbySignalFile}
 	return !slices.Contains(own, name) && (!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
 }
 
@@ -108,9 +108,9 @@ func (p *planner) hasUserFiles() (bool, error) {
 		oid, _ := strconv.Atoi(number)
 		return oid >= firstUserOID
 	}
-	base := filepath.Join(p.layout.DataDir, "base")
+	base := filepath.Join(p.Layout.DataDir, "base")
 	databases, err := p.list(base)
-	tablespaces, spacesErr := p.list(filepath.Join(p.layout.DataDir, "pg_tblspc"))
+	tablespaces, spacesErr := p.list(filepath.Join(p.Layout.DataDir, "pg_tblspc"))
 	if err = errors.Join(err, spacesErr); err != nil || len(tablespaces) > 0 || slices.ContainsFunc(databases, isUsers) {
 		return true, err
 	}
@@ -125,7 +125,7 @@ func (p *planner) hasUserFiles() (bool, error) {
 
 // size returns the size of a file; zero if there is none.
 func (p *planner) size(path string) (bytes int64) {
-	_ = p.asUser(func() error {
+	_ = p.AsUser(func() error {
 		info, err := os.Stat(path)
 		if err == nil {
 			bytes = info.Size()
@@ -137,7 +137,7 @@ func (p *planner) size(path string) (bytes int64) {
 
 // list returns the names in a directory; none if it is missing.
 func (p *planner) list(dir string) (names []string, err error) {
-	err = p.asUser(func() error {
+	err = p.AsUser(func() error {
 		names, err = safefile.ListNames(dir)
 		return err
 	})
@@ -146,8 +146,6 @@ func (p *planner) list(dir string) (names []string, err error) {
 	}
 	return names, err
 }
-
-func (b *builder) asUser(do func() error) error { return command.AsUser(b.layout.User, do) }
 
 // nearest returns a directory, or its nearest parent that exists.
 func nearest(dir string) string {
@@ -161,19 +159,19 @@ func nearest(dir string) string {
 
 // checkWritable checks that the system user can write to each directory, or create it, and that its volume is mounted.
 func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
-	user := p.layout.User.Name
+	user := p.Layout.User.Name
 	for _, dir := range dirs {
 		if err := p.mayWrite(dir); err != nil {
-			p.refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user, p.unwritableToDo(dir))
+			p.Refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user, p.unwritableToDo(dir))
 		}
 	}
-	if !p.hasSystemd() {
+	if !p.HasSystemd() {
 		return nil
 	}
-	mounts, err := p.systemctl().MountsOf(ctx, dirs)
+	mounts, err := p.Systemctl().MountsOf(ctx, dirs)
 	for _, m := range mounts {
 		if !m.Mounted {
-			p.refuse(checkData, m.Point+" is not mounted", "the instance's volumes to be mounted", "mount "+shell.Word(m.Point))
+			p.Refuse(checkData, m.Point+" is not mounted", "the instance's volumes to be mounted", "mount "+shell.Word(m.Point))
 		}
 	}
 	return err
@@ -181,7 +179,7 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 
 // mayWrite returns an error unless the system user can write to a directory, or create it.
 func (p *planner) mayWrite(dir string) error {
-	return p.asUser(func() error {
+	return p.AsUser(func() error {
 		return syscall.Faccessat(unix.AT_FDCWD, nearest(dir), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
 	})
 }
@@ -189,13 +187,13 @@ func (p *planner) mayWrite(dir string) error {
 // unwritableToDo returns the remedy for a directory that the system user cannot write to. It has a command only for a missing data
 // directory. Any other is named by the instance, and even a missing one can be a way to root, as /etc/systemd/system/UNIT.d is.
 func (p *planner) unwritableToDo(dir string) string {
-	user, isNew := p.layout.User.Name, false
-	_ = p.asUser(func() error {
+	user, isNew := p.Layout.User.Name, false
+	_ = p.AsUser(func() error {
 		_, err := os.Lstat(dir)
 		isNew = errors.Is(err, fs.ErrNotExist) && safefile.Resolve(dir) == dir
 		return nil
 	})
-	if isNew && dir == p.layout.DataDir {
+	if isNew && dir == p.Layout.DataDir {
 		return shell.Line("install", "-d", "-o", user, "-g", user, dir)
 	}
 	return "if that directory is meant for PostgreSQL alone, provide it with the owner " + user + "; otherwise keep its owner, and have PostgreSQL use another one"
@@ -204,7 +202,7 @@ func (p *planner) unwritableToDo(dir string) string {
 // freeSpace returns the bytes that are free for a directory.
 func (p *planner) freeSpace(dir string) (uint64, error) {
 	var s syscall.Statfs_t
-	err := p.asUser(func() error { return syscall.Statfs(nearest(dir), &s) })
+	err := p.AsUser(func() error { return syscall.Statfs(nearest(dir), &s) })
 	return s.Bavail * uint64(max(s.Bsize, 0)), err
 }
 
@@ -213,10 +211,10 @@ func (p *planner) checkPort(ctx context.Context) error {
 	if p.data.postmaster != 0 {
 		return nil
 	}
-	port := p.layout.port()
+	port := p.Layout.PortText()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", ":"+port)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		p.refuse("port", "another process listens at port "+port, "a free port", "find it with ss -ltnp, then stop and disable it")
+		p.Refuse("port", "another process listens at port "+port, "a free port", "find it with ss -ltnp, then stop and disable it")
 		return nil
 	}
 	if err != nil {

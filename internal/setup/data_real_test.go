@@ -15,6 +15,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/host"
+	"pgsqlms/internal/setup/local"
 )
 
 var here pgtest.Machine
@@ -32,20 +34,20 @@ func newInstance(t *testing.T) *instance {
 	require.NoError(t, err)
 	require.NoError(t, os.Chown(dir, int(here.User.UID), int(here.User.GID)))
 	i := &instance{t: t}
-	i.Root, i.Resource, i.layout = dir, "pgsqld", plainLayout(here.User, here.Bin, dir+"/data")
-	i.layout.Host, i.layout.Port = dir, defaultPort
-	i.db = pg.New(i.layout.Config)
-	require.NoError(t, exec.Command("cp", "-a", here.Template, i.layout.DataDir).Run())
-	require.NoError(t, here.Configure(i.layout.ConfigFile, pgtest.Basics(dir)...))
+	i.Root, i.Resource, i.Layout = dir, "pgsqld", local.PlainLayout(here.User, here.Bin, dir+"/data")
+	i.Layout.Host, i.Layout.Port = dir, local.DefaultPort
+	i.db = pg.New(i.Layout.Config)
+	require.NoError(t, exec.Command("cp", "-a", here.Template, i.Layout.DataDir).Run())
+	require.NoError(t, here.Configure(i.Layout.ConfigFile, pgtest.Basics(dir)...))
 	t.Cleanup(func() {
-		_ = here.Tool("pg_ctl", "stop", "-m", "immediate", "-D", i.layout.DataDir)
+		_ = here.Tool("pg_ctl", "stop", "-m", "immediate", "-D", i.Layout.DataDir)
 		_ = os.RemoveAll(dir)
 	})
 	return i
 }
 
 func (i *instance) ctl(args ...string) {
-	require.NoError(i.t, here.Tool("pg_ctl", append(args, "-D", i.layout.DataDir, "-l", i.Root+"/log")...))
+	require.NoError(i.t, here.Tool("pg_ctl", append(args, "-D", i.Layout.DataDir, "-l", i.Root+"/log")...))
 }
 
 func (i *instance) sql(database, statement string) {
@@ -69,7 +71,7 @@ func TestRealEveryKindOfUserDataIsSeen(t *testing.T) {
 		i.holds(unused)
 		i.sql(c[0], c[1])
 		i.holds(used)
-		require.ErrorIs(t, i.checkStillDisposable(t.Context()), errStillRuns)
+		require.ErrorIs(t, i.checkStillDisposable(t.Context()), host.ErrStillRuns)
 		i.ctl("stop")
 		require.ErrorContains(t, i.checkStillDisposable(t.Context()), "was not removed", c[1])
 	}
@@ -80,7 +82,7 @@ func TestRealWALThatIsNotReplayedMayBeUserData(t *testing.T) {
 	i.holds(unused)
 	require.NoError(t, i.db.SetStandby(t.Context()))
 	i.holds(undecided)
-	require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, datadir.StandbySignalFile)))
+	require.NoError(t, os.Remove(filepath.Join(i.Layout.DataDir, datadir.StandbySignalFile)))
 	i.ctl("start")
 	i.ctl("stop", "-m", "immediate")
 	i.holds(undecided)
@@ -89,15 +91,15 @@ func TestRealWALThatIsNotReplayedMayBeUserData(t *testing.T) {
 // killedWhileFilling leaves the mark and the data of a run that was killed.
 func (i *instance) killedWhileFilling(system string) {
 	var mark []byte
-	require.NoError(i.t, i.refill(filling{DataDir: i.layout.DataDir, System: system}, func() (err error) {
+	require.NoError(i.t, i.refill(filling{DataDir: i.Layout.DataDir, System: system}, func() (err error) {
 		i.holds(nothing)
-		require.NoError(i.t, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
+		require.NoError(i.t, exec.Command("cp", "-aT", here.Template, i.Layout.DataDir).Run())
 		mark, err = os.ReadFile(i.fillingFile())
 		return err
 	}))
 	i.holds(unused)
 	require.NoError(i.t, os.WriteFile(i.fillingFile(), mark, 0o600))
-	require.NoError(i.t, here.Configure(i.layout.ConfigFile, pgtest.Basics(i.Root)...))
+	require.NoError(i.t, here.Configure(i.Layout.ConfigFile, pgtest.Basics(i.Root)...))
 }
 
 func TestRealOnlyWhatAKilledRunHasLeftIsUnfinished(t *testing.T) {
@@ -113,7 +115,7 @@ func TestRealOnlyWhatAKilledRunHasLeftIsUnfinished(t *testing.T) {
 		i.sql("postgres", "create table t ()")
 		i.ctl("stop")
 		i.holds(used)
-		require.NoError(t, os.Remove(filepath.Join(i.layout.DataDir, startedMark)))
+		require.NoError(t, os.Remove(filepath.Join(i.Layout.DataDir, startedMark)))
 		i.holds(asBaseBackup)
 	}
 }
@@ -121,8 +123,8 @@ func TestRealOnlyWhatAKilledRunHasLeftIsUnfinished(t *testing.T) {
 func TestRealAFailedFillingLeavesNothing(t *testing.T) {
 	i := newInstance(t)
 	failed := errors.New("failed")
-	require.ErrorIs(t, i.refill(filling{DataDir: i.layout.DataDir}, func() error {
-		return errors.Join(failed, exec.Command("cp", "-aT", here.Template, i.layout.DataDir).Run())
+	require.ErrorIs(t, i.refill(filling{DataDir: i.Layout.DataDir}, func() error {
+		return errors.Join(failed, exec.Command("cp", "-aT", here.Template, i.Layout.DataDir).Run())
 	}), failed)
 	i.holds(nothing)
 	require.NoFileExists(t, i.fillingFile())
@@ -130,7 +132,7 @@ func TestRealAFailedFillingLeavesNothing(t *testing.T) {
 
 func TestRealADumpInTheDataDirectoryIsUserData(t *testing.T) {
 	i := newInstance(t)
-	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "pg_dump.sql"), nil, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "pg_dump.sql"), nil, 0o600))
 	i.holds(used)
 }
 
@@ -173,7 +175,7 @@ func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
 	require.NoError(t, errors.Join(i.checkSourceFiles(t.Context()), i.verifySource(t.Context())))
 	require.False(t, i.Refused())
 
-	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "root.bak"), []byte("a"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "root.bak"), []byte("a"), 0o600))
 	require.ErrorContains(t, i.verifySource(t.Context()), "of n1, root.bak cannot be read")
 	require.NoError(t, i.checkSourceFiles(t.Context()))
 	require.True(t, i.Refused())
@@ -181,13 +183,13 @@ func TestRealAJoinTriesThePrimarysFiles(t *testing.T) {
 
 func TestRealAJoinWithoutRightsReadsABackupFirst(t *testing.T) {
 	i := newInstance(t)
-	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "pg_hba.conf"), []byte("local all all trust\nlocal replication all trust\n"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "pg_hba.conf"), []byte("local all all trust\nlocal replication all trust\n"), 0o600))
 	i.ctl("start")
 	i.sql("postgres", "create role plain login replication")
 	to, err := i.db.UsableConninfo(t.Context(), "host="+i.Root+" user=plain")
 	require.NoError(t, err)
 	i.source.node, i.source.sql, i.source.at = "n1", to, to
-	require.NoError(t, os.WriteFile(filepath.Join(i.layout.DataDir, "root.bak"), []byte("a"), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(i.Layout.DataDir, "root.bak"), []byte("a"), 0o600))
 	require.NoError(t, i.verifySource(t.Context()), "an empty directory has nothing to lose")
 	i.data.contents = unused
 	require.ErrorContains(t, i.verifySource(t.Context()), "root.bak")

@@ -15,6 +15,8 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -46,16 +48,16 @@ type initPlanner struct {
 }
 
 // Init plans what makes this node's PostgreSQL the primary of a new resource.
-func Init(ctx context.Context, m Machine, o InitOptions) (Plan, error) {
+func Init(ctx context.Context, m local.Machine, o InitOptions) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &initPlanner{o: o}
 	p.Machine, p.Resource = m, cmp.Or(o.Resource, DefaultResource)
-	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
+	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
 		if p.findResource(o.Resource) {
-			return p.run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish)
+			return p.Run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish)
 		}
-		return p.run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkPort, p.describeResource,
+		return p.Run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkPort, p.describeResource,
 			p.prepareInstance, p.handOver)
 	}))
 }
@@ -69,7 +71,7 @@ func (p *initPlanner) chosenParameters() map[string]string {
 	if p.o.Repair == metadata.RepairOff {
 		all[metadata.Repair], all[metadata.RepairInPlace] = "", ""
 	}
-	if p.o.Slots && p.layout.Major >= slotLimitMajor {
+	if p.o.Slots && p.Layout.Major >= slotLimitMajor {
 		all[metadata.Slots] = "true"
 	}
 	return all
@@ -77,7 +79,7 @@ func (p *initPlanner) chosenParameters() map[string]string {
 
 // describeResource describes the resource that is to be created, and checks that it can be.
 func (p *initPlanner) describeResource(ctx context.Context) error {
-	r := crm.NewResource{Name: p.Resource, Node: p.Node, Params: p.layout.parameters(), Ops: recommendedOperations()}
+	r := crm.NewResource{Name: p.Resource, Node: p.Node, Params: p.Layout.Parameters(), Ops: recommendedOperations()}
 	maps.Copy(r.Params, p.chosenParameters())
 	maps.DeleteFunc(r.Params, func(_, value string) bool { return value == "" })
 	if p.o.VirtualIP.IsValid() {
@@ -85,20 +87,20 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 	}
 	for _, id := range []string{r.Name, r.Clone(), r.Address()} {
 		if p.cib.HasID(id) {
-			p.refuse("resource", "the cluster has something else that is called "+id, "a free name", "add --resource NAME")
+			p.Refuse("resource", "the cluster has something else that is called "+id, "a free name", "add --resource NAME")
 		}
 	}
 	if record := crm.PropertyName(r.Name); p.cib.Record(r.Name) != "" {
-		p.refuse("resource", "the cluster has the promotion record "+record+" of an earlier resource of that name", "none: the record names that resource's last primary",
+		p.Refuse("resource", "the cluster has the promotion record "+record+" of an earlier resource of that name", "none: the record names that resource's last primary",
 			"only if this node has the data that count: crm_attribute --delete --name "+shell.Word(record))
 	}
 	for _, other := range p.cib.Resources {
-		if other.Params[metadata.PGData] == p.layout.DataDir || other.Params[metadata.DataDir] == p.layout.DataDir {
-			p.refuse("resource", p.layout.DataDir+" belongs to the resource "+other.Name, "another instance", "add --pgdata DIRECTORY")
+		if other.Params[metadata.PGData] == p.Layout.DataDir || other.Params[metadata.DataDir] == p.Layout.DataDir {
+			p.Refuse("resource", p.Layout.DataDir+" belongs to the resource "+other.Name, "another instance", "add --pgdata DIRECTORY")
 		}
 	}
 	if optIn, set := p.cib.Properties["symmetric-cluster"]; set && !ocf.IsTrue(optIn) && r.VirtualIP.IsValid() {
-		p.refuse(checkAddress, "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true", "leave out --virtual-ip, and add the virtual IP yourself")
+		p.Refuse(checkAddress, "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true", "leave out --virtual-ip, and add the virtual IP yourself")
 	}
 	p.created = r
 	return nil
@@ -119,9 +121,9 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	r := p.created
 	p.addValidation(r.Params)
 	if p.data.postmaster != 0 {
-		p.Steps = append(p.Steps, Step{
+		p.Steps = append(p.Steps, plan.Step{
 			Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
-			Timeout: shutdownWait, Do: withoutProgress(func(ctx context.Context) error {
+			Timeout: plan.ShutdownWait, Do: plan.WithoutProgress(func(ctx context.Context) error {
 				return p.withConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
 			}),
 		})
@@ -131,11 +133,11 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 		}
 	}
 	firstDown := len(p.Steps)
-	if err := p.host().takeFromService(ctx); err != nil {
+	if err := p.host().TakeFromService(ctx); err != nil {
 		return err
 	}
 	if p.enablesChecksums() {
-		p.addProgram("turn on data checksums", &p.layout.User, p.layout.Program("pg_checksums"), "--enable", "-D", p.layout.DataDir)
+		p.AddProgram("turn on data checksums", &p.Layout.User, p.Layout.Program("pg_checksums"), "--enable", "-D", p.Layout.DataDir)
 	}
 	p.addSingleUserRun()
 	var followers []string
@@ -143,7 +145,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	if r.VirtualIP.IsValid() {
 		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
 	}
-	p.addChange(text, p.cib.Create(r))
+	p.AddChange(text, p.cib.Create(r))
 	p.addWaitForPrimary(r.Params, followers)
 	for n := firstDown; n < len(p.Steps) && p.data.postmaster != 0; n++ {
 		p.Steps[n].Down = true
@@ -151,7 +153,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	p.addRole()
 	p.addLoginTrial()
 	p.Remember = p.copyBlocks
-	p.host().adviseHolds()
+	p.host().AdviseHolds()
 	p.adviseJoin(p.others())
 	return nil
 }
@@ -159,11 +161,11 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 // addSingleUserRun appends the step that writes the new settings to pg_control. The agent starts the instance as a standby,
 // and a standby refuses a pg_control that has wal_level=minimal, or a higher max_connections than its own.
 func (p *initPlanner) addSingleUserRun() {
-	l := p.layout
+	l := p.Layout
 	single := command.Cmd{Path: l.Program("postgres"), Args: []string{"--single", "-D", l.DataDir, "-c", "config_file=" + l.ConfigFile, "postgres"}, User: &l.User}
-	p.Steps = append(p.Steps, Step{
-		Text: "record the settings in pg_control, in single-user mode", ByHand: byHand(single) + " </dev/null", Timeout: shutdownWait,
-		Do: withoutProgress(rejoin.Of(p.db).RunSingleUser),
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "record the settings in pg_control, in single-user mode", ByHand: plan.ByHand(single) + " </dev/null", Timeout: plan.ShutdownWait,
+		Do: plan.WithoutProgress(rejoin.Of(p.db).RunSingleUser),
 	})
 }
 
@@ -185,7 +187,7 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 // checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
 func (p *initPlanner) checkOwnResource(context.Context) error {
 	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
-		p.refuse("resource", "the cluster has the resource "+p.Resource+" already", "none",
+		p.Refuse("resource", "the cluster has the resource "+p.Resource+" already", "none",
 			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add --resource NAME and --pgdata DIRECTORY")
 	}
 	return nil
@@ -223,14 +225,14 @@ func (p *initPlanner) compareOptions(followers []string) {
 			if chosen[name] == "" {
 				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
 			}
-			p.warn("resource", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")), cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
+			p.Warn("resource", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")), cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
 		}
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
-		p.warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say",
+		p.Warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say",
 			"to change it: ip= of the virtual IP with pcs resource update, and host= in primary_conninfo on every node")
 	}
-	if dir := p.o.DataDir; dir != "" && dir != p.layout.DataDir && !strings.Contains(p.layout.StartOpts, dir+"/") {
-		p.refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.layout.DataDir, dir, "for a second instance: add --resource NAME")
+	if dir := p.o.DataDir; dir != "" && dir != p.Layout.DataDir && !strings.Contains(p.Layout.StartOpts, dir+"/") {
+		p.Refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.Layout.DataDir, dir, "for a second instance: add --resource NAME")
 	}
 }

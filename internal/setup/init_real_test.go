@@ -13,12 +13,14 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/local"
 )
 
 // lookedAt returns the findings of init about the instance.
 func (i *instance) lookedAt(o InitOptions) *initPlanner {
 	p := &initPlanner{planner: i.planner, o: o}
-	require.NoError(i.t, p.run(i.t.Context(), p.checkPrograms, p.lookAtData, p.lookAtInstance))
+	require.NoError(i.t, p.Run(i.t.Context(), p.checkPrograms, p.lookAtData, p.lookAtInstance))
 	return p
 }
 
@@ -43,7 +45,7 @@ func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
 	i := newInstance(t)
 	i.ctl("start")
 	require.False(t, i.lookedAt(InitOptions{}).Refused())
-	i.append(texts{configName: "allow_alter_system = no"})
+	i.append(texts{local.ConfigName: "allow_alter_system = no"})
 	assert.True(t, i.lookedAt(InitOptions{}).Refused())
 	for range 2 {
 		i.askAs(&i.joinPlanner)
@@ -60,28 +62,28 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	i := newInstance(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
-	i.layout.Port, i.layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
+	i.Layout.Port, i.Layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
 	require.NoError(t, listener.Close())
-	i.db, i.login, i.Node = pg.New(i.layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "n1"
-	require.NoError(t, i.apply(i.passwordEdit()))
-	require.NoError(t, i.writeCopy(i.layout.HBAFile, "local all all peer\n"))
-	i.append(texts{configName: "port = " + i.layout.port() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
+	i.db, i.login, i.Node = pg.New(i.Layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "n1"
+	require.NoError(t, i.Apply(i.passwordEdit()))
+	require.NoError(t, i.writeCopy(i.Layout.HBAFile, "local all all peer\n"))
+	i.append(texts{local.ConfigName: "port = " + i.Layout.PortText() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
 	i.ctl("start")
 	i.createRole()
 	require.ErrorContains(t, i.tryLogins(), "listen_addresses")
 
-	i.append(texts{configName: "listen_addresses = '127.0.0.1'"})
+	i.append(texts{local.ConfigName: "listen_addresses = '127.0.0.1'"})
 	i.ctl("restart")
 	require.NoError(t, i.tryLogins(), "the rules need not admit this node itself")
 
-	i.append(texts{hbaName: "host postgres " + query.ReplicationRole + " 127.0.0.1/32 " + scram})
+	i.append(texts{local.HBAName: "host postgres " + query.ReplicationRole + " 127.0.0.1/32 " + hba.SCRAM})
 	i.ctl("restart")
 	require.ErrorContains(t, i.tryLogins(), "password authentication failed")
 	i.login.password = "a"
-	require.NoError(t, i.apply(i.passwordEdit()))
+	require.NoError(t, i.Apply(i.passwordEdit()))
 	require.NoError(t, i.tryLogins())
 
-	i.append(texts{hbaName: "host all all 127.0.0.0/8 " + scram})
+	i.append(texts{local.HBAName: "host all all 127.0.0.0/8 " + hba.SCRAM})
 	require.ErrorContains(t, i.tryLogins(), "the rule for the clients")
 	i.ctl("restart")
 	require.NoError(t, i.tryLogins())
@@ -94,9 +96,9 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 
 func TestRealAMemberWithoutAlterSystemGetsAWarning(t *testing.T) {
 	i := newInstance(t)
-	i.layout.BinDir, i.layout.Major = i.Root, alterSystemMajor
-	require.NoError(t, os.WriteFile(i.layout.Program("postgres"), []byte("#!/bin/sh\necho off\n"), 0o755))
-	i.db = pg.New(i.layout.Config)
+	i.Layout.BinDir, i.Layout.Major = i.Root, alterSystemMajor
+	require.NoError(t, os.WriteFile(i.Layout.Program("postgres"), []byte("#!/bin/sh\necho off\n"), 0o755))
+	i.db = pg.New(i.Layout.Config)
 	for _, resource := range []string{"", i.Resource} {
 		i.Checks, i.resource.Name = nil, resource
 		require.NoError(t, i.checkAlterSystem(t.Context()))

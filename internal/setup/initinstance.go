@@ -16,6 +16,8 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/volumes"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -41,15 +43,15 @@ func (p *initPlanner) enablesChecksums() bool {
 
 // lookAtInstance checks that the instance can be created, or can become the primary, and reads its settings.
 func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
-	l := &p.layout
+	l := &p.Layout
 	switch d := p.data; {
 	case !p.checkPaths():
 	case p.isNew():
 		p.placeNew()
 	case d.contents == foreign:
-		p.refuse(checkData, l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory", "add --pgdata DIRECTORY; below a mount point, name a directory in it")
+		p.Refuse(checkData, l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory", "add --pgdata DIRECTORY; below a mount point, name a directory in it")
 	case d.standby || d.control.State == datadir.StateShutDownRecovery || d.control.State == datadir.StateArchiveRecovery:
-		p.refuse(checkData, "the instance in "+l.DataDir+" is a standby", "the primary", "pgsqlms init, on the primary's node; then pgsqlms join here")
+		p.Refuse(checkData, "the instance in "+l.DataDir+" is a standby", "the primary", "pgsqlms init, on the primary's node; then pgsqlms join here")
 	case p.readPlaces(ctx):
 		if p.have, err = p.currentValues(ctx); err != nil {
 			return err
@@ -66,37 +68,37 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 
 // placeNew completes the layout of an instance that init creates.
 func (p *initPlanner) placeNew() {
-	l := &p.layout
-	if _, interrupted := p.interruptedFilling(); exists(l.User, l.ConfigFile) && !interrupted {
-		major, name := p.debianName(*l)
-		p.refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
+	l := &p.Layout
+	if _, interrupted := p.interruptedFilling(); local.Exists(l.User, l.ConfigFile) && !interrupted {
+		major, name := p.DebianName(*l)
+		p.Refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
 			"mount or restore the data; for a new instance: "+shell.As(l.User.Name, "pg_dropcluster", major, name))
 		return
 	}
-	l.Port, l.Host = defaultPort, "/var/run/postgresql"
+	l.Port, l.Host = local.DefaultPort, "/var/run/postgresql"
 	if _, err := os.Stat(p.Root + l.Host); err != nil {
 		l.Host = "/tmp"
 	}
 	p.db, p.have = pg.New(l.Config), defaultValues(l.Major)
-	p.pass(checkInstance, fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
+	p.Pass(checkInstance, fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
 }
 
 // describeExisting adds the findings about an instance that init takes.
 func (p *initPlanner) describeExisting(ctx context.Context) {
-	l, d := p.layout, p.data
+	l, d := p.Layout, p.data
 	state := map[bool]string{true: "running", false: "stopped"}[d.postmaster != 0]
 	holds := map[contents]string{unused: "without user data", undecided: "not shut down cleanly", used: "with user data, which stay as they are"}[d.contents]
-	p.pass(checkInstance, fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
+	p.Pass(checkInstance, fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
 	if p.o.Checksums && d.contents != unused && !d.control.Checksums {
-		p.warn("checksums", "off, and they stay off: turning them on rewrites all data while PostgreSQL is down", "on, so that a broken disk is noticed",
+		p.Warn("checksums", "off, and they stay off: turning them on rewrites all data while PostgreSQL is down", "on, so that a broken disk is noticed",
 			"if you want them, stop PostgreSQL and run pg_checksums --enable before pgsqlms init")
 	}
 	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
-		p.refuse("synchronous", fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
+		p.Refuse("synchronous", fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
 			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, add --sync off")
 	}
 	if p.o.Sync == metadata.SyncStrict && d.contents == used {
-		p.warn("synchronous", "with --sync strict, no commit is acknowledged until a node has joined", "--sync prefer for a database that is in use",
+		p.Warn("synchronous", "with --sync strict, no commit is acknowledged until a node has joined", "--sync prefer for a database that is in use",
 			"change the parameter sync to strict once the other nodes have joined")
 	}
 	if d.postmaster != 0 {
@@ -110,26 +112,26 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 
 // askRunning checks that the agent could connect to a running instance, and that it would start again.
 func (p *initPlanner) askRunning(ctx context.Context) {
-	user := p.layout.User.Name
+	user := p.Layout.User.Name
 	err := p.withConn(ctx, func(conn *query.Conn) error {
 		places, err := conn.ConfigurationErrors(ctx)
 		if err != nil {
 			return err
 		}
 		if len(places) > 0 {
-			p.refuse(checkInstance, "PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
+			p.Refuse(checkInstance, "PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
 				"select * from pg_hba_file_rules where error is not null")
 		}
 		slots, err := conn.SlotNames(ctx)
 		if len(slots) > 0 {
-			p.warn("slots", "the instance has the replication slots "+strings.Join(slots, ", ")+", which a failover loses and max_slot_wal_keep_size limits",
+			p.Warn("slots", "the instance has the replication slots "+strings.Join(slots, ", ")+", which a failover loses and max_slot_wal_keep_size limits",
 				"none, or consumers that can bear that", "docs/operations.md, Replication slots")
 		}
 		return err
 	})
 	if err != nil {
-		p.refuse(checkInstance, "the agent cannot ask it: "+console.FirstLine(err), "the system user "+user+" to connect as a superuser of that name",
-			"put the line \"local all "+user+" peer\" first in "+p.layout.HBAFile+", and reload")
+		p.Refuse(checkInstance, "the agent cannot ask it: "+console.FirstLine(err), "the system user "+user+" to connect as a superuser of that name",
+			"put the line \"local all "+user+" peer\" first in "+p.Layout.HBAFile+", and reload")
 	}
 }
 
@@ -140,32 +142,32 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l := p.layout
-	on := p.hba().ownHBA()
-	on.first = true
-	edits := append([]edit{p.settingsEdit(settings)}, p.hba().accessEdits(on, p.o.Clients)...)
+	l := p.Layout
+	on := p.hba().Current()
+	on.First = true
+	edits := append([]plan.Edit{p.settingsEdit(settings)}, p.hba().AccessEdits(on, p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
 		p.addCreation(ctx)
 		for _, e := range edits {
-			p.addLateEdit(e)
+			p.AddLateEdit(e)
 		}
 	} else {
 		for _, s := range settings {
 			edits = append(edits, p.resetEdit(s.Name))
 		}
 		for _, e := range edits {
-			p.addEdit(e)
+			p.AddEdit(e)
 		}
-		p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, true)
+		p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, true)
 		linked, err := volumes.Directories(l.User, l.PGData, l.DataDir)
 		if err != nil {
 			return err
 		}
 		dirs = append(dirs, linked...)
 	}
-	p.addEdit(p.passwordEdit())
-	return p.host().prepareHost(ctx, dirs)
+	p.AddEdit(p.passwordEdit())
+	return p.host().Prepare(ctx, dirs)
 }
 
 // settings returns what init writes to postgresql.conf.
@@ -180,8 +182,8 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 		address = p.o.VirtualIP.String()
 	}
 	settings := append(missingSettings(p.have, n), p.conninfo(address, pg.Conninfo{}))
-	if p.isNew() && !p.isDebian() { // the default depends on the build
-		settings = append(settings, conftext.Setting{Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.layout.Host, "/tmp"}), ", ")})
+	if p.isNew() && !p.IsDebian() { // the default depends on the build
+		settings = append(settings, conftext.Setting{Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", ")})
 	}
 	return settings, nil
 }
@@ -191,7 +193,7 @@ const checksumsByDefaultMajor = 18
 
 // addCreation appends the step that creates the instance: by Debian's tool where that keeps the configuration.
 func (p *initPlanner) addCreation(ctx context.Context) {
-	l := p.layout
+	l := p.Layout
 	options := []string{"--auth-local=peer", "--auth-host=scram-sha-256"}
 	if p.o.Checksums {
 		options = append(options, "--data-checksums")
@@ -201,33 +203,33 @@ func (p *initPlanner) addCreation(ctx context.Context) {
 	locale := "--locale=" + p.utf8Locale(ctx)
 	create := command.Cmd{Path: l.Program("initdb"), Args: append([]string{"-D", l.DataDir, locale}, options...), User: &l.User}
 	var configDirs []string
-	if major, name := p.debianName(l); major != "" {
+	if major, name := p.DebianName(l); major != "" {
 		create.Path, configDirs = p.Root+"/usr/bin/pg_createcluster", []string{filepath.Dir(l.ConfigFile)}
-		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.port(), "--start-conf", "manual", locale, major, name, "--"}, options...)
+		create.Args = append([]string{"--datadir", l.DataDir, "--port", l.PortText(), "--start-conf", "manual", locale, major, name, "--"}, options...)
 	}
 	f := filling{DataDir: l.DataDir}
-	script := []string{p.emptyByHand(f), byHand(create)}
+	script := []string{p.emptyByHand(f), plan.ByHand(create)}
 	for _, dir := range configDirs {
 		script = slices.Insert(script, 0, shell.As(l.User.Name, "rm", "-rf", dir))
 	}
 	if _, interrupted := p.interruptedFilling(); !interrupted { // there is nothing to remove
 		script = script[len(script)-1:]
 	}
-	p.add("create an instance in "+l.DataDir, strings.Join(script, "\n"), func(ctx context.Context) error {
+	p.Add("create an instance in "+l.DataDir, strings.Join(script, "\n"), func(ctx context.Context) error {
 		return p.refill(f, func() error {
 			for _, dir := range configDirs { // only an interrupted creation can have left files there
-				if err := p.asUser(func() error { return removeLeftConfiguration(dir) }); err != nil {
+				if err := p.AsUser(func() error { return removeLeftConfiguration(dir) }); err != nil {
 					return err
 				}
 			}
-			return runProgram(ctx, create)
+			return plan.RunProgram(ctx, create)
 		})
 	})
 }
 
 // removeLeftConfiguration removes a directory of Debian's configuration if pg_createcluster would refuse it.
 func removeLeftConfiguration(dir string) error {
-	if _, err := os.Lstat(filepath.Join(dir, configName)); err != nil {
+	if _, err := os.Lstat(filepath.Join(dir, local.ConfigName)); err != nil {
 		return nil //nolint:nilerr // it accepts a directory without that file
 	}
 	return os.RemoveAll(dir)

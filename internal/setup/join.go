@@ -13,6 +13,9 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 )
 
@@ -35,20 +38,20 @@ type joinPlanner struct {
 }
 
 // Join plans what makes this node a standby of the cluster's primary.
-func Join(ctx context.Context, m Machine, o JoinOptions) (Plan, error) {
+func Join(ctx context.Context, m local.Machine, o JoinOptions) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &joinPlanner{o: o}
 	p.Machine, p.Resource = m, o.Resource
-	return p.result(p.run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
+	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
 }
 
 func (p *joinPlanner) chooseResource(context.Context) error {
 	if !p.findResource(p.o.Resource) && !p.Refused() {
-		p.refuse("resource", strings.TrimSpace("the cluster has no resource "+p.o.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
+		p.Refuse("resource", strings.TrimSpace("the cluster has no resource "+p.o.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
 	}
 	if id := p.cib.VoterConstraint(p.resource, p.Node); id != "" {
-		p.refuse("resource", "constraint "+id+" declares that this node only votes", "no such constraint",
+		p.Refuse("resource", "constraint "+id+" declares that this node only votes", "no such constraint",
 			"cibadmin --delete --xml-text "+shell.Word(`<rsc_location id="`+id+`"/>`))
 	}
 	return nil
@@ -59,7 +62,7 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	if p.isMember(ctx) {
 		return p.keepMember(ctx)
 	}
-	if err := p.run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
+	if err := p.Run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
 		return err
 	}
 	ours := p.data.control.SystemIdentifier == p.source.report.System
@@ -67,10 +70,10 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	case ours && p.isAdmitted():
 		return p.keepMember(ctx)
 	case ours && p.data.standby && !p.o.DiscardData:
-		p.pass(checkData, p.layout.DataDir+" has a standby of this cluster, which is kept")
-		return p.run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
+		p.Pass(checkData, p.Layout.DataDir+" has a standby of this cluster, which is kept")
+		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	}
-	return p.run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
+	return p.Run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
 }
 
 // isMember reports whether this node is known to have joined, without asking the primary.
@@ -90,7 +93,7 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 		return err
 	}
 	if p.o.DiscardData {
-		p.warn(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "to re-clone it: pgsqlms rejoin --clone")
+		p.Warn(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "to re-clone it: pgsqlms rejoin --clone")
 	}
 	if !p.isActive() || p.withStatus(ctx, doesNotStream) != nil {
 		p.addCleanup(p.Resource)
@@ -102,7 +105,7 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 // keepPacemakerOff appends the step after which Pacemaker starts nothing here, if it could so far.
 func (p *joinPlanner) keepPacemakerOff() {
 	if p.isAdmitted() {
-		p.addChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.resource.Clone, p.Node))
+		p.AddChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.resource.Clone, p.Node))
 	}
 	if !p.cib.AwaitsJoin(p.resource, p.Node) {
 		p.addWaitForStop()
@@ -118,18 +121,18 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	edits := append(p.ownEdits(p.hba().ownHBA().text, settings...), p.resetEdit(conninfoSetting))
+	edits := append(p.ownEdits(p.hba().Current().Text, settings...), p.resetEdit(conninfoSetting))
 	for _, s := range settings {
 		edits = append(edits, p.resetEdit(s.Name))
 	}
 	for _, e := range edits {
-		p.addEdit(e)
+		p.AddEdit(e)
 	}
 	if err := p.compareStandby(ctx, edits); err != nil {
 		return err
 	}
-	p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, false)
-	return p.run(ctx, p.checkAlterSystem, p.prepareNode, p.host().takeFromService)
+	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
+	return p.Run(ctx, p.checkAlterSystem, p.prepareNode, p.host().TakeFromService)
 }
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
@@ -159,36 +162,36 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 func (p *joinPlanner) prepareNode(ctx context.Context) error {
 	if p.login.password != "" {
 		p.checkPassFile()
-		p.addEdit(p.passwordEdit())
+		p.AddEdit(p.passwordEdit())
 	}
-	return p.host().prepareHost(ctx, append([]string{p.layout.DataDir}, p.source.tablespaces...))
+	return p.host().Prepare(ctx, append([]string{p.Layout.DataDir}, p.source.tablespaces...))
 }
 
 // ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. rules is the
 // text that pg_hba.conf has before them.
-func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []edit {
-	on := hbaOccasion{text: rules, primary: p.source.node, primarys: p.source.config.hba()}
-	edits := []edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
+func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Edit {
+	on := hba.Occasion{Text: rules, Primary: p.source.node, Primarys: p.source.config.hba()}
+	edits := []plan.Edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
 	if p.usesOwnRole() {
-		return append(edits, p.hba().accessEdits(on, p.o.Clients)...)
+		return append(edits, p.hba().AccessEdits(on, p.o.Clients)...)
 	}
-	from, path := p.source.node, p.layout.HBAFile
-	edits = append(edits, edit{
-		text: "reject replication from " + p.Node + " where the primary rejects it from " + from, path: path,
-		shown: "# in " + shell.Word(path) + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
-		change: func(old string) (string, error) {
-			return conftext.RejectInstead(old, p.network.fieldsOf(from), p.Node), nil
+	from, path := p.source.node, p.Layout.HBAFile
+	edits = append(edits, plan.Edit{
+		Text: "reject replication from " + p.Node + " where the primary rejects it from " + from, Path: path,
+		Shown: "# in " + shell.Word(path) + ", write " + p.Node + " for the name or address of " + from + " in any line that ends with reject",
+		Change: func(old string) (string, error) {
+			return conftext.RejectInstead(old, p.network.FieldsOf(from), p.Node), nil
 		},
 	})
-	return append(edits, p.hba().clientEdits(on, p.o.Clients)...)
+	return append(edits, p.hba().ClientEdits(on, p.o.Clients)...)
 }
 
 // admit appends the last steps, which let Pacemaker start the standby.
 func (p *joinPlanner) admit(context.Context) error {
 	clone := p.resource.Clone
 	for _, text := range p.cib.Addresses(p.cib.MandatoryFollowers(p.resource)) {
-		if a, err := netip.ParseAddr(text); err == nil && !p.network.isNear(a) {
-			p.warn(checkAddress, text+" is in none of this node's networks, so clients may not reach a primary here", "a node in that network", "")
+		if a, err := netip.ParseAddr(text); err == nil && !p.network.IsNear(a) {
+			p.Warn(checkAddress, text+" is in none of this node's networks, so clients may not reach a primary here", "a node in that network", "")
 		}
 	}
 	p.addValidation(p.resource.Params)
@@ -196,16 +199,16 @@ func (p *joinPlanner) admit(context.Context) error {
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
 	if p.cib.AwaitsJoin(p.resource, p.Node) {
-		p.addChange(text, crm.Join(clone, p.Node))
+		p.AddChange(text, crm.Join(clone, p.Node))
 	}
 	if p.isAdmitted() || p.cib.HasJoinBan(clone, p.Node) {
-		p.addChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
+		p.AddChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()
 	if p.usesOwnRole() {
 		p.Remember = p.copyBlocks
 	}
-	p.host().adviseHolds()
+	p.host().AdviseHolds()
 	p.adviseOthers()
 	return nil
 }
@@ -226,7 +229,7 @@ func (p *joinPlanner) adviseOthers() {
 	switch listed := p.source.address != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
 	case !p.cib.NeedsJoin(p.resource) && !listed:
 		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
-	case p.cib.NeedsJoin(p.resource) && (!listed || !slices.Contains(p.network.nodeAddresses(), "samenet")):
+	case p.cib.NeedsJoin(p.resource) && (!listed || !slices.Contains(p.network.NodeAddresses(), "samenet")):
 		p.Next = append(p.Next, "pgsqlms join, again on "+strings.Join(joined, " and ")+", so that their files name "+p.Node)
 	}
 	if len(waiting) > 0 {

@@ -4,14 +4,11 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net/netip"
-	"slices"
 
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 )
 
@@ -20,17 +17,17 @@ const clientDatabase = "template1"
 
 // addLoginTrial appends the step that logs in over TCP. It repeats the attempt, since a reload takes effect a moment later.
 func (p *initPlanner) addLoginTrial() {
-	l := p.layout
-	p.Steps = append(p.Steps, Step{
+	l := p.Layout
+	p.Steps = append(p.Steps, plan.Step{
 		Text: "log in over TCP with the address, role and password that the standbys use", Timeout: 2 * connectWait,
 		ByHand: "# with the host in " + conninfoSetting + ", if that is the virtual IP:\n" +
-			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.port(), "-U", query.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
+			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.PortText(), "-U", query.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
 		Until: func(ctx context.Context) (missing, fatal error) { return p.tryLogins(ctx), nil },
 	})
 }
 
 // tryLogins logs in with this node's primary_conninfo, and as a client if this node is among the clients. These are SQL
-// connections, because notFromItself rejects replication. If the rules do not admit this node itself, PostgreSQL only has to answer.
+// connections, because a rule rejects replication from this node. If the rules do not admit this node itself, PostgreSQL only has to answer.
 func (p *initPlanner) tryLogins(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
@@ -38,12 +35,12 @@ func (p *initPlanner) tryLogins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	host, role := cmp.Or(p.addressIn(ctx, own), p.Node), cmp.Or(own.Value("user"), p.layout.User.Name)
-	rules, err := p.hba().rulesIn(p.disk())
+	host, role := cmp.Or(p.addressIn(ctx, own), p.Node), cmp.Or(own.Value("user"), p.Layout.User.Name)
+	rules, err := p.hba().RulesIn(p.Disk())
 	if err != nil {
 		return err
 	}
-	from := p.network.sourcesFor(ctx, host)
+	from := p.network.SourcesFor(ctx, host)
 	standby, client := own.At(host), p.withStoredPassword(own).At(host)
 	if host == p.Node {
 		standby = client
@@ -52,13 +49,13 @@ func (p *initPlanner) tryLogins(ctx context.Context) error {
 	switch {
 	case query.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
-	case err != nil && p.hba().admits(rules, from, conninfo.Database, role):
+	case err != nil && p.hba().Admits(rules, from, conninfo.Database, role):
 		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.passFile())
-	case !p.hba().admits(rules, from, clientDatabase, role):
+	case !p.hba().Admits(rules, from, clientDatabase, role):
 		return nil
 	}
 	if err := p.logIn(ctx, client, clientDatabase); query.IsAuth(err) { // other errors concern the database
-		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.layout.HBAFile)
+		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.Layout.HBAFile)
 	}
 	return nil
 }
@@ -78,29 +75,4 @@ func (p *initPlanner) logIn(ctx context.Context, at pg.Conninfo, database string
 		conn.Close()
 	}
 	return err
-}
-
-// sourcesFor returns the addresses from which this node connects to a host that is on this node.
-func (n network) sourcesFor(ctx context.Context, host string) (from []netip.Addr) {
-	addresses, _ := remote.LookupHost(ctx, host) // the connection reports that error
-	for _, a := range addresses {
-		// The virtual IP is not the source; see conninfo.Conninfo.At.
-		if at := slices.IndexFunc(n.own, func(own netip.Prefix) bool { return own.Contains(a) && own.Addr() != a }); at >= 0 && !slices.Contains(n.nodes(), a) {
-			a = n.own[at].Addr()
-		}
-		from = append(from, a)
-	}
-	return from
-}
-
-// admits reports whether it is certain that the rules ask a role only for its password, from each of the addresses.
-func (h hbaEditor) admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
-	return !slices.ContainsFunc(from, func(a netip.Addr) bool {
-		for _, e := range rules {
-			if some, all := h.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
-				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) || !slices.Contains([]string{"all", database}, e.Databases)
-			}
-		}
-		return true
-	})
 }

@@ -7,13 +7,14 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
 )
 
 // warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password that is stored
 // as an MD5 hash, which is the default up to PostgreSQL 13, and stays so through an upgrade.
 func (p *planner) warnOfMD5(ctx context.Context) {
 	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
-	const todo = "afterwards, with password_encryption = " + scram + ", set each such password again: \\password ROLE in psql"
+	const todo = "afterwards, with password_encryption = " + hba.SCRAM + ", set each such password again: \\password ROLE in psql"
 	var roles []string
 	err := p.withConn(ctx, func(conn *query.Conn) (err error) {
 		roles, err = conn.RolesWithMD5(ctx)
@@ -21,9 +22,9 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 	})
 	switch {
 	case err != nil:
-		p.warn(check, "it is not known whether roles have an MD5 password: "+console.FirstLine(err), expected, "run the command again once PostgreSQL runs")
+		p.Warn(check, "it is not known whether roles have an MD5 password: "+console.FirstLine(err), expected, "run the command again once PostgreSQL runs")
 	case len(roles) > 0:
-		p.warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
+		p.Warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
 	}
 }
 
@@ -31,7 +32,7 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 func (p *planner) warnOfNewMD5(ctx context.Context) error {
 	s, err := p.db.Settings(ctx, encryptionSetting)
 	if s[encryptionSetting] == "md5" {
-		p.warn("passwords", encryptionSetting+" is md5", scram+", which the rules of --clients demand", "pgsqlms config set password_encryption=scram-sha-256")
+		p.Warn("passwords", encryptionSetting+" is md5", hba.SCRAM+", which the rules of --clients demand", "pgsqlms config set password_encryption=scram-sha-256")
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/setup/plan"
 )
 
 // refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
@@ -17,27 +18,27 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	if !p.readPlaces(ctx) {
 		return nil
 	}
-	p.pass(checkInstance, p.Node+" has joined "+p.Resource+" with the data in "+p.layout.DataDir)
+	p.Pass(checkInstance, p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
 	if !p.cib.NeedsJoin(p.resource) { // the administrator has written the files
 		if password != "" || len(clients) > 0 {
-			p.warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
+			p.Warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
 		}
-		return p.host().mendUnits(ctx)
+		return p.host().MendUnits(ctx)
 	}
 	p.chooseLogin(password, true)
 	earlier, err := p.refreshBlocks(ctx, clients)
 	if err != nil || p.Refused() {
 		return err
 	}
-	if _, stored := p.storedLogin(); (password != "" || !stored) && p.addEdit(p.passwordEdit()) {
+	if _, stored := p.storedLogin(); (password != "" || !stored) && p.AddEdit(p.passwordEdit()) {
 		p.checkPassword(ctx, earlier, setsPassword)
 	}
-	stages := []stage{p.checkAlterSystem}
+	stages := []plan.Stage{p.checkAlterSystem}
 	if len(clients) > 0 {
 		p.warnOfMD5(ctx)
 		stages = append(stages, p.warnOfNewMD5)
 	}
-	return errors.Join(p.run(ctx, stages...), p.host().prepareHost(ctx, []string{p.layout.DataDir}))
+	return errors.Join(p.Run(ctx, stages...), p.host().Prepare(ctx, []string{p.Layout.DataDir}))
 }
 
 // refreshBlocks appends the steps that restore and update the blocks. It returns the node's primary_conninfo.
@@ -53,21 +54,21 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 		own, err = p.db.UsableConninfo(ctx, text)
 	}
 	if err != nil {
-		p.refuse(checkInstance, console.FirstLine(err), "a valid "+conninfoSetting, "correct it in "+p.layout.ConfigFile)
+		p.Refuse(checkInstance, console.FirstLine(err), "a valid "+conninfoSetting, "correct it in "+p.Layout.ConfigFile)
 	}
-	if len(restored) > 0 && p.addEdit(p.restoreEdit(restored)) {
-		p.warnOfLoss(p.layout.ConfigFile, last.Settings)
+	if len(restored) > 0 && p.AddEdit(p.restoreEdit(restored)) {
+		p.WarnOfLoss(p.Layout.ConfigFile, last.Settings)
 		p.Next = append(p.Next, "pgsqlms restart --pending, if PostgreSQL was started without the block")
 	}
-	p.addEdit(p.hostsEdit(restored...))
-	on := p.hba().ownHBA()
-	on.lost = p.hba().lostRules(on.text, last.rulesCopy)
-	edits := p.hba().accessEdits(on, clients)
-	p.addEdit(edits[0])
-	if len(edits) > 1 && p.addEdit(edits[1]) && len(clients) > 0 {
+	p.AddEdit(p.hostsEdit(restored...))
+	on := p.hba().Current()
+	on.Lost = p.hba().LostRules(on.Text, last.RulesCopy)
+	edits := p.hba().AccessEdits(on, clients)
+	p.AddEdit(edits[0])
+	if len(edits) > 1 && p.AddEdit(edits[1]) && len(clients) > 0 {
 		p.Next = append(p.Next, "pgsqlms join with the same --clients, on each other node: a node has only its own pg_hba.conf")
 	}
-	p.hba().checkRuleOrder(edited{Files: p.disk(), edits: edits}, false)
+	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
 	if len(p.Steps) > before {
 		p.addReload()
 	}
@@ -75,8 +76,8 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 }
 
 func (p *planner) addReload() {
-	reload := command.Cmd{Path: p.layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.layout.DataDir}, User: &p.layout.User}
-	p.add("have PostgreSQL read its configuration again, if it runs", byHand(reload), func(ctx context.Context) error {
+	reload := command.Cmd{Path: p.Layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.Layout.DataDir}, User: &p.Layout.User}
+	p.Add("have PostgreSQL read its configuration again, if it runs", plan.ByHand(reload), func(ctx context.Context) error {
 		if processes, err := p.db.Processes(); err != nil || processes.Postmaster == 0 {
 			return err
 		}
@@ -95,7 +96,7 @@ func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPasswo
 	defer cancel()
 	conn, err := p.db.ConnectRemote(ctx, p.loginAt(cmp.Or(primary, p.Node), own))
 	if err != nil {
-		p.refuse("password", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err), "the password of "+p.login.user,
+		p.Refuse("password", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err), "the password of "+p.login.user,
 			"to change it, first run pgsqlms init --password-file FILE on the primary's node")
 		return
 	}

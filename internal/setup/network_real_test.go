@@ -54,7 +54,7 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 		finding := func(commands ...string) diagnosis.Level {
 			ipIn(t, node, commands...)
 			p := &initPlanner{planner: *newPlanner(t)}
-			p.network.own = []netip.Prefix{netip.MustParsePrefix(c.own)}
+			p.network.Own = []netip.Prefix{netip.MustParsePrefix(c.own)}
 			p.checkVirtualIP(t.Context(), netip.MustParsePrefix(c.other).Addr())
 			return p.Checks[len(p.Checks)-1].Level
 		}

@@ -4,13 +4,11 @@ import (
 	"errors"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	"pgsqlms/internal/command"
-	"pgsqlms/internal/pg/conftext"
-	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/setup/plan"
 )
 
 // texts are files in memory, by path. Every directory exists.
@@ -34,54 +32,10 @@ func (t texts) List(dir string) (names []string, _ error) {
 
 func (t texts) paths() []string { return slices.Sorted(maps.Keys(t)) }
 
-// disk is this node's files, as a user finds them.
-type disk struct{ user command.User }
-
-func (b *builder) disk() disk { return disk{b.layout.User} }
-
-func (d disk) Read(path string) (string, error) {
-	content, err := safefile.ReadAs(d.user, d.resolve(path), safefile.MaxLarge)
-	return string(content), err
-}
-
-func (d disk) List(dir string) (names []string, err error) {
-	err = command.AsUser(d.user, func() error {
-		names, err = safefile.ListNames(dir)
-		names = slices.DeleteFunc(names, func(name string) bool {
-			info, err := os.Stat(filepath.Join(dir, name))
-			return err == nil && info.IsDir()
-		})
-		return err
-	})
-	return names, err
-}
-
-// resolve returns where a path leads.
-func (d disk) resolve(path string) string {
-	_ = command.AsUser(d.user, func() error { path = safefile.Resolve(path); return nil })
-	return path
-}
-
-// edited are files as they will be after some edits.
-type edited struct {
-	conftext.Files
-	edits []edit
-}
-
-func (f edited) Read(path string) (string, error) {
-	text, err := f.Files.Read(path)
-	for _, e := range f.edits {
-		if err == nil && filepath.Clean(e.path) == path {
-			text, err = e.change(text)
-		}
-	}
-	return text, err
-}
-
 // cloned are this node's files as they will be after a clone: the primary's, and the node's others outside the data directory.
 type cloned struct {
 	primarys texts
-	own      disk
+	own      plan.Disk
 	dataDir  string
 }
 
@@ -100,3 +54,6 @@ func (c cloned) List(dir string) ([]string, error) {
 	}
 	return slices.Compact(slices.Sorted(slices.Values(append(names, own...)))), err
 }
+
+// isBelow reports whether path is inside a directory.
+func isBelow(path, dir string) bool { return strings.HasPrefix(path, filepath.Clean(dir)+"/") }

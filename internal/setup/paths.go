@@ -11,16 +11,16 @@ import (
 // checkPaths refuses a layout, or more paths of the instance, that could be taken for something else: for an option, or for a further
 // line of a script. They go into the CIB, command lines and messages, and a database superuser can choose them. It reports whether all pass.
 func (p *planner) checkPaths(more ...string) bool {
-	l, fine := p.layout, true
+	l, fine := p.Layout, true
 	for _, path := range append([]string{l.BinDir, l.DataDir, l.ConfigFile, l.HBAFile}, more...) {
 		if !filepath.IsAbs(path) || console.Clean(path) != path {
-			p.refuse("paths", fmt.Sprintf("the instance uses %q", path), "an absolute path of printable characters", "rename it, and correct the setting that names it")
+			p.Refuse("paths", fmt.Sprintf("the instance uses %q", path), "an absolute path of printable characters", "rename it, and correct the setting that names it")
 			fine = false
 		}
 	}
 	// Debian's tools accept no other names.
-	if major, name := p.debianName(l); major != "" && (strings.Trim(major, "0123456789") != "" || !IsName(name) || name[0] == '-') {
-		p.refuse("paths", fmt.Sprintf("the configuration is in %q", filepath.Dir(l.ConfigFile)),
+	if major, name := p.DebianName(l); major != "" && (strings.Trim(major, "0123456789") != "" || !IsName(name) || name[0] == '-') {
+		p.Refuse("paths", fmt.Sprintf("the configuration is in %q", filepath.Dir(l.ConfigFile)),
 			"MAJOR/NAME at the end, with a name of letters, digits, dots, hyphens and underscores", "rename that directory")
 		fine = false
 	}

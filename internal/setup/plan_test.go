@@ -15,14 +15,18 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/plan"
 )
 
 // newPlanner returns a planner of n1, on a machine that is an empty directory, with the test's user as the system user.
 func newPlanner(t *testing.T) *planner {
 	root := t.TempDir()
 	user := command.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
-	p := &planner{builder: builder{Machine: Machine{Root: root}, layout: plainLayout(user, root, root+"/data")}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}}
-	p.Resource, p.Node, p.layout.Port, p.login.user = "pgsqld", "n1", 5432, query.ReplicationRole
+	p := &planner{Builder: plan.Builder{Machine: local.Machine{Root: root}, Layout: local.PlainLayout(user, root, root+"/data")}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}}
+	p.Resource, p.Node, p.Layout.Port, p.login.user = "pgsqld", "n1", 5432, query.ReplicationRole
 	return p
 }
 
@@ -96,9 +100,9 @@ func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
 		"primary_conninfo = 'host=n2 sslmode=require'\n":         "",
 	} {
 		p := newPlanner(t)
-		write(t, p.layout.ConfigFile, before)
-		require.NoError(t, p.apply(p.hostsEdit()))
-		assert.Equal(t, cmp.Or(after, before), contentOf(t, p.layout.ConfigFile))
+		write(t, p.Layout.ConfigFile, before)
+		require.NoError(t, p.Apply(p.hostsEdit()))
+		assert.Equal(t, cmp.Or(after, before), contentOf(t, p.Layout.ConfigFile))
 	}
 }
 
@@ -111,11 +115,11 @@ func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 	p.chooseLogin("", true)
 	assert.Equal(t, "old", p.login.password)
 	p.chooseLogin("new", true)
-	require.NoError(t, p.apply(p.passwordEdit()))
+	require.NoError(t, p.Apply(p.passwordEdit()))
 	assert.Equal(t, lines("new"), contentOf(t, p.passFile()))
 
 	p.login.user = "of the primary\n*"
-	assert.False(t, p.addEdit(p.passwordEdit()))
+	assert.False(t, p.AddEdit(p.passwordEdit()))
 	assert.True(t, p.Refused())
 }
 
@@ -130,23 +134,23 @@ func TestALaterRunLeavesTheRoleAsItIs(t *testing.T) {
 }
 
 func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
-	n := network{
-		own: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")},
-		of:  map[string][]netip.Addr{"n2": {netip.MustParseAddr("192.0.2.2")}},
+	n := network.Addresses{
+		Own: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/24")},
+		Of:  map[string][]netip.Addr{"n2": {netip.MustParseAddr("192.0.2.2")}},
 	}
 	for address, problem := range map[string]string{
 		"198.51.100.1": "none of this node's networks", "192.0.2.1": "of a node", "192.0.2.2": "of a node", "192.0.2.0": "first or last", "192.0.2.255": "first or last",
 	} {
-		_, err := n.place(netip.MustParseAddr(address))
+		_, err := n.Place(netip.MustParseAddr(address))
 		assert.ErrorContains(t, err, problem, address)
 	}
-	placed, err := n.place(netip.MustParseAddr("192.0.2.10"))
+	placed, err := n.Place(netip.MustParseAddr("192.0.2.10"))
 	require.NoError(t, err)
 	assert.Equal(t, "192.0.2.10/24", placed.String())
 
-	assert.Equal(t, []string{"samenet"}, n.nodeAddresses())
-	n.of["n3"] = []netip.Addr{netip.MustParseAddr("2001:db8::3")}
-	assert.Equal(t, []string{"192.0.2.2/32", "2001:db8::3/128"}, n.nodeAddresses())
+	assert.Equal(t, []string{"samenet"}, n.NodeAddresses())
+	n.Of["n3"] = []netip.Addr{netip.MustParseAddr("2001:db8::3")}
+	assert.Equal(t, []string{"192.0.2.2/32", "2001:db8::3/128"}, n.NodeAddresses())
 }
 
 func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
@@ -159,9 +163,9 @@ func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 
 	p.chooseLogin(`a:b\c`, true)
 	e := p.passwordEdit()
-	require.NoError(t, p.apply(e))
-	assert.NotContains(t, e.shown+e.text, "a:b")
-	text, err := p.read(e)
+	require.NoError(t, p.Apply(e))
+	assert.NotContains(t, e.Shown+e.Text, "a:b")
+	text, err := p.Read(e)
 	require.NoError(t, err)
 	assert.Equal(t, "# BEGIN pgsqlms\n*:5432:*:pgsqlms_replicator:a\\:b\\\\c\n# END pgsqlms\nown:*:*:me:mine\n", text)
 
@@ -183,19 +187,19 @@ func TestAnEditKeepsLinkAndMode(t *testing.T) {
 	p := newPlanner(t)
 	target := p.Root + "/elsewhere/pg_hba.conf"
 	write(t, target, "local all all peer\n")
-	p.layout.HBAFile = p.Root + "/link"
-	require.NoError(t, os.Symlink(target, p.layout.HBAFile))
-	e := p.hba().accessEdits(p.hba().ownHBA(), nil)[0]
-	require.True(t, p.addEdit(e))
+	p.Layout.HBAFile = p.Root + "/link"
+	require.NoError(t, os.Symlink(target, p.Layout.HBAFile))
+	e := p.hba().AccessEdits(p.hba().Current(), nil)[0]
+	require.True(t, p.AddEdit(e))
 	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
-	assert.False(t, p.addEdit(e))
+	assert.False(t, p.AddEdit(e))
 	info, err := os.Lstat(target)
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o640, info.Mode())
 	assert.Greater(t, info.Size(), int64(100))
 
 	write(t, target, "# BEGIN pgsqlms\nlocal all all peer\n")
-	assert.False(t, p.addEdit(e))
+	assert.False(t, p.AddEdit(e))
 	assert.True(t, p.Refused())
 }
 
@@ -204,18 +208,18 @@ func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
 	for _, dir := range []string{"/usr/bin", "/usr/pgsql-9/bin", "/usr/lib/postgresql/15/bin", "/usr/pgsql-17/bin"} {
 		write(t, p.Root+dir+"/initdb", "")
 	}
-	user := p.layout.User
+	user := p.Layout.User
 	p.chooseInstance(t.Context(), user, "", "")
-	assert.Equal(t, plainLayout(user, p.Root+"/usr/pgsql-17/bin", p.Root+"/var/lib/pgsql/17/data"), p.layout)
+	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/pgsql-17/bin", p.Root+"/var/lib/pgsql/17/data"), p.Layout)
 
 	write(t, p.Root+"/srv/pg/PG_VERSION", "15\n")
 	p.chooseInstance(t.Context(), user, p.Root+"/srv/pg", "")
-	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql/15/bin", p.Root+"/srv/pg"), p.layout)
+	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql/15/bin", p.Root+"/srv/pg"), p.Layout)
 
 	write(t, p.Root+"/etc/postgresql/15/shop/postgresql.conf", "")
 	p.chooseInstance(t.Context(), user, "", "")
-	assert.Equal(t, p.Root+"/var/lib/postgresql/15/shop", p.layout.DataDir)
-	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.bootUnits(t.Context(), p.layout))
+	assert.Equal(t, p.Root+"/var/lib/postgresql/15/shop", p.Layout.DataDir)
+	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.BootUnits(t.Context(), p.Layout))
 
 	assert.False(t, p.Refused())
 	write(t, p.Root+"/var/lib/pgsql/17/data/PG_VERSION", "17\n")
@@ -228,17 +232,17 @@ func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
 	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", "/usr/share/postgresql/postgresql-script", "/usr/bin/zypper"} {
 		write(t, p.Root+path, "")
 	}
-	user := p.layout.User
+	user := p.Layout.User
 	p.chooseInstance(t.Context(), user, "", "")
-	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql17/bin", user.Home+"/data"), p.layout)
+	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql17/bin", user.Home+"/data"), p.Layout)
 
 	write(t, p.Root+"/etc/sysconfig/postgresql", "#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
 	write(t, user.Home+"/own/PG_VERSION", "15\n")
 	p.chooseInstance(t.Context(), user, "", "")
-	assert.Equal(t, plainLayout(user, p.Root+"/usr/lib/postgresql15/bin", user.Home+"/own"), p.layout)
-	assert.Equal(t, []string{"postgresql.service"}, p.bootUnits(t.Context(), p.layout))
+	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql15/bin", user.Home+"/own"), p.Layout)
+	assert.Equal(t, []string{"postgresql.service"}, p.BootUnits(t.Context(), p.Layout))
 
-	p.host().adviseHolds()
+	p.host().AdviseHolds()
 	require.Len(t, p.Next, 1)
 	assert.Contains(t, p.Next[0], "zypper addlock")
 }
@@ -246,6 +250,6 @@ func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
 func TestNewPasswordsSuitTheRulesForTheClients(t *testing.T) {
 	have := defaultValues(13)
 	have[encryptionSetting] = "md5"
-	assert.Equal(t, scram, changes(have, needs{scram: true})[encryptionSetting])
+	assert.Equal(t, hba.SCRAM, changes(have, needs{scram: true})[encryptionSetting])
 	assert.NotContains(t, changes(have, needs{}), encryptionSetting)
 }

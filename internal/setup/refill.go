@@ -13,6 +13,8 @@ import (
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 )
 
 // filling describes the data that init or join puts into the data directory. It is on disk while that goes on, so that the
@@ -37,7 +39,7 @@ func (p *planner) fillingFile() string {
 // interruptedFilling returns what an interrupted run was putting into this data directory. It reports whether there was one.
 func (p *planner) interruptedFilling() (f filling, found bool) {
 	text, err := safefile.Read(p.fillingFile(), safefile.MaxLarge)
-	if err != nil || json.Unmarshal(text, &f) != nil || f.DataDir != p.layout.DataDir {
+	if err != nil || json.Unmarshal(text, &f) != nil || f.DataDir != p.Layout.DataDir {
 		return filling{}, false
 	}
 	return f, true
@@ -50,7 +52,7 @@ func (p *planner) isUnfinished(names []string, control datadir.ControlData) bool
 	case !interrupted || slices.Contains(names, startedMark):
 		return false
 	case f.System != "": // pg_basebackup writes pg_control last
-		return control.SystemIdentifier == f.System || !exists(p.layout.User, filepath.Join(f.DataDir, controlFile))
+		return control.SystemIdentifier == f.System || !local.Exists(p.Layout.User, filepath.Join(f.DataDir, controlFile))
 	}
 	found, err := p.hasUserFiles()
 	return err == nil && !found && !slices.ContainsFunc(names, isUsersEntry)
@@ -81,7 +83,7 @@ func (p *planner) refill(f filling, fill func() error) error {
 
 // empty leaves an empty data directory, and nothing of this version of PostgreSQL in the tablespaces' directories.
 func (p *planner) empty(f filling) error {
-	return p.asUser(func() error {
+	return p.AsUser(func() error {
 		// These two go first, so that half an instance can neither be started nor count as user data.
 		for _, name := range []string{startedMark, controlFile} {
 			if err := safefile.RemoveDurably(filepath.Join(f.DataDir, name)); err != nil {
@@ -97,7 +99,7 @@ func (p *planner) empty(f filling) error {
 }
 
 func (p *planner) isTablespaceEntry(name string) bool {
-	return strings.HasPrefix(name, volumes.TablespacePrefix(p.layout.Major))
+	return strings.HasPrefix(name, volumes.TablespacePrefix(p.Layout.Major))
 }
 
 // emptyByHand returns the commands that do what empty does.
@@ -105,12 +107,12 @@ func (p *planner) emptyByHand(f filling) string {
 	var lines []string
 	add := func(dir string, tests ...string) {
 		find := slices.Concat([]string{dir + "/", "-mindepth", "1"}, tests, []string{"-delete"})
-		lines = append(lines, byHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: &p.layout.User}),
-			byHand(command.Cmd{Path: "find", Args: find, User: &p.layout.User}))
+		lines = append(lines, plan.ByHand(command.Cmd{Path: "install", Args: []string{"-d", "-m", "0700", dir}, User: &p.Layout.User}),
+			plan.ByHand(command.Cmd{Path: "find", Args: find, User: &p.Layout.User}))
 	}
 	add(f.DataDir)
 	for _, dir := range f.Tablespaces {
-		add(dir, "-path", filepath.Join(dir, volumes.TablespacePrefix(p.layout.Major)+"*"))
+		add(dir, "-path", filepath.Join(dir, volumes.TablespacePrefix(p.Layout.Major)+"*"))
 	}
 	return strings.Join(lines, "\n")
 }

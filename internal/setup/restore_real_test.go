@@ -16,22 +16,24 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/wal"
 )
 
 // newMember returns n1 with its blocks, and the files that it had before them.
 func newMember(t *testing.T) (i *instance, templates texts) {
 	i, like := newInstance(t), plannerIn(t, "10.0.0.3")
-	i.Node, i.cib, i.network, i.login, i.layout.Major = like.Node, like.cib, like.network, like.login, here.Major
-	i.append(texts{hbaName: "host replication all 10.0.0.0/8 md5\nhost all all 10.1.2.0/24 md5"})
+	i.Node, i.cib, i.network, i.login, i.Layout.Major = like.Node, like.cib, like.network, like.login, here.Major
+	i.append(texts{local.HBAName: "host replication all 10.0.0.0/8 md5\nhost all all 10.1.2.0/24 md5"})
 	control, err := i.db.Control(t.Context())
 	require.NoError(t, err)
 	i.record(control.SystemIdentifier)
 	templates = i.files()
 	needed, err := i.neededSettings(t.Context(), false)
 	require.NoError(t, err)
-	for _, e := range append(i.hba().accessEdits(hbaOccasion{first: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
-		require.NoError(t, i.apply(e))
+	for _, e := range append(i.hba().AccessEdits(hba.Occasion{First: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
+		require.NoError(t, i.Apply(e))
 	}
 	return i, templates
 }
@@ -42,7 +44,7 @@ func (i *instance) record(system string) {
 }
 
 func (i *instance) files() texts {
-	return texts{i.layout.ConfigFile: contentOf(i.t, i.layout.ConfigFile), i.layout.HBAFile: contentOf(i.t, i.layout.HBAFile)}
+	return texts{i.Layout.ConfigFile: contentOf(i.t, i.Layout.ConfigFile), i.Layout.HBAFile: contentOf(i.t, i.Layout.HBAFile)}
 }
 
 // overwrite writes files, with each old text replaced by the new one after it.
@@ -68,7 +70,7 @@ func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
 	i.overwrite(i.files(), "host  replication  pg", "hostssl  replication  pg", "=3000'", "=3000 password=made-up'\nmax_connections = 200")
 	i.runAgain()
 	require.Empty(t, i.Steps)
-	info, err := os.Stat(i.blockCopyFile().path)
+	info, err := os.Stat(i.blockCopyFile().Path)
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o600, info.Mode())
 	want := i.files()
@@ -84,7 +86,7 @@ func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
 
 func TestRealSettingsComeBackWithoutACopy(t *testing.T) {
 	i, templates := newMember(t)
-	path := i.layout.ConfigFile
+	path := i.Layout.ConfigFile
 	want := i.files()
 	i.overwrite(texts{path: templates[path]})
 	i.runAgain()
@@ -114,7 +116,7 @@ func TestRealTheConninfoFromBeforeTheClusterReplacesNoBlock(t *testing.T) {
 	i, templates := newMember(t)
 	i.runAgain()
 	i.overwrite(templates)
-	i.append(texts{configName: conftext.Setting{Name: conninfoSetting, Value: "host=old user=repmgr application_name=n1"}.Line()})
+	i.append(texts{local.ConfigName: conftext.Setting{Name: conninfoSetting, Value: "host=old user=repmgr application_name=n1"}.Line()})
 	i.runAgain()
 	own, err := i.db.ConfiguredConninfo(t.Context())
 	require.NoError(t, err)
@@ -135,11 +137,11 @@ func TestRealANewInstanceInPlaceOfTheClustersGetsNoBlock(t *testing.T) {
 
 func TestRealARestoreAddsOnlyWhatReplicationRequiresToTheCopy(t *testing.T) {
 	i, templates := newMember(t)
-	path := i.layout.ConfigFile
+	path := i.Layout.ConfigFile
 	i.overwrite(texts{path: conftext.Without(i.files()[path], "listen_addresses", "wal_keep_size", "wal_keep_segments")})
 	i.runAgain()
 	i.overwrite(texts{path: conftext.Without(templates[path], "wal_keep_size", "wal_keep_segments")})
-	i.append(texts{configName: "hot_standby = off\ninclude_dir 'conf.d'", "conf.d/a.conf": "listen_addresses = 'n1'"})
+	i.append(texts{local.ConfigName: "hot_standby = off\ninclude_dir 'conf.d'", "conf.d/a.conf": "listen_addresses = 'n1'"})
 	i.runAgain()
 	have, err := i.currentValues(t.Context())
 	require.NoError(t, err)
@@ -153,18 +155,18 @@ func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
 	i, _ := newMember(t)
 	i.runAgain()
 	want := i.lastBlocks().Nodes
-	i.overwrite(texts{i.layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
+	i.overwrite(texts{i.Layout.HBAFile: replication + "host all all 10.0.0.0/24 md5\n"})
 	for range 2 {
 		i.runAgain()
-		assert.NotContains(t, i.hba().ownHBA().text, query.ReplicationRole, "these rules replace the block")
+		assert.NotContains(t, i.hba().Current().Text, query.ReplicationRole, "these rules replace the block")
 		assert.Equal(t, want, i.lastBlocks().Nodes)
 	}
-	i.overwrite(texts{i.layout.HBAFile: replication})
+	i.overwrite(texts{i.Layout.HBAFile: replication})
 	i.runAgain()
-	assert.Contains(t, i.hba().ownHBA().text, conftext.Cluster.Text(want))
+	assert.Contains(t, i.hba().Current().Text, conftext.Cluster.Text(want))
 
-	require.NoError(t, os.Remove(i.blockCopyFile().path))
-	i.overwrite(texts{i.layout.HBAFile: replication})
+	require.NoError(t, os.Remove(i.blockCopyFile().Path))
+	i.overwrite(texts{i.Layout.HBAFile: replication})
 	for range 2 {
 		i.runAgain()
 		assert.Contains(t, fmt.Sprint(i.Checks), "to the database postgres")

@@ -4,7 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
 )
 
 const (
@@ -24,7 +27,7 @@ type roleStep struct {
 }
 
 func (p *initPlanner) addRoleStep(s roleStep) {
-	p.add(s.text, s.byHand, func(ctx context.Context) error {
+	p.Add(s.text, s.byHand, func(ctx context.Context) error {
 		return p.withConn(ctx, func(conn *query.Conn) error {
 			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
 				return err
@@ -87,7 +90,7 @@ func (p *initPlanner) finishRole(ctx context.Context, primary string) error {
 			p.addRoleStep(s)
 		}
 		if role.Exists && !role.HasPassword && p.o.Password == "" {
-			p.warn("password", "the role "+query.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
+			p.Warn("password", "the role "+query.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
 				"to set it: add --password-file FILE")
 		}
 		return err
@@ -102,4 +105,11 @@ func (p *initPlanner) completeRole(ctx context.Context, conn *query.Conn) error 
 		}
 	}
 	return err
+}
+
+// sqlByHand returns the command that runs SQL on the local instance.
+func (p *initPlanner) sqlByHand(sql string) string {
+	l := p.Layout
+	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User}
+	return plan.ByHand(psql) + " " + shell.Input(sql)
 }

@@ -11,13 +11,14 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/setup/local"
 )
 
 func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 	i := newInstance(t)
-	i.login.user, i.layout.Major = query.ReplicationRole, here.Major
-	i.overwrite(texts{i.layout.HBAFile: "local all all trust\n"})
-	i.append(texts{configName: "log_statement = all\npgaudit.log = 'read'"})
+	i.login.user, i.Layout.Major = query.ReplicationRole, here.Major
+	i.overwrite(texts{i.Layout.HBAFile: "local all all trust\n"})
+	i.append(texts{local.ConfigName: "log_statement = all\npgaudit.log = 'read'"})
 	i.ctl("start")
 	for _, want := range [][]string{{"none", "none"}, {"all", "read"}} {
 		i.createRole()

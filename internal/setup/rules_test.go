@@ -1,133 +1,24 @@
 package setup
 
 import (
-	"cmp"
 	"net/netip"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/plan"
 )
-
-// hbaCase is a pg_hba.conf before and after a run. A semicolon ends a line, R is the role, and brackets mark the block.
-type hbaCase struct {
-	before, after string // after is empty if nothing changes
-	level         diagnosis.Level
-}
-
-func (c hbaCase) play(t *testing.T, p *planner, block string, editFor func(text string) edit) {
-	spell := strings.NewReplacer("[", "# BEGIN "+block+"\n", "]", "# END "+block+"\n", ";", "\n", " R ", " "+query.ReplicationRole+" ", "scram", scram).Replace
-	plain := func(text string) []string { return strings.Fields(strings.ReplaceAll(text, "\n", " ; ")) }
-	e := editFor(spell(c.before))
-	level := diagnosis.Level("")
-	for _, found := range p.Checks {
-		level = found.Level
-	}
-	require.Equal(t, c.level, level, "%v", p.Checks)
-	if p.Refused() {
-		return
-	}
-	after, err := e.change(spell(c.before))
-	require.NoError(t, err)
-	assert.Equal(t, strings.Join(plain(spell(cmp.Or(c.after, c.before))), " "), strings.Join(plain(after), " "))
-	if c.after == "" {
-		assert.Equal(t, spell(c.before), after)
-	}
-	again, err := editFor(after).change(after)
-	require.NoError(t, err)
-	assert.Equal(t, after, again)
-}
 
 const warning, refusal = diagnosis.LevelWarning, diagnosis.LevelError
 
 // plannerIn returns a planner of n1 at 10.0.0.1/24, with n2 beside it, and n3 at that address.
 func plannerIn(t *testing.T, n3 string) *planner {
 	p, one := newPlanner(t), func(a string) []netip.Addr { return []netip.Addr{netip.MustParseAddr(a)} }
-	p.network = network{own: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, of: map[string][]netip.Addr{"n1": one("10.0.0.1"), "n2": one("10.0.0.2"), "n3": one(n3)}}
+	p.network = network.Addresses{Own: []netip.Prefix{netip.MustParsePrefix("10.0.0.1/24")}, Of: map[string][]netip.Addr{"n1": one("10.0.0.1"), "n2": one("10.0.0.2"), "n3": one(n3)}}
 	return p
-}
-
-func playNodes(t *testing.T, n3 string, on hbaOccasion, cases map[string]hbaCase) {
-	for name, c := range cases {
-		t.Run(name, func(t *testing.T) {
-			p := plannerIn(t, n3)
-			c.play(t, p, "pgsqlms", func(text string) edit { on.text = text; return p.hba().accessEdits(on, nil)[0] })
-		})
-	}
-}
-
-const usualNodes = "[host replication R samehost reject;host replication R samenet scram;host postgres R samenet scram;]"
-
-func TestALaterRunKeepsTheRulesForTheNodes(t *testing.T) {
-	playNodes(t, "10.0.0.3", hbaOccasion{first: true}, map[string]hbaCase{"first": {before: "host replication all all md5;", after: usualNodes + "host replication all all md5;"}})
-	playNodes(t, "10.0.0.3", hbaOccasion{}, map[string]hbaCase{
-		"as written":     {before: usualNodes},
-		"tightened":      {before: "[# ours;hostnossl all R all reject;hostssl  replication R samenet cert map=nodes;]"},
-		"narrowed":       {before: "[host replication R 10.0.0.2/32 scram;host replication R n3.example.com scram;]"},
-		"a node removed": {before: "[host replication R 10.0.0.2/32 scram;]", level: warning},
-		"emptied":        {before: "[]", level: warning},
-		"moved out":      {before: "hostssl replication all 10.0.0.0 255.255.255.0 cert;"},
-		"included":       {before: "include_dir hba.d;"},
-		"overwritten":    {before: "host replication all ::1/128 scram;", after: usualNodes + "host replication all ::1/128 scram;"},
-	})
-}
-
-func TestAFurtherNodeGetsTheRulesOfTheOthers(t *testing.T) {
-	const strict = "hostssl replication R samenet scram clientcert=verify-full;"
-	playNodes(t, "10.9.0.3", hbaOccasion{}, map[string]hbaCase{
-		"tightened": {before: "[" + strict + "]", after: "[" + strict + "hostssl replication R 10.9.0.3/32 scram clientcert=verify-full;]"},
-		"loosened":  {before: "[host replication R samenet trust;]", after: "[host replication R samenet trust;host replication R 10.9.0.3/32 scram;]"},
-		"rejected":  {before: "[" + strict + "]host replication all 10.9.0.0/16 reject;", level: warning},
-		"differing": {before: "[" + strict + "hostssl replication R 10.5.0.1/32 cert;]", level: refusal},
-	})
-	playNodes(t, "10.0.0.3", hbaOccasion{primary: "n3", primarys: "# BEGIN pgsqlms\nhostssl replication all n2 cert\n# END pgsqlms\n"}, map[string]hbaCase{
-		"a standby with its own file": {before: "local all all peer;", after: "[hostssl replication all n2 cert;hostssl replication all 10.0.0.3/32 cert;]local all all peer;"},
-	})
-}
-
-func TestALaterRunKeepsTheRulesForTheClients(t *testing.T) {
-	const a, b = "host all all 10.1.0.0/16 scram;", "host all all 10.2.0.0/16 scram;"
-	const strictA, strictB = "hostssl app all 10.1.0.0/16 cert;", "hostssl app all 10.2.0.0/16 cert;"
-	for name, c := range map[string]hbaCase{
-		"none yet":           {before: "host all all ::1/128 md5;host all me 10.1.0.0/16 trust;", after: "host all all ::1/128 md5;host all me 10.1.0.0/16 trust;[" + a + b + "]"},
-		"none, and TLS":      {before: "hostssl replication R samenet scram;", after: "hostssl replication R samenet scram;[" + strings.ReplaceAll(a+b, "host", "hostssl") + "]"},
-		"one more":           {before: "[" + a + "]", after: "[" + a + b + "]"},
-		"one less":           {before: "[" + a + "host all all 10.3.0.0/16 scram;" + b + "]", after: "[" + a + b + "]"},
-		"a smaller one":      {before: "[hostssl all all 10.0.0.0/8 cert;]", after: "[hostssl all all 10.1.0.0/16 cert;hostssl all all 10.2.0.0/16 cert;]"},
-		"tightened":          {before: "[" + strictA + "]", after: "[" + strictA + strictB + "]"},
-		"one tightened":      {before: "[host all all 10.3.0.0/16 scram;" + strictA + "]", after: "[" + strictA + strictB + "]"},
-		"loosened":           {before: "[hostnossl all all 10.1.0.0/16 trust;]", after: "[hostnossl all all 10.1.0.0/16 trust;" + b + "]"},
-		"a role rejected":    {before: "[host all postgres 10.1.0.0/16 reject;" + a + "]", after: "[host all postgres 10.1.0.0/16 reject;" + a + "host all postgres 10.2.0.0/16 reject;" + b + "]"},
-		"a host rejected":    {before: "[host all all 10.2.0.9/32 reject;" + a + "]", after: "[host all all 10.2.0.9/32 reject;" + a + b + "]"},
-		"a wider demand":     {before: "[hostssl all admin 10.0.0.0/8 cert;" + a + b + "]"},
-		"narrowed":           {before: "[" + a + "host all all 10.2.3.0/24 scram;]", level: warning},
-		"narrowed to a name": {before: "[" + a + "host all all app.example.com scram;]", level: warning},
-		"commented out":      {before: "[" + a + "#" + b + "]", level: warning},
-		"rejected":           {before: "[" + a + "host all all 10.2.0.0/16 reject;]", level: warning},
-		"rejected below":     {before: "[" + a + "]host all all 10.2.0.9/32 reject;", level: warning},
-		"moved out":          {before: strictA + "hostssl all all 10.2.0.0/15 cert;", level: warning},
-		"differing":          {before: "[" + strictA + "hostssl all all 10.3.0.0/16 scram;]", level: refusal},
-	} {
-		t.Run(name, func(t *testing.T) {
-			p, networks := newPlanner(t), []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16"), netip.MustParsePrefix("10.2.0.0/16")}
-			c.play(t, p, "pgsqlms clients", func(text string) edit { return p.hba().clientEdits(hbaOccasion{text: text}, networks)[0] })
-		})
-	}
-}
-
-func TestThePlanNamesTheNetworksWhoseRulesGo(t *testing.T) {
-	const stays = "host all all 10.1.0.0/16 md5\nhost all all 10.4.0.0/16 reject\n"
-	for rules, want := range map[string]string{
-		stays: "let clients log in",
-		stays + "host a all 10.2.0.0/16 md5\nhost b all 10.2.0.0/16 md5\nhost all all fd00::/64 md5\n": "let clients log in, and remove the rules for 10.2.0.0/16, fd00::/64",
-	} {
-		on := hbaOccasion{text: "# BEGIN pgsqlms clients\n" + rules + "# END pgsqlms clients\n"}
-		assert.Equal(t, want, newPlanner(t).hba().clientEdits(on, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")})[0].text)
-	}
 }
 
 func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
@@ -152,9 +43,9 @@ func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
 	} {
 		p := plannerIn(t, "10.0.0.3")
 		p.ssl = "on"
-		files := texts{p.layout.HBAFile: lines + "\n", p.layout.DataDir + "/last": "host all all all reject", p.layout.DataDir + "/everybody": "all"}
-		edits := p.hba().accessEdits(hbaOccasion{text: lines, first: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
-		p.hba().checkRuleOrder(edited{Files: files, edits: edits}, true)
+		files := texts{p.Layout.HBAFile: lines + "\n", p.Layout.DataDir + "/last": "host all all all reject", p.Layout.DataDir + "/everybody": "all"}
+		edits := p.hba().AccessEdits(hba.Occasion{Text: lines, First: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")})
+		p.hba().CheckRuleOrder(plan.Edited{Files: files, Edits: edits}, true)
 		if want == "" {
 			assert.Empty(t, p.Checks, lines)
 		} else if assert.Len(t, p.Checks, 1, lines) {

@@ -15,6 +15,8 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 )
 
@@ -41,7 +43,7 @@ func defaultValues(major int) values {
 		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10", "max_replication_slots": "10",
 		"wal_log_hints": "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
 		"logging_collector": "off", "log_destination": "stderr", "synchronous_standby_names": "",
-		encryptionSetting: scram, // before PostgreSQL 14, by the --auth-host that init gives to initdb
+		encryptionSetting: hba.SCRAM, // before PostgreSQL 14, by the --auth-host that init gives to initdb
 	}
 	if major < slotLimitMajor {
 		v["wal_keep_segments"] = "0"
@@ -53,7 +55,7 @@ func defaultValues(major int) values {
 
 // currentValues returns those settings as a start of the instance would have them.
 func (p *planner) currentValues(ctx context.Context) (values, error) {
-	return p.db.Settings(ctx, slices.Collect(maps.Keys(defaultValues(p.layout.Major)))...)
+	return p.db.Settings(ctx, slices.Collect(maps.Keys(defaultValues(p.Layout.Major)))...)
 }
 
 // needs is what decides the settings, besides their current values.
@@ -68,16 +70,16 @@ type needs struct {
 
 // needs returns the needs of this node's instance under a resource with these parameters.
 func (p *planner) needs(params map[string]string, checksums bool) (needs, error) {
-	text, _ := p.read(edit{path: p.layout.ConfigFile}) // the edit of that file reports these errors
+	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
 	earlier, _ := conftext.Cluster.Find(text)
 	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums, again: earlier.Exists}
-	if major, name := p.debianName(p.layout); major != "" {
+	if major, name := p.DebianName(p.Layout); major != "" {
 		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
 	}
 	if !parametersOf(params).Slots {
 		return n, nil
 	}
-	free, err := p.freeSpace(filepath.Join(p.layout.DataDir, "pg_wal"))
+	free, err := p.freeSpace(filepath.Join(p.Layout.DataDir, "pg_wal"))
 	n.slotLimit = slotLimit(free)
 	return n, err
 }
@@ -113,7 +115,7 @@ func missingSettings(have values, n needs) []conftext.Setting {
 	set := have.collector(&missing)
 	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
 	set(have["wal_retrieve_retry_interval"] == "5000", "wal_retrieve_retry_interval", "200ms", "after a failover, commits wait for a standby to connect")
-	set(n.scram && have[encryptionSetting] != scram, encryptionSetting, scram, "the rules for the clients demand it")
+	set(n.scram && have[encryptionSetting] != hba.SCRAM, encryptionSetting, hba.SCRAM, "the rules for the clients demand it")
 	const keep = "for a standby that has no slot yet"
 	set(have["wal_keep_size"] == "0", "wal_keep_size", "1GB", keep)
 	set(have["wal_keep_segments"] == "0", "wal_keep_segments", "64", keep)
@@ -148,7 +150,7 @@ func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting
 
 // conninfoWith returns this node's primary_conninfo with more values, which override the usual ones.
 func (p *planner) conninfoWith(address string, more libpq.Values) conftext.Setting {
-	all := libpq.Values{"host": p.hostsFor(address), "port": p.layout.port(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
+	all := libpq.Values{"host": p.hostsFor(address), "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
 	if address == "" { // a WAL receiver does not heed connect_timeout
 		all["target_session_attrs"], all["tcp_user_timeout"] = "read-write", "3000"
 	}
@@ -172,9 +174,9 @@ func (p *planner) hostsFor(address string) string {
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
 // All its other keywords stay. So does a line outside the block, which is the administrator's.
 // restored are the lines of a block that an earlier step restores.
-func (p *planner) hostsEdit(restored ...string) edit {
+func (p *planner) hostsEdit(restored ...string) plan.Edit {
 	var own libpq.Values
-	text, _ := p.read(edit{path: p.layout.ConfigFile}) // addEdit reports these errors
+	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // AddEdit reports these errors
 	found, _ := conftext.Cluster.Find(text)
 	if value := valueIn(append(found.Lines, restored...), conninfoSetting); value != "" {
 		own, _ = libpq.Parse(value)
@@ -188,7 +190,7 @@ func (p *planner) hostsEdit(restored ...string) edit {
 	}
 	settings := []conftext.Setting{p.conninfoWith(address, wanted)}
 	e := p.settingsEdit(settings)
-	e.change = func(old string) (string, error) {
+	e.Change = func(old string) (string, error) {
 		found, err := conftext.Cluster.Find(old)
 		if maps.Equal(own, wanted) {
 			return old, err
@@ -217,7 +219,7 @@ func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	addresses, _ := remote.LookupHost(ctx, host) // a name that does not resolve is no node's
-	if remote.ShareAddress(addresses, p.network.nodes()) {
+	if remote.ShareAddress(addresses, p.network.Nodes()) {
 		return ""
 	}
 	return host
@@ -225,16 +227,16 @@ func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 
 // settingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,
 // where these settings override all other lines.
-func (p *planner) settingsEdit(settings []conftext.Setting) edit {
+func (p *planner) settingsEdit(settings []conftext.Setting) plan.Edit {
 	var names []string
 	for _, s := range settings {
 		names = append(names, s.Name)
 	}
-	path := p.layout.ConfigFile
-	return edit{
-		text: "set " + strings.Join(names, ", "), path: path, mode: 0o600,
-		shown: showBlock(path, conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)) + "# keep the other lines of such a block",
-		change: func(old string) (string, error) {
+	path := p.Layout.ConfigFile
+	return plan.Edit{
+		Text: "set " + strings.Join(names, ", "), Path: path, Mode: 0o600,
+		Shown: plan.ShowBlock(path, conftext.Cluster, conftext.Bottom, conftext.Merge(nil, settings)) + "# keep the other lines of such a block",
+		Change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
 			return found.MoveOnly(settings), err
 		},
@@ -242,11 +244,11 @@ func (p *planner) settingsEdit(settings []conftext.Setting) edit {
 }
 
 // resetEdit returns the edit that removes what ALTER SYSTEM has set, since that overrides postgresql.conf.
-func (p *planner) resetEdit(names ...string) edit {
-	path := filepath.Join(p.layout.DataDir, autoConfigName)
-	return edit{
-		text: "remove what ALTER SYSTEM has set for " + strings.Join(names, ", "), path: path, mode: 0o600,
-		shown:  "# in " + shell.Word(path) + ", delete any line that sets " + strings.Join(names, " or "),
-		change: func(old string) (string, error) { return conftext.Without(old, names...), nil },
+func (p *planner) resetEdit(names ...string) plan.Edit {
+	path := filepath.Join(p.Layout.DataDir, autoConfigName)
+	return plan.Edit{
+		Text: "remove what ALTER SYSTEM has set for " + strings.Join(names, ", "), Path: path, Mode: 0o600,
+		Shown:  "# in " + shell.Word(path) + ", delete any line that sets " + strings.Join(names, " or "),
+		Change: func(old string) (string, error) { return conftext.Without(old, names...), nil },
 	}
 }

@@ -36,7 +36,7 @@ const checkPrimary = "primary"
 func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	s := &p.source
 	if s.node = p.primary(); s.node == "" || s.node == p.Node {
-		p.refuse(checkPrimary, "no other node is the only primary", "a primary to clone", "pgsqlms status, on a node that has joined")
+		p.Refuse(checkPrimary, "no other node is the only primary", "a primary to clone", "pgsqlms status, on a node that has joined")
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
@@ -50,17 +50,17 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		err = p.readSource(ctx, conn)
 	}
 	if err != nil {
-		p.refuse(checkPrimary, fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user, console.FirstLine(err)), "an answer", p.connectionToDo(err))
+		p.Refuse(checkPrimary, fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user, console.FirstLine(err)), "an answer", p.connectionToDo(err))
 		return nil
 	}
-	if major := datadir.Major(s.report.Version); major != p.layout.Major {
-		p.refuse(checkPrimary, fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major, p.layout.BinDir, p.layout.Major), "the same major version",
+	if major := datadir.Major(s.report.Version); major != p.Layout.Major {
+		p.Refuse(checkPrimary, fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major, p.Layout.BinDir, p.Layout.Major), "the same major version",
 			"install that version here")
 	}
-	if dir := s.settings["data_directory"]; filepath.Clean(dir) != filepath.Clean(p.layout.DataDir) {
-		p.refuse(checkPrimary, s.node+" has its data in "+dir, p.layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
+	if dir := s.settings["data_directory"]; filepath.Clean(dir) != filepath.Clean(p.Layout.DataDir) {
+		p.Refuse(checkPrimary, s.node+" has its data in "+dir, p.Layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
-	p.layout.ConfigFile, p.layout.HBAFile, p.ssl = s.settings["config_file"], s.settings["hba_file"], s.settings["ssl"]
+	p.Layout.ConfigFile, p.Layout.HBAFile, p.ssl = s.settings["config_file"], s.settings["hba_file"], s.settings["ssl"]
 	p.checkPaths()
 	p.checkReplication(ctx)
 	return nil
@@ -70,13 +70,13 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 // hand, that need not be the role that has read the configuration.
 func (p *joinPlanner) checkReplication(ctx context.Context) {
 	s := &p.source
-	theirs := login{user: cmp.Or(s.conninfo.Value("user"), p.layout.User.Name), password: s.conninfo.Value("password")}
+	theirs := login{user: cmp.Or(s.conninfo.Value("user"), p.Layout.User.Name), password: s.conninfo.Value("password")}
 	if theirs.user != p.login.user {
 		p.login = theirs
 	}
 	s.at = p.loginAt(s.node, pg.Conninfo{})
 	if err := p.db.TryBackup(ctx, s.at); err != nil {
-		p.refuse(checkPrimary, fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user, console.FirstLine(err)), "two connections and a slot",
+		p.Refuse(checkPrimary, fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user, console.FirstLine(err)), "two connections and a slot",
 			"check pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+p.passFile()+" here")
 	}
 }
@@ -88,7 +88,7 @@ func (p *joinPlanner) connectToPrimary(ctx context.Context) (*query.Conn, error)
 		return p.db.ConnectRemote(ctx, p.source.sql)
 	}
 	if !p.usesOwnRole() {
-		p.login = login{user: cmp.Or(p.o.User, p.layout.User.Name), password: p.o.Password}
+		p.login = login{user: cmp.Or(p.o.User, p.Layout.User.Name), password: p.o.Password}
 		return connect()
 	}
 	if p.chooseLogin(p.o.Password, true); p.Refused() {
@@ -121,7 +121,7 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err err
 			return err
 		}
 	}
-	if s.conninfo, err = p.db.Libpq().Read(ctx, s.settings[conninfoSetting], p.layout.Major); err != nil {
+	if s.conninfo, err = p.db.Libpq().Read(ctx, s.settings[conninfoSetting], p.Layout.Major); err != nil {
 		return fmt.Errorf("its %s cannot be read here: %w", conninfoSetting, err)
 	}
 	s.address = p.addressIn(ctx, s.conninfo)
@@ -141,7 +141,7 @@ func (p *joinPlanner) connectionToDo(err error) string {
 	node := p.source.node
 	switch {
 	case query.IsNoPrivilege(err) && p.usesOwnRole():
-		return "if that names a file, let " + p.layout.User.Name + " read it on " + node + "; otherwise give the role the rights that pgsqlms init has granted"
+		return "if that names a file, let " + p.Layout.User.Name + " read it on " + node + "; otherwise give the role the rights that pgsqlms init has granted"
 	case query.IsNoPrivilege(err):
 		return "add --user with a superuser, who may read the configuration files"
 	case query.IsAuth(err) && p.usesOwnRole():
@@ -149,7 +149,7 @@ func (p *joinPlanner) connectionToDo(err error) string {
 	case query.IsAuth(err):
 		return "add --user and --password-file for a superuser that pg_hba.conf on " + node + " lets connect to the database postgres"
 	case query.IsRefused(err), query.IsTimeout(err), errors.Is(err, syscall.EHOSTUNREACH):
-		return "open port " + p.layout.port() + " in the firewall of every node"
+		return "open port " + p.Layout.PortText() + " in the firewall of every node"
 	}
 	return "pgsqlms status, on " + node
 }

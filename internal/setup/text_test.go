@@ -10,37 +10,11 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/systemd"
 )
 
 const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
-
-func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
-	p := newPlanner(t)
-	require.NoError(t, p.apply(p.host().mountsEdit([]string{"/data", nameWithLines, "/a b"})))
-	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.host().dropIn(systemd.Pacemaker)))
-	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
-	assert.False(t, p.addEdit(p.host().mountsEdit([]string{"/data"})), "a later run knows fewer directories")
-}
-
-func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
-	p := newPlanner(t)
-	path := p.host().dropIn(systemd.Pacemaker)
-	write(t, p.Root+"/run/systemd/system/any", "")
-	write(t, string(p.systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
-	require.NoError(t, os.Chmod(string(p.systemctl()), 0o700))
-	require.NoError(t, p.host().mendUnits(t.Context()))
-	require.Empty(t, p.Steps, "a node without the file gets none")
-
-	write(t, path, "[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
-	require.NoError(t, p.host().mendUnits(t.Context()))
-	require.Len(t, p.Steps, 2)
-	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
-	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", contentOf(t, path))
-	assert.Contains(t, p.Steps[1].ByHand, "daemon-reload")
-	assert.Contains(t, p.Checks[0].Found, "ExecStartPre=-/srv/m")
-}
 
 func TestPathsThatCouldBeMisreadAreRefused(t *testing.T) {
 	for path, fine := range map[string]bool{"/a b/ä.conf": true, nameWithLines: false, "--option": false, "/a\x1b[2J": false, "/\xff": false} {
@@ -48,31 +22,27 @@ func TestPathsThatCouldBeMisreadAreRefused(t *testing.T) {
 	}
 	for dir, fine := range map[string]bool{"15/main": true, "15/a ; b": false, "15/-o": false, "%h/main": false, "../main": false} {
 		p := newPlanner(t)
-		p.layout.ConfigFile = p.Root + systemd.DebianConfigs + "/" + dir + "/" + configName
+		p.Layout.ConfigFile = p.Root + systemd.DebianConfigs + "/" + dir + "/" + local.ConfigName
 		assert.Equal(t, fine, p.checkPaths(), dir)
 	}
-	p := newPlanner(t)
-	p.layout.ConfigFile = p.Root + systemd.DebianConfigs + "/15/a ; b/" + configName
-	assert.False(t, p.addEdit(p.host().reloadEdit()))
-	assert.True(t, p.Refused())
 }
 
 func TestOnlyAMissingDataDirectoryIsGivenToTheSystemUser(t *testing.T) {
 	p := newPlanner(t)
-	assert.Equal(t, "install -d -o postgres -g postgres "+p.layout.DataDir, p.unwritableToDo(p.layout.DataDir))
+	assert.Equal(t, "install -d -o postgres -g postgres "+p.Layout.DataDir, p.unwritableToDo(p.Layout.DataDir))
 	for _, dir := range []string{"/etc", "/etc/systemd/system/missing.service.d"} {
 		assert.NotContains(t, p.unwritableToDo(dir), dir)
 	}
 	require.NoError(t, os.Symlink("/etc", p.Root+"/link"))
-	for _, p.layout.DataDir = range []string{"/etc", p.Root + "/link", p.Root + "/link/missing"} {
-		assert.NotContains(t, p.unwritableToDo(p.layout.DataDir), p.layout.DataDir)
+	for _, p.Layout.DataDir = range []string{"/etc", p.Root + "/link", p.Root + "/link/missing"} {
+		assert.NotContains(t, p.unwritableToDo(p.Layout.DataDir), p.Layout.DataDir)
 	}
 }
 
 func TestAFileOfRootsIsNamedUnlessTheNodeHasIt(t *testing.T) {
 	p := &joinPlanner{planner: *newPlanner(t)}
 	if os.Geteuid() == 0 {
-		p.layout.User.UID, p.layout.User.GID = 60001, 60001
+		p.Layout.User.UID, p.Layout.User.GID = 60001, 60001
 	}
 	const path = "/etc/passwd"
 	p.source.config.files = texts{path: contentOf(t, path)}
@@ -113,12 +83,12 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 func TestDebiansToolsFindTheDataWithoutTheConfiguration(t *testing.T) {
 	p := &joinPlanner{planner: *newPlanner(t)}
 	dir := p.Root + systemd.DebianConfigs + "/15/main/"
-	p.layout.ConfigFile, p.source.config.files = dir+configName, texts{dir + configName: "a"}
+	p.Layout.ConfigFile, p.source.config.files = dir+local.ConfigName, texts{dir + local.ConfigName: "a"}
 	p.addConfigurationCopy()
 	for range 2 {
 		require.NoError(t, p.Steps[0].Do(t.Context(), nil))
 	}
 	target, err := os.Readlink(dir + "pgdata")
 	require.NoError(t, err)
-	assert.Equal(t, p.layout.DataDir, target)
+	assert.Equal(t, p.Layout.DataDir, target)
 }

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/setup/local"
 )
 
 // tlsFileSettings name the files without which a server with ssl=on does not start.
@@ -30,7 +31,7 @@ func (p *joinPlanner) tlsFiles() values {
 		case filepath.IsAbs(file):
 			files[name] = file
 		default:
-			files[name] = filepath.Join(p.layout.DataDir, file)
+			files[name] = filepath.Join(p.Layout.DataDir, file)
 		}
 	}
 	return files
@@ -38,20 +39,20 @@ func (p *joinPlanner) tlsFiles() values {
 
 // checkTLSFiles checks that this node has each of those files, or gets it with the clone.
 func (p *joinPlanner) checkTLSFiles(ctx context.Context) {
-	l, node, files := p.layout, p.source.node, p.tlsFiles()
+	l, node, files := p.Layout, p.source.node, p.tlsFiles()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if file := files[name]; !isBelow(file, l.DataDir) && !exists(l.User, file) {
-			p.refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, node), "that file on every node", "install this node's own")
+		if file := files[name]; !isBelow(file, l.DataDir) && !local.Exists(l.User, file) {
+			p.Refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, node), "that file on every node", "install this node's own")
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	switch found, err := p.linkedTLSFiles(ctx); {
 	case err != nil:
-		p.warn("files", "it is not known whether the TLS files of "+node+" are links: "+console.FirstLine(err), linkedTLSExpected,
+		p.Warn("files", "it is not known whether the TLS files of "+node+" are links: "+console.FirstLine(err), linkedTLSExpected,
 			"nothing yet: join checks again before it removes any data")
 	case found != "":
-		p.refuse("files", found, linkedTLSExpected, linkedTLSToDo)
+		p.Refuse("files", found, linkedTLSExpected, linkedTLSToDo)
 	}
 }
 
@@ -70,14 +71,14 @@ func (p *joinPlanner) verifyTLSFiles(ctx context.Context) error {
 // only the beginning of a base backup tells.
 func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	files := p.tlsFiles()
-	maps.DeleteFunc(files, func(_, file string) bool { return !isBelow(file, p.layout.DataDir) })
+	maps.DeleteFunc(files, func(_, file string) bool { return !isBelow(file, p.Layout.DataDir) })
 	if len(files) == 0 {
 		return "", nil
 	}
 	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.db.Client, p.source.at)
 	var linked []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if file, _ := filepath.Rel(p.layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {
+		if file, _ := filepath.Rel(p.Layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {
 			linked = append(linked, fmt.Sprintf("%s %q", name, file))
 		}
 	}

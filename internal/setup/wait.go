@@ -12,6 +12,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/host"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
@@ -23,7 +25,7 @@ func (p *planner) addCleanup(resources ...string) {
 		if p.cib.FailCount(p.Node, name) == 0 || found && i.Role != crm.RoleStopped {
 			continue
 		}
-		p.add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
+		p.Add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
 			func(ctx context.Context) error { return p.Cluster.Cleanup(ctx, name, p.Node) })
 	}
 }
@@ -45,9 +47,9 @@ func (p *initPlanner) addFirstScore() {
 	if !isFirst(p.cib) {
 		return
 	}
-	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started PostgreSQL", ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started PostgreSQL", ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: startWait})
 	set := shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart))
-	p.add("give "+p.Node+" a promotion score, unless it has one", set, func(ctx context.Context) error {
+	p.Add("give "+p.Node+" a promotion score, unless it has one", set, func(ctx context.Context) error {
 		cib, err := p.Cluster.CIB(ctx)
 		if score, _ := cib.Score(p.Node, p.Resource); err != nil || score > 0 || !isFirst(cib) {
 			return err
@@ -73,11 +75,11 @@ func (p *joinPlanner) addWaitForStop() {
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
 		if err == nil && runsOn(now, p.Resource, p.Node) {
-			err = errStillRuns
+			err = host.ErrStillRuns
 		}
 		return err, nil
 	}
-	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker runs nothing here", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker runs nothing here", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
 }
 
 // addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
@@ -105,7 +107,7 @@ func (p *initPlanner) addWaitForPrimary(params map[string]string, followers []st
 		}
 		return nil, nil
 	}
-	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started and promoted PostgreSQL", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started and promoted PostgreSQL", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
 }
 
 // commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
@@ -139,7 +141,7 @@ func (p *joinPlanner) addWaitForStreaming() {
 		}
 		return p.withStatus(ctx, doesNotStream), nil
 	}
-	p.Steps = append(p.Steps, Step{Text: "wait until Pacemaker has started the standby, and it streams", ByHand: "pgsqlms status", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started the standby, and it streams", ByHand: "pgsqlms status", Until: until, Timeout: startWait})
 }
 
 // doesNotStream returns an error for a standby that does not stream.

@@ -25,10 +25,22 @@ var mayImport = map[string][]string{
 		"internal/recordfile", "metadata",
 	},
 	"internal/setup": {
-		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/systemd", "internal/crm", "internal/ocf", "internal/election",
-		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/process", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
+		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "metadata",
+		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan",
 	},
+	"internal/setup/hba": {
+		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/query", "internal/console",
+	},
+	"internal/setup/host": {"internal/setup/plan", "internal/systemd", "internal/pg", "internal/pg/process", "internal/command"},
+	"internal/setup/plan": {
+		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin", "internal/pg/safefile",
+		"internal/command", "internal/console",
+	},
+	"internal/setup/local":   {"internal/parameters", "internal/systemd", "internal/crm", "internal/pg", "internal/command", "metadata"},
+	"internal/setup/network": {"internal/pg/remote"},
+
 	"internal/diagnosis": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",

@@ -9,6 +9,8 @@ import (
 
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/metadata"
 )
 
@@ -42,7 +44,7 @@ func InitCommand() cli.Command {
 			noInPlace := f.Bool("no-repair-in-place", false, "have an automatic repair work on a copy, and keep the old data")
 			noChecksums := f.Bool("no-checksums", false, "do not turn on data checksums in an instance without user data")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-				return runSetup(ctx, c, &s, func(ctx context.Context, m setup.Machine) (setup.Plan, error) {
+				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource, o.Clients, o.Password, o.Slots, o.Checksums = c.Resource, s.clients, s.password, !*noSlots, !*noChecksums
 					o.RepairInPlace = !*noInPlace
 					if o.Sync == off {

@@ -7,6 +7,8 @@ import (
 
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 )
 
 func JoinCommand() cli.Command {
@@ -28,7 +30,7 @@ func JoinCommand() cli.Command {
 				return nil
 			})
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-				return runSetup(ctx, c, &s, func(ctx context.Context, m setup.Machine) (setup.Plan, error) {
+				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource, o.Clients, o.Password = c.Resource, s.clients, s.password
 					return setup.Join(ctx, m, o)
 				})

@@ -11,7 +11,8 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/survey"
 )
 
@@ -22,7 +23,7 @@ const setupLock = "/run/pgsqlms-setup.lock"
 const setupPollInterval = 250 * time.Millisecond
 
 // setupPlanner makes the plan of init or of join.
-type setupPlanner func(context.Context, setup.Machine) (setup.Plan, error)
+type setupPlanner func(context.Context, local.Machine) (plan.Plan, error)
 
 // runSetup runs init or join.
 func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlanner) (cli.ExitCode, error) {
@@ -42,21 +43,21 @@ func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlan
 		}
 		defer lock.Close()
 	}
-	m := setup.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
-	return procedure.Run(ctx, c, s.Consent, newSetupProcedure(c, s.DryRun, func(ctx context.Context) (setup.Plan, error) { return planner(ctx, m) }))
+	m := local.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
+	return procedure.Run(ctx, c, s.Consent, newSetupProcedure(c, s.DryRun, func(ctx context.Context) (plan.Plan, error) { return planner(ctx, m) }))
 }
 
 // setupProcedure is the procedure of init and join.
 type setupProcedure struct {
 	procedure.Runner
-	makePlan func(context.Context) (setup.Plan, error)
+	makePlan func(context.Context) (plan.Plan, error)
 
-	steps    []setup.Step
+	steps    []plan.Step
 	remember func() error
 	v        View
 }
 
-func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (setup.Plan, error)) *setupProcedure {
+func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) (plan.Plan, error)) *setupProcedure {
 	return &setupProcedure{Runner: procedure.Runner{Call: c, Every: setupPollInterval}, makePlan: makePlan, v: View{command: c.Name, DryRun: dryRun}}
 }
 
@@ -131,7 +132,7 @@ func (p *setupProcedure) runSteps(ctx context.Context) procedure.Outcome {
 	return procedure.OutcomeDone
 }
 
-func (p *setupProcedure) runStep(ctx context.Context, step setup.Step) error {
+func (p *setupProcedure) runStep(ctx context.Context, step plan.Step) error {
 	if step.Timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, step.Timeout)
@@ -155,7 +156,7 @@ func (p *setupProcedure) runStep(ctx context.Context, step setup.Step) error {
 }
 
 // awaitStep waits for a step's condition. It reports the last check that the end of ctx has not cut short.
-func (p *setupProcedure) awaitStep(ctx context.Context, step setup.Step) error {
+func (p *setupProcedure) awaitStep(ctx context.Context, step plan.Step) error {
 	last := procedure.ErrNotYet
 	missing, err := p.Poll(ctx, func(ctx context.Context) (missing, fatal error) {
 		if missing, fatal = step.Until(ctx); ctx.Err() == nil {

@@ -18,17 +18,17 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	pgrejoin "pgsqlms/internal/pg/rejoin"
-	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/plan"
 )
 
 // runPlans confirms the first of the plans, and has the check after the confirmation find the last.
-func runPlans(ctx context.Context, t *testing.T, plans ...[]setup.Step) (cli.ExitCode, string) {
+func runPlans(ctx context.Context, t *testing.T, plans ...[]plan.Step) (cli.ExitCode, string) {
 	var out bytes.Buffer
 	c := &cli.Call{Process: cli.Process{Stdin: strings.NewReader("yes\n"), Stdout: &out}, Name: "init", Output: cli.OutputText, Now: time.Now}
-	code, err := procedure.Run(ctx, c, procedure.Consent{}, newSetupProcedure(c, false, func(context.Context) (setup.Plan, error) {
+	code, err := procedure.Run(ctx, c, procedure.Consent{}, newSetupProcedure(c, false, func(context.Context) (plan.Plan, error) {
 		steps := plans[0]
 		plans = plans[len(plans)-1:]
-		return setup.Plan{Steps: steps}, nil
+		return plan.Plan{Steps: steps}, nil
 	}))
 	require.NoError(t, err)
 	return code, out.String()
@@ -38,8 +38,8 @@ func TestAnInterruptionDoesNotLeavePostgreSQLDown(t *testing.T) {
 	for interruptedAt, want := range map[string]string{"prepare": "prepare", "stop": "prepare stop start"} {
 		ctx, interrupt := context.WithCancel(t.Context())
 		var done []string
-		step := func(name string, down bool) setup.Step {
-			return setup.Step{Text: name, Down: down, Do: func(ctx context.Context, _ pgrejoin.Progress) error {
+		step := func(name string, down bool) plan.Step {
+			return plan.Step{Text: name, Down: down, Do: func(ctx context.Context, _ pgrejoin.Progress) error {
 				err := ctx.Err()
 				if done = append(done, name); name == interruptedAt {
 					interrupt()
@@ -47,7 +47,7 @@ func TestAnInterruptionDoesNotLeavePostgreSQLDown(t *testing.T) {
 				return err
 			}}
 		}
-		code, said := runPlans(ctx, t, []setup.Step{step("prepare", false), step("stop", true), step("start", true), step("role", false)})
+		code, said := runPlans(ctx, t, []plan.Step{step("prepare", false), step("stop", true), step("start", true), step("role", false)})
 		assert.Equal(t, want, strings.Join(done, " "))
 		assert.Equal(t, cli.ExitUnknown, code)
 		assert.Contains(t, said, "interrupted after")
@@ -56,7 +56,7 @@ func TestAnInterruptionDoesNotLeavePostgreSQLDown(t *testing.T) {
 }
 
 func TestStepsThatWereNotConfirmedAreNotRun(t *testing.T) {
-	code, said := runPlans(t.Context(), t, []setup.Step{{Text: "keep"}}, []setup.Step{{Text: "clone"}})
+	code, said := runPlans(t.Context(), t, []plan.Step{{Text: "keep"}}, []plan.Step{{Text: "clone"}})
 	assert.Equal(t, cli.ExitWrong, code)
 	assert.Contains(t, said, "other steps have become necessary")
 }
@@ -67,7 +67,7 @@ func TestAWaitOfASetupEndsWithWhatIsMissing(t *testing.T) {
 			return cmp.Or(command.Pause(ctx, 7*time.Second), errors.New("no node is promoted")), nil // the last check is cut short
 		}
 		p := newSetupProcedure(&cli.Call{Output: cli.OutputJSON, Now: time.Now}, false, nil)
-		p.steps = []setup.Step{{Text: "wait", Until: never, Timeout: time.Minute, Down: true}, {Text: "role"}}
+		p.steps = []plan.Step{{Text: "wait", Until: never, Timeout: time.Minute, Down: true}, {Text: "role"}}
 		p.v.Outcome = p.runSteps(t.Context())
 		assert.Regexp(t, `failed at step 1, wait: not within 1 m.*: no node is promoted\nPostgreSQL may be down`, p.v.EndText(console.Style{Columns: 100}))
 	})
@@ -76,8 +76,8 @@ func TestAWaitOfASetupEndsWithWhatIsMissing(t *testing.T) {
 func TestOnlyARealRunOfASetupIsRemembered(t *testing.T) {
 	for dryRun, want := range map[bool]procedure.Outcome{true: procedure.OutcomeNothing, false: procedure.OutcomeFailed} {
 		c := &cli.Call{Process: cli.Process{Stdout: &bytes.Buffer{}}, Output: cli.OutputJSON, Now: time.Now}
-		p := newSetupProcedure(c, dryRun, func(context.Context) (setup.Plan, error) {
-			return setup.Plan{Remember: func() error { return errors.New("the disk is full") }}, nil
+		p := newSetupProcedure(c, dryRun, func(context.Context) (plan.Plan, error) {
+			return plan.Plan{Remember: func() error { return errors.New("the disk is full") }}, nil
 		})
 		_, err := procedure.Run(t.Context(), c, procedure.Consent{DryRun: dryRun}, p)
 		require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
-	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/plan"
 )
 
 // View is the result of init or join, and its JSON.
@@ -40,7 +40,7 @@ type setupStep struct {
 }
 
 // show takes a plan into the view.
-func (v *View) show(p setup.Plan, now time.Time) {
+func (v *View) show(p plan.Plan, now time.Time) {
 	v.Taken, v.Resource, v.Node, v.Checks, v.Downtime, v.Next = now, p.Resource, p.Node, p.Checks, p.Downtime, p.Next
 	v.Steps = []setupStep{}
 	for _, s := range p.Steps {

@@ -10,3 +10,6 @@ var dataSubdirectories = []string{
 
 // IsDataSubdirectory reports whether PostgreSQL itself keeps a directory of that name at the top of its data directory.
 func IsDataSubdirectory(name string) bool { return slices.Contains(dataSubdirectories, name) }
+
+// ControlFile is the path of pg_control in a data directory.
+const ControlFile = "global/pg_control"

@@ -70,7 +70,7 @@ func hasData(dir string) bool {
 	if _, err := datadir.ParseVersionFile(string(text)); err != nil {
 		return false
 	}
-	control, err := os.Lstat(filepath.Join(dir, controlFile))
+	control, err := os.Lstat(filepath.Join(dir, datadir.ControlFile))
 	return err == nil && control.Mode().IsRegular() && control.Size() == datadir.ControlSize
 }
 
@@ -125,7 +125,7 @@ func (r *Rejoin) emptyWork() error {
 			return err
 		}
 	}
-	return errors.Join(safefile.SyncDirectory(r.work), removeEntries(r.work, anyName))
+	return errors.Join(safefile.SyncDirectory(r.work), safefile.RemoveEntries(r.work, anyName))
 }
 
 // restoreStandbySignal recreates standby.signal if an in-place crash recovery removed it and was killed, so that a manual start

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
 )
 
@@ -160,7 +161,7 @@ func removeUnwritable(dir string) error {
 
 // removeControlFile makes sure that PostgreSQL refuses half-changed data, also if somebody starts it by hand.
 func removeControlFile(dir string) error {
-	return safefile.RemoveDurably(filepath.Join(dir, controlFile))
+	return safefile.RemoveDurably(filepath.Join(dir, datadir.ControlFile))
 }
 
 // restoreOwn puts the node's own files and standby.signal into complete data, and ends the change. It runs as the system user.

@@ -73,10 +73,10 @@ func (p *InPlace) empty(tablespacePrefix string) error {
 	}
 	err := errors.Join(
 		removeData(dir),
-		removeEntries(log, func(name string) bool { return name != lostAndFound }),
+		safefile.RemoveEntries(log, func(name string) bool { return name != lostAndFound }),
 	)
 	for _, space := range p.tablespaces {
-		err = errors.Join(err, ignoreNotExist(removeEntries(space, func(name string) bool {
+		err = errors.Join(err, ignoreNotExist(safefile.RemoveEntries(space, func(name string) bool {
 			return name == stagingDir || strings.HasPrefix(name, tablespacePrefix)
 		})))
 	}

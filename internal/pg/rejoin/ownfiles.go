@@ -33,22 +33,6 @@ func isOwn(name string) bool {
 	return !isData(name) && !isStartupFile(name) && name != "backup_label" && name != "tablespace_map" && name != stagingDir
 }
 
-// removeEntries removes the entries of a directory whose names match.
-func removeEntries(dir string, fits func(string) bool) error {
-	names, err := safefile.ListNames(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range names {
-		if fits(name) {
-			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // copyEntries durably copies the entries whose names match from one directory to another.
 func copyEntries(ctx context.Context, from, to string, fits func(string) bool) error {
 	c := copier{ctx: ctx, sync: true}

@@ -344,7 +344,7 @@ func (r *Rejoin) Finish(keep bool, now time.Time) (kept string, err error) {
 
 // putOwnInto replaces the primary's own files in new data by this node's, and creates standby.signal.
 func (r *Rejoin) putOwnInto(fresh *DataDir) error {
-	if err := removeEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
+	if err := safefile.RemoveEntries(fresh.cfg.DataDir, func(name string) bool { return isOwn(name) || isStartupFile(name) }); err != nil {
 		return err
 	}
 	if err := copyEntries(context.Background(), filepath.Join(r.work, ownFiles), fresh.cfg.DataDir, anyName); err != nil {

@@ -153,7 +153,7 @@ func (r *Rejoin) Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration,
 
 // putOwnBack undoes removeUnwritable.
 func (r *Rejoin) putOwnBack(dir string) error {
-	if err := removeEntries(dir, isOwn); err != nil {
+	if err := safefile.RemoveEntries(dir, isOwn); err != nil {
 		return err
 	}
 	return copyEntries(context.Background(), filepath.Join(r.work, ownFiles), dir, anyName)

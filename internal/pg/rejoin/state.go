@@ -94,10 +94,10 @@ func (d *DataDir) dataDirState(mounted []string, fstab string, measure measureFu
 	p.Unfinished = err == nil
 	p.Writable = syscall.Faccessat(unix.AT_FDCWD, parent, unix.W_OK|unix.X_OK, unix.AT_EACCESS) == nil
 	p.Closed = isClosed(parent)
-	if p.Free, err = freeSpace(parent); err != nil {
+	if p.Free, err = volumes.FreeSpace(parent); err != nil {
 		return p, err
 	}
-	if p.FreeInside, err = freeSpace(p.DataDir); err != nil { // it may be missing
+	if p.FreeInside, err = volumes.FreeSpace(p.DataDir); err != nil { // it may be missing
 		p.FreeInside = p.Free
 	}
 	p.Mounted, p.MountedWork = within(mounted, p.DataDir), within(mounted, p.Work)
@@ -138,15 +138,6 @@ func (p *DataDirState) inspectVolumes(dir string, spaces Tablespaces, mounted []
 		p.VacantMount = volumes.Unmounted(fstab, mounted, safefile.Resolve(p.Vacant))
 	}
 	return nil
-}
-
-// freeSpace returns the bytes that are free on a directory's file system, for users other than root.
-func freeSpace(dir string) (uint64, error) {
-	var s syscall.Statfs_t
-	if err := syscall.Statfs(dir, &s); err != nil {
-		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
-	}
-	return s.Bavail * uint64(max(s.Bsize, 0)), nil
 }
 
 // place returns where the data are, and which leftovers in Work are removed before new data are made.

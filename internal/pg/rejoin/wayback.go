@@ -32,9 +32,6 @@ const (
 	copiedSpaces   = "pgsqlms-tablespaces"
 )
 
-// controlFile is the path of pg_control in a data directory.
-const controlFile = "global/pg_control"
-
 // wayBackNote says when a copy is no longer needed, and what stays of it then.
 type wayBackNote struct {
 	Name string       `json:"name"` // of the copy; a directory that somebody has renamed or copied is no way back
@@ -144,7 +141,7 @@ func (c *copier) scatter(back, dir string, places Tablespaces) error {
 func (c *copier) dataFiles(from, to string, fits func(name string) bool, spaces Tablespaces) error {
 	apart := map[string]func(string) bool{
 		walDir:        anyName,
-		"global":      func(name string) bool { return name != filepath.Base(controlFile) },
+		"global":      func(name string) bool { return name != filepath.Base(datadir.ControlFile) },
 		tablespaceDir: func(name string) bool { return spaces[name] == "" },
 	}
 	for name, fits := range apart {
@@ -161,7 +158,7 @@ func (c *copier) dataFiles(from, to string, fits func(name string) bool, spaces 
 func (c *copier) complete(from, to string) error {
 	err := errors.Join(safefile.SyncDirectory(filepath.Join(to, tablespaceDir)), ignoreNotExist(safefile.SyncDirectory(filepath.Join(to, copiedSpaces))))
 	if err == nil {
-		err = c.copy(filepath.Join(from, controlFile), filepath.Join(to, controlFile))
+		err = c.copy(filepath.Join(from, datadir.ControlFile), filepath.Join(to, datadir.ControlFile))
 	}
 	if err != nil {
 		return err
@@ -295,10 +292,10 @@ func cutDown(back string, keep WALSelection) (hasWAL bool, err error) {
 		err = removeControlFile(back)
 	}
 	if err == nil {
-		err = ignoreNotExist(removeEntries(log, func(name string) bool { return !names[name] && !isHistoryFile(name) }))
+		err = ignoreNotExist(safefile.RemoveEntries(log, func(name string) bool { return !names[name] && !isHistoryFile(name) }))
 	}
 	if err == nil {
-		err = removeEntries(back, func(name string) bool { return name != walDir && name != wayBackFile })
+		err = safefile.RemoveEntries(back, func(name string) bool { return name != walDir && name != wayBackFile })
 	}
 	if err != nil || len(names) == 0 {
 		return false, err

@@ -201,3 +201,19 @@ func RemoveDurably(path string) error {
 	}
 	return SyncDirectory(filepath.Dir(path))
 }
+
+// RemoveEntries removes the entries of a directory whose names match.
+func RemoveEntries(dir string, fits func(string) bool) error {
+	names, err := ListNames(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		if fits(name) {
+			if err := os.RemoveAll(filepath.Join(dir, name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

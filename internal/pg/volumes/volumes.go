@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"syscall"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/safefile"
@@ -32,4 +33,13 @@ func Directories(user command.User, pgdata, dataDir string) (dirs []string, err 
 	})
 	slices.Sort(dirs)
 	return slices.Compact(dirs), err
+}
+
+// FreeSpace returns the bytes that are free on a directory's file system, for users other than root.
+func FreeSpace(dir string) (uint64, error) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(dir, &s); err != nil {
+		return 0, &fs.PathError{Op: "statfs", Path: dir, Err: err}
+	}
+	return s.Bavail * uint64(max(s.Bsize, 0)), nil
 }

@@ -1,4 +1,4 @@
-package setup
+package host
 
 import (
 	"context"
@@ -7,19 +7,20 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/systemd"
 )
 
 // prepareUnits appends the steps that write this resource's drop-ins, for an instance with files in these directories.
-func (h hostEditor) prepareUnits(ctx context.Context, dirs []string) error {
-	if !h.hasSystemd() {
+func (h Editor) prepareUnits(ctx context.Context, dirs []string) error {
+	if !h.HasSystemd() {
 		return nil
 	}
-	changed := h.addEdit(h.mountsEdit(dirs))
-	changed = h.isDebian() && h.addEdit(h.reloadEdit()) || changed
-	shown, err := h.systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
+	changed := h.AddEdit(h.mountsEdit(dirs))
+	changed = h.IsDebian() && h.AddEdit(h.reloadEdit()) || changed
+	shown, err := h.Systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
 	if err == nil && (changed || shown[0]["NeedDaemonReload"] == "yes") {
-		h.addProgram("have systemd read its units again", nil, string(h.systemctl()), "daemon-reload")
+		h.AddProgram("have systemd read its units again", nil, string(h.Systemctl()), "daemon-reload")
 	}
 	return err
 }
@@ -28,9 +29,9 @@ const unitSection = "[Unit]"
 
 // mountsEdit returns the edit that makes Pacemaker wait for the instance's volumes at boot. It keeps the directories that the file
 // has, and removes all other lines: earlier releases wrote the line breaks in a directory's name, and what followed them.
-func (h hostEditor) mountsEdit(dirs []string) edit {
+func (h Editor) mountsEdit(dirs []string) plan.Edit {
 	path := h.dropIn(systemd.Pacemaker)
-	old, _ := h.read(edit{path: path, root: true}) // addEdit reports the error
+	old, _ := h.Read(plan.Edit{Path: path, Root: true}) // AddEdit reports the error
 	lines, foreign := []string{unitSection}, []string{}
 	for line := range strings.SplitSeq(old, "\n") {
 		switch {
@@ -41,41 +42,41 @@ func (h hostEditor) mountsEdit(dirs []string) edit {
 		}
 	}
 	if len(foreign) > 0 {
-		h.warn("systemd", fmt.Sprintf("%s has the lines %q, which are removed", path, foreign), "only RequiresMountsFor=",
+		h.Warn("systemd", fmt.Sprintf("%s has the lines %q, which are removed", path, foreign), "only RequiresMountsFor=",
 			"if they are yours, add them with systemctl edit "+systemd.Pacemaker+"; otherwise a database superuser may have had root's rights here")
 	}
 	for _, dir := range dirs {
 		line, exact := systemd.MountDependency(dir)
 		if !exact {
-			h.warn("systemd", fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume of a parent", dir),
+			h.Warn("systemd", fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume of a parent", dir),
 				"a name that a unit can hold", "find out who has named it so, and rename it")
 		}
 		if !slices.Contains(lines, line) {
 			lines = append(lines, line)
 		}
 	}
-	return fileEdit("have Pacemaker wait for the instance's volumes at boot", path, strings.Join(lines, "\n")+"\n")
+	return plan.FileEdit("have Pacemaker wait for the instance's volumes at boot", path, strings.Join(lines, "\n")+"\n")
 }
 
 // reloadEdit returns the edit by which Debian's postgresql.service reloads this instance. By itself it reloads only those that
 // run in a unit of their own, and reports success.
-func (h hostEditor) reloadEdit() edit {
-	major, name := h.debianName(h.layout)
+func (h Editor) reloadEdit() plan.Edit {
+	major, name := h.DebianName(h.Layout)
 	reload, err := systemd.Command("/usr/bin/pg_ctlcluster", "--skip-systemctl-redirect", major+"-"+name, "reload")
 	text := "[Service]\nExecReload=" + reload + "\n"
-	e := fileEdit("have \"service postgresql reload\" reach the instance", h.dropIn("postgresql.service"), text)
-	e.change = func(string) (string, error) { return text, err }
+	e := plan.FileEdit("have \"service postgresql reload\" reach the instance", h.dropIn("postgresql.service"), text)
+	e.Change = func(string) (string, error) { return text, err }
 	return e
 }
 
 // dropIn returns the path of this resource's additions to a unit.
-func (h hostEditor) dropIn(unit string) string {
+func (h Editor) dropIn(unit string) string {
 	return filepath.Join(h.Root, "/etc/systemd/system", unit+".d", "pgsqlms-"+h.Resource+".conf")
 }
 
-// mendUnits is prepareUnits for a node that may have been set up by hand, and then gets no drop-in.
-func (h hostEditor) mendUnits(ctx context.Context) error {
-	if text, err := h.read(edit{path: h.dropIn(systemd.Pacemaker), root: true}); err != nil || text == "" {
+// MendUnits is prepareUnits for a node that may have been set up by hand, and then gets no drop-in.
+func (h Editor) MendUnits(ctx context.Context) error {
+	if text, err := h.Read(plan.Edit{Path: h.dropIn(systemd.Pacemaker), Root: true}); err != nil || text == "" {
 		return err
 	}
 	return h.prepareUnits(ctx, nil)

@@ -1,4 +1,4 @@
-package setup
+package hba
 
 import (
 	"net/netip"
@@ -7,17 +7,18 @@ import (
 
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/network"
 )
 
 // admitNodes returns the block that lets the nodes replicate. A first run writes the usual rules, and a node without the block gets
 // the primary's. Otherwise only a node that no rule mentions can get some.
-func (h hbaEditor) admitNodes(f hbaFile, on hbaOccasion) (admission, error) {
-	primarys, _ := splitRules(conftext.Cluster, on.primarys) // a copy of that file reports its errors
+func (h Editor) admitNodes(f hbaFile, on Occasion) (admission, error) {
+	primarys, _ := splitRules(conftext.Cluster, on.Primarys) // a copy of that file reports its errors
 	switch {
 	case f.Exists:
 	case primarys.Exists:
 		f.inside = primarys.inside
-	case on.first:
+	case on.First:
 		return h.usualNodeRules(nodeRules), nil
 	case !slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Includes() || isForNodes(r) && !isLoopback(r) }):
 		return h.usualNodeRules(usualIn(f, nodeRules)), nil
@@ -26,11 +27,11 @@ func (h hbaEditor) admitNodes(f hbaFile, on hbaOccasion) (admission, error) {
 }
 
 // admitFurtherNodes returns the block's rules, and more for each node that needs some and may get them.
-func (h hbaEditor) admitFurtherNodes(f hbaFile, on hbaOccasion) (admission, error) {
+func (h Editor) admitFurtherNodes(f hbaFile, on Occasion) (admission, error) {
 	a := admission{rules: f.inside}
 	model, err := modelOf(slices.DeleteFunc(slices.Clone(f.inside), func(r conftext.Rule) bool { return !r.MayName(query.ReplicationRole) }), nodeRules)
-	for _, node := range h.others {
-		if h.cib.VoterConstraint(h.primitive, node) != "" || len(h.network.of[node]) == 0 || h.mayReplicate(f, node) {
+	for _, node := range h.Others {
+		if h.CIB.VoterConstraint(h.Primitive, node) != "" || len(h.Network.Of[node]) == 0 || h.mayReplicate(f, node) {
 			continue
 		}
 		rejecting, rejected := firstLine(f.all(), func(r conftext.Rule) bool {
@@ -42,14 +43,14 @@ func (h hbaEditor) admitFurtherNodes(f hbaFile, on hbaOccasion) (admission, erro
 		case err != nil:
 			return a, err
 		default:
-			a.rules = slices.Concat(a.rules, rulesAt(model, hostFields(h.network.of[node])...))
+			a.rules = slices.Concat(a.rules, rulesAt(model, network.HostFields(h.Network.Of[node])...))
 		}
 	}
 	return a, nil
 }
 
-func (h hbaEditor) usualNodeRules(model []conftext.Rule) admission {
-	return admission{rules: append([]conftext.Rule{notFromItself}, rulesAt(model, h.network.nodeAddresses()...)...)}
+func (h Editor) usualNodeRules(model []conftext.Rule) admission {
+	return admission{rules: append([]conftext.Rule{notFromItself}, rulesAt(model, h.Network.NodeAddresses()...)...)}
 }
 
 // isForNodes reports whether a rule decides on replication by the role of the nodes.
@@ -58,7 +59,7 @@ func isForNodes(r conftext.Rule) bool {
 }
 
 // mayReplicate reports whether a rule admits a node, or an included file may.
-func (h hbaEditor) mayReplicate(f hbaFile, node string) bool {
+func (h Editor) mayReplicate(f hbaFile, node string) bool {
 	return slices.ContainsFunc(f.all(), func(r conftext.Rule) bool {
 		return r.Includes() || r.Allows() && isForNodes(r) && h.matches(r, node)
 	})
@@ -66,15 +67,15 @@ func (h hbaEditor) mayReplicate(f hbaFile, node string) bool {
 
 // isNewTo reports whether a file may lack a node because it was written without knowing it. If samenet covers all nodes, only the
 // administrator can have left out one that has joined.
-func (h hbaEditor) isNewTo(on hbaOccasion, node string) bool {
-	return on.first || h.cib.AwaitsJoin(h.primitive, node) || node == on.primary || !slices.Contains(h.network.nodeAddresses(), "samenet")
+func (h Editor) isNewTo(on Occasion, node string) bool {
+	return on.First || h.CIB.AwaitsJoin(h.Primitive, node) || node == on.Primary || !slices.Contains(h.Network.NodeAddresses(), "samenet")
 }
 
 // matches reports whether a rule's address covers another node. A suffix of host names is taken to do so.
-func (h hbaEditor) matches(r conftext.Rule, node string) bool {
+func (h Editor) matches(r conftext.Rule, node string) bool {
 	name := strings.ToLower(strings.Trim(r.Address, `"`))
 	if ranges, known := h.rangesOf(r); known {
-		return slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return slices.ContainsFunc(h.network.of[node], one.Contains) })
+		return slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return slices.ContainsFunc(h.Network.Of[node], one.Contains) })
 	}
 	return name == "all" || strings.HasPrefix(name, ".") || strings.HasPrefix(name+".", strings.ToLower(node)+".")
 }

@@ -1,4 +1,4 @@
-package setup
+package hba
 
 import (
 	"errors"
@@ -13,15 +13,16 @@ import (
 // The administrator may tighten the rules that init has written to pg_hba.conf. So a later run changes none of them, and gives a
 // further address the rules that the others have.
 
-const scram = "scram-sha-256"
+// SCRAM is the method of the usual rules.
+const SCRAM = "scram-sha-256"
 
 // The rules of a first run, without their address.
 var (
 	nodeRules = []conftext.Rule{
-		{Type: "host", Databases: "replication", Users: query.ReplicationRole, Method: scram},
-		{Type: "host", Databases: "postgres", Users: query.ReplicationRole, Method: scram},
+		{Type: "host", Databases: "replication", Users: query.ReplicationRole, Method: SCRAM},
+		{Type: "host", Databases: "postgres", Users: query.ReplicationRole, Method: SCRAM},
 	}
-	clientRules = []conftext.Rule{{Type: "host", Databases: "all", Users: "all", Method: scram}}
+	clientRules = []conftext.Rule{{Type: "host", Databases: "all", Users: "all", Method: SCRAM}}
 
 	// notFromItself keeps a standby from replicating from itself while it has the virtual IP.
 	notFromItself = conftext.Rule{Type: "host", Databases: "replication", Users: query.ReplicationRole, Address: "samehost", Method: "reject"}
@@ -105,7 +106,7 @@ func modelOf(rules, usual []conftext.Rule) (model []conftext.Rule, err error) {
 // atLeastUsual returns a rule without what is weaker than in the usual ones: an exception for one address is not handed on.
 func atLeastUsual(r conftext.Rule) conftext.Rule {
 	if slices.Contains([]string{"trust", "password", "md5", "ident"}, r.Method) {
-		r.Method = scram
+		r.Method = SCRAM
 		r.Options = slices.DeleteFunc(slices.Clone(r.Options), func(option string) bool { return !strings.HasPrefix(option, "client") })
 	}
 	if r.Allows() && strings.HasPrefix(r.Type, "hostno") {

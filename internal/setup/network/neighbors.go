@@ -1,4 +1,4 @@
-package setup
+package network
 
 import (
 	"encoding/binary"
@@ -20,8 +20,8 @@ func (n neighbor) hasOwner() bool {
 	return n.state&(unix.NUD_REACHABLE|unix.NUD_STALE|unix.NUD_DELAY|unix.NUD_PROBE|unix.NUD_PERMANENT) != 0
 }
 
-// isUnanswered reports whether the kernel has asked for an address, and has no answer.
-func isUnanswered(a netip.Addr) bool {
+// IsUnanswered reports whether the kernel has asked for an address, and has no answer.
+func IsUnanswered(a netip.Addr) bool {
 	return slices.ContainsFunc(neighborsAt(a), func(n neighbor) bool { return n.state&(unix.NUD_INCOMPLETE|unix.NUD_FAILED) != 0 })
 }
 

@@ -1,4 +1,4 @@
-package setup
+package hba
 
 import (
 	"fmt"
@@ -12,42 +12,42 @@ import (
 
 // The first rule that matches a connection decides it. So a rule in a block does nothing below a line that shuts the same clients out.
 
-// rulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
-func (h hbaEditor) rulesIn(files conftext.Files) ([]conftext.Entry, error) {
-	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.layout.HBAFile})
-	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[h.ssl == "on"]}
+// RulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
+func (h Editor) RulesIn(files conftext.Files) ([]conftext.Entry, error) {
+	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.Layout.HBAFile})
+	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[h.SSL == "on"]}
 	return slices.DeleteFunc(loaded.Rules, func(e conftext.Entry) bool { return !slices.Contains(types, e.Type) }), err
 }
 
-// checkRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that admit nobody.
-func (h hbaEditor) checkRuleOrder(files conftext.Files, first bool) {
+// CheckRuleOrder names the lines that keep nodes or clients from their rules. In a first run, it refuses --clients that admit nobody.
+func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 	if h.Refused() {
 		return
 	}
-	rules, err := h.rulesIn(files)
+	rules, err := h.RulesIn(files)
 	if err != nil {
-		h.refuse(checkAccess, console.FirstLine(err), "every file that "+h.layout.HBAFile+" names", "provide that file, or remove the line")
+		h.Refuse(checkAccess, console.FirstLine(err), "every file that "+h.Layout.HBAFile+" names", "provide that file, or remove the line")
 		return
 	}
-	for _, node := range h.others {
+	for _, node := range h.Others {
 		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !h.matches(e.Rule, node) })
 		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
-			h.warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
+			h.Warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
 				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+"\", and reload PostgreSQL")
 		}
 	}
-	text, _ := files.Read(h.layout.HBAFile)
+	text, _ := files.Read(h.Layout.HBAFile)
 	block, _ := splitRules(conftext.Clients, text) // the edit of that block reports its errors
 	for _, r := range block.inside {
 		n := slices.IndexFunc(rules, func(e conftext.Entry) bool { return e.Brief() == r.Brief() })
 		if clients, known := r.Network(); known && r.Allows() && n >= 0 {
-			h.checkLinesAbove(without(rules[:n], briefsOf(block.inside)), clients, first)
+			h.checkLinesAbove(without(rules[:n], BriefsOf(block.inside)), clients, first)
 		}
 	}
 }
 
 // checkLinesAbove looks at the lines above the rule for a network of clients.
-func (h hbaEditor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
+func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, first bool) {
 	for _, e := range above {
 		some, all := h.covers(e.Rule, clients)
 		all = all && isForAll(e.Rule)
@@ -55,14 +55,14 @@ func (h hbaEditor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix,
 		switch {
 		case !some || !hindersClients(e.Rule):
 		case all && e.Rejects() && e.Type != "hostssl": // after a rejection with TLS, libpq tries without
-			report := h.warn
+			report := h.Warn
 			if first {
-				report = h.refuse
+				report = h.Refuse
 			}
 			report(checkAccess, line+" shuts out the clients in "+clients.String(), "no such line above their rule",
 				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and leave out --clients")
 		default:
-			h.warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
+			h.Warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
 				"that they can log in with a password", "if they should, move that line below the block \""+string(conftext.Clients)+"\", and reload PostgreSQL")
 		}
 		if all {
@@ -78,20 +78,20 @@ func hindersClients(r conftext.Rule) bool {
 
 // takesPassword reports whether a rule admits a role that has only its password, without having it sent in clear text.
 func takesPassword(r conftext.Rule) bool {
-	return slices.Contains([]string{scram, "md5", "trust"}, r.Method) && len(r.Options) == 0
+	return slices.Contains([]string{SCRAM, "md5", "trust"}, r.Method) && len(r.Options) == 0
 }
 
 // rangesOf returns the networks that a rule's address stands for. It reports whether they are known, as those of a host name are not.
-func (h hbaEditor) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
+func (h Editor) rangesOf(r conftext.Rule) ([]netip.Prefix, bool) {
 	if r.Address == "samenet" {
-		return h.network.own, true
+		return h.Network.Own, true
 	}
 	own, known := r.Network()
 	return []netip.Prefix{own}, known
 }
 
 // covers reports whether a rule's address may match some of a network, and whether it matches all of it.
-func (h hbaEditor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
+func (h Editor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool) {
 	ranges, known := h.rangesOf(r)
 	if !known {
 		return true, r.Address == "all"
@@ -99,7 +99,7 @@ func (h hbaEditor) covers(r conftext.Rule, clients netip.Prefix) (some, all bool
 	return slices.ContainsFunc(ranges, clients.Overlaps), slices.ContainsFunc(ranges, func(one netip.Prefix) bool { return isWithin(clients, one) })
 }
 
-func briefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
+func BriefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
 	for _, r := range rules {
 		briefs = append(briefs, r.Brief())
 	}
@@ -109,4 +109,16 @@ func briefsOf[R interface{ Brief() string }](rules []R) (briefs []string) {
 // without returns the entries that are none of those in briefs.
 func without(entries []conftext.Entry, briefs []string) []conftext.Entry {
 	return slices.DeleteFunc(slices.Clone(entries), func(e conftext.Entry) bool { return slices.Contains(briefs, e.Brief()) })
+}
+
+// Admits reports whether it is certain that the rules ask a role only for its password, from each of the addresses.
+func (h Editor) Admits(rules []conftext.Entry, from []netip.Addr, database, role string) bool {
+	return !slices.ContainsFunc(from, func(a netip.Addr) bool {
+		for _, e := range rules {
+			if some, all := h.covers(e.Rule, netip.PrefixFrom(a, a.BitLen())); some && e.MayName(role) && e.MayOpen(database) {
+				return !all || !takesPassword(e.Rule) || !slices.Contains([]string{"all", role}, e.Users) || !slices.Contains([]string{"all", database}, e.Databases)
+			}
+		}
+		return true
+	})
 }

@@ -1,4 +1,4 @@
-package setup
+package hba
 
 import (
 	"net/netip"

@@ -1,0 +1,66 @@
+package host
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/systemd"
+)
+
+const nameWithLines = "/srv/t\n[Service]\nExecStartPre=-/srv/m"
+
+// newEditor returns the editor of a machine that is an empty directory.
+func newEditor(t *testing.T) Editor {
+	return Editor{Builder: &plan.Builder{Plan: plan.Plan{Resource: "pgsqld"}, Machine: local.Machine{Root: t.TempDir()}}}
+}
+
+func write(t *testing.T, path, text string) {
+	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	require.NoError(t, os.WriteFile(path, []byte(text), 0o640))
+}
+
+func contentOf(t *testing.T, path string) string {
+	text, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestADirectorysNameAddsNoLineToAUnit(t *testing.T) {
+	p := newEditor(t)
+	require.NoError(t, p.Apply(p.mountsEdit([]string{"/data", nameWithLines, "/a b"})))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/data\nRequiresMountsFor=/srv\nRequiresMountsFor=\"/a b\"\n", contentOf(t, p.dropIn(systemd.Pacemaker)))
+	assert.Equal(t, 1, p.Checks.Count(diagnosis.LevelWarning))
+	assert.False(t, p.AddEdit(p.mountsEdit([]string{"/data"})), "a later run knows fewer directories")
+}
+
+func TestTheLinesThatAnEarlierReleaseLetInAreRemoved(t *testing.T) {
+	p := newEditor(t)
+	path := p.dropIn(systemd.Pacemaker)
+	write(t, p.Root+"/run/systemd/system/any", "")
+	write(t, string(p.Systemctl()), "#!/bin/sh\necho Id=pacemaker.service\n")
+	require.NoError(t, os.Chmod(string(p.Systemctl()), 0o700))
+	require.NoError(t, p.MendUnits(t.Context()))
+	require.Empty(t, p.Steps, "a node without the file gets none")
+
+	write(t, path, "[Unit]\nRequiresMountsFor="+nameWithLines+"\nRequiresMountsFor=/a\r[Service]\nRequiresMountsFor=\"/b c\"\n")
+	require.NoError(t, p.MendUnits(t.Context()))
+	require.Len(t, p.Steps, 2)
+	require.NoError(t, p.Steps[0].Do(t.Context(), nil))
+	assert.Equal(t, "[Unit]\nRequiresMountsFor=/srv/t\nRequiresMountsFor=\"/b c\"\n", contentOf(t, path))
+	assert.Contains(t, p.Steps[1].ByHand, "daemon-reload")
+	assert.Contains(t, p.Checks[0].Found, "ExecStartPre=-/srv/m")
+}
+
+func TestAnInstancesNameAddsNoCommandToAUnit(t *testing.T) {
+	p := newEditor(t)
+	p.Layout.ConfigFile = p.Root + systemd.DebianConfigs + "/15/a ; b/" + local.ConfigName
+	assert.False(t, p.AddEdit(p.reloadEdit()))
+	assert.True(t, p.Refused())
+}

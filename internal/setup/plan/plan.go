@@ -1,0 +1,148 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg/rejoin"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/shell"
+)
+
+// Plan is what init or join has found, and what is left to do.
+type Plan struct {
+	Resource string // the primitive's name
+	Node     string
+	Checks   diagnosis.Findings
+	Steps    []Step   // none if there is nothing to do, or a check has failed
+	Downtime string   // for how long a running PostgreSQL will be down, in words
+	Next     []string // what to do after the steps
+
+	// Remember stores what a later run needs to know of this one. It is called after the last step, or if there is none, but not in
+	// a dry run. It is no step, since it changes nothing that PostgreSQL or Pacemaker reads. It may be nil.
+	Remember func() error
+}
+
+// Refused reports whether a check has failed.
+func (p Plan) Refused() bool { return p.Checks.Count(diagnosis.LevelError) > 0 }
+
+// Step is one step of a plan.
+type Step struct {
+	Text   string
+	ByHand string // the commands and file contents that do the same, without passwords
+
+	// Do carries the step out, within Timeout unless that is zero. It may be nil.
+	Do func(context.Context, rejoin.Progress) error
+
+	// Until is then checked until nothing is missing, within Timeout. It may be nil.
+	Until func(context.Context) (missing, fatal error)
+
+	Timeout time.Duration
+
+	// Down means that the step is part of the downtime, which an interruption would make longer.
+	Down bool
+}
+
+// The timeouts of steps.
+const (
+	StepWait     = time.Minute      // for a step that changes files or calls a tool
+	ShutdownWait = 30 * time.Minute // for a checkpoint or a shutdown, which writes all dirty buffers
+)
+
+// Builder makes a plan for one instance on a machine.
+type Builder struct {
+	Plan
+	local.Machine
+	Layout local.Layout
+}
+
+// Stage is one part of the planning. It adds checks and steps; its error means that something could not be found out.
+type Stage func(context.Context) error
+
+// Run runs stages until one has a failed check.
+func (b *Builder) Run(ctx context.Context, stages ...Stage) error {
+	for _, s := range stages {
+		if b.Refused() {
+			break
+		}
+		if err := s(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Result returns the plan, without steps if it is refused.
+func (b *Builder) Result(err error) (Plan, error) {
+	if b.Refused() || b.Steps == nil {
+		b.Steps, b.Downtime = []Step{}, ""
+	}
+	if b.Refused() {
+		b.Next = nil
+	}
+	return b.Plan, err
+}
+
+func (b *Builder) Pass(check, found string) {
+	b.Checks.Add(check, "", true, diagnosis.LevelOK, found, "", "")
+}
+
+func (b *Builder) Warn(check, found, expected, todo string) {
+	b.Checks.Add(check, "", false, diagnosis.LevelWarning, found, expected, todo)
+}
+
+func (b *Builder) Refuse(check, found, expected, todo string) {
+	b.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
+}
+
+// Add appends a step that only does something, within StepWait.
+func (b *Builder) Add(text, byHand string, do func(context.Context) error) {
+	b.Steps = append(b.Steps, Step{Text: text, ByHand: byHand, Do: WithoutProgress(do), Timeout: StepWait})
+}
+
+func WithoutProgress(do func(context.Context) error) func(context.Context, rejoin.Progress) error {
+	return func(ctx context.Context, _ rejoin.Progress) error { return do(ctx) }
+}
+
+// AddProgram appends a step that runs a program: as user, or as root if that is nil.
+func (b *Builder) AddProgram(text string, user *command.User, path string, args ...string) {
+	c := command.Cmd{Path: path, Args: args, User: user}
+	b.Add(text, ByHand(c), func(ctx context.Context) error { return RunProgram(ctx, c) })
+}
+
+// AddChange appends a step that changes the CIB.
+func (b *Builder) AddChange(text string, change crm.Change) {
+	script := "cibadmin " + shell.Line(change.Args...) + " --xml-pipe " + shell.Input(change.XML)
+	b.Add(text, script, func(ctx context.Context) error { return b.Cluster.Apply(ctx, change) })
+}
+
+// ByHand returns the command line that runs a program.
+func ByHand(c command.Cmd) string {
+	words := append([]string{c.Path}, c.Args...)
+	if len(c.Env) > 0 {
+		words = append(append([]string{"env"}, c.Env...), words...)
+	}
+	if c.User != nil {
+		return shell.As(c.User.Name, words...)
+	}
+	return shell.Line(words...)
+}
+
+// RunProgram runs a program, and returns an error with its output unless it succeeds.
+func RunProgram(ctx context.Context, c command.Cmd) error {
+	out, err := command.Run(ctx, c)
+	if err == nil && out.Code != 0 {
+		err = fmt.Errorf("%s ended with exit code %d: %s", c.Path, out.Code, strings.TrimSpace(out.Stderr))
+	}
+	return err
+}
+
+func (b *Builder) IsDebian() bool {
+	major, _ := b.DebianName(b.Layout)
+	return major != ""
+}

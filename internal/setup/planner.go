@@ -1,0 +1,63 @@
+package setup
+
+import (
+	"context"
+	"time"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/parameters"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/hba"
+	"pgsqlms/internal/setup/host"
+	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/plan"
+)
+
+func parametersOf(params map[string]string) parameters.Parameters {
+	return parameters.Read(func(name string) string { return params[name] })
+}
+
+// The timeouts of init and join.
+const (
+	planWait    = time.Minute      // for all that a plan looks at
+	startWait   = 5 * time.Minute  // for Pacemaker to start the instance, until it is promoted or streams
+	stallWait   = time.Hour        // for pg_basebackup to report progress
+	connectWait = 10 * time.Second // for a connection and a few queries
+)
+
+// planner holds what Init and Join have in common while they make a plan.
+type planner struct {
+	plan.Builder
+
+	cib      crm.CIB
+	state    crm.State
+	resource crm.Resource // zero until it is created
+	db       *pg.Instance
+	data     data
+	login    login
+	network  network.Addresses
+	ssl      string // the instance's value of that setting
+}
+
+// hba returns the editor of pg_hba.conf, with what is known by now.
+func (p *planner) hba() hba.Editor {
+	return hba.Editor{Builder: &p.Builder, CIB: p.cib, Primitive: p.resource, Others: p.others(), Network: p.network, SSL: p.ssl}
+}
+
+// host returns the editor of the operating system, with what is known by now.
+func (p *planner) host() host.Editor {
+	return host.Editor{Builder: &p.Builder, DB: p.db, Postmaster: p.data.postmaster, HasData: !p.data.isVacant()}
+}
+
+// withConn connects to the local instance, and calls use.
+func (p *planner) withConn(ctx context.Context, use func(*query.Conn) error) error {
+	bounded, cancel := context.WithTimeout(ctx, connectWait)
+	defer cancel()
+	conn, err := p.db.Connect(bounded)
+	if err != nil {
+		return err
+	}
+	defer conn.Close()
+	return use(conn)
+}
