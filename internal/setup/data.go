@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/safefile"
+	"pgsqlms/internal/pg/volumes"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/shell"
 )
@@ -200,10 +201,9 @@ func (p *planner) unwritableToDo(dir string) string {
 }
 
 // freeSpace returns the bytes that are free for a directory.
-func (p *planner) freeSpace(dir string) (uint64, error) {
-	var s syscall.Statfs_t
-	err := p.AsUser(func() error { return syscall.Statfs(nearest(dir), &s) })
-	return s.Bavail * uint64(max(s.Bsize, 0)), err
+func (p *planner) freeSpace(dir string) (free uint64, err error) {
+	err = p.AsUser(func() error { free, err = volumes.FreeSpace(nearest(dir)); return err })
+	return free, err
 }
 
 // checkPort checks that no other server has the port of an instance that does not run.

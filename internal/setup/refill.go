@@ -25,12 +25,8 @@ type filling struct {
 	Tablespaces []string `json:"tablespaces,omitempty"`
 }
 
-const (
-	// startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
-	startedMark = "postmaster.opts"
-
-	controlFile = "global/pg_control"
-)
+// startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
+const startedMark = "postmaster.opts"
 
 func (p *planner) fillingFile() string {
 	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
@@ -52,7 +48,7 @@ func (p *planner) isUnfinished(names []string, control datadir.ControlData) bool
 	case !interrupted || slices.Contains(names, startedMark):
 		return false
 	case f.System != "": // pg_basebackup writes pg_control last
-		return control.SystemIdentifier == f.System || !local.Exists(p.Layout.User, filepath.Join(f.DataDir, controlFile))
+		return control.SystemIdentifier == f.System || !local.Exists(p.Layout.User, filepath.Join(f.DataDir, datadir.ControlFile))
 	}
 	found, err := p.hasUserFiles()
 	return err == nil && !found && !slices.ContainsFunc(names, isUsersEntry)
@@ -85,14 +81,14 @@ func (p *planner) refill(f filling, fill func() error) error {
 func (p *planner) empty(f filling) error {
 	return p.AsUser(func() error {
 		// These two go first, so that half an instance can neither be started nor count as user data.
-		for _, name := range []string{startedMark, controlFile} {
+		for _, name := range []string{startedMark, datadir.ControlFile} {
 			if err := safefile.RemoveDurably(filepath.Join(f.DataDir, name)); err != nil {
 				return err
 			}
 		}
-		err := removeEntries(f.DataDir, func(string) bool { return true })
+		err := clearDirectory(f.DataDir, func(string) bool { return true })
 		for _, dir := range f.Tablespaces {
-			err = errors.Join(err, removeEntries(dir, p.isTablespaceEntry))
+			err = errors.Join(err, clearDirectory(dir, p.isTablespaceEntry))
 		}
 		return err
 	})
@@ -117,17 +113,11 @@ func (p *planner) emptyByHand(f filling) string {
 	return strings.Join(lines, "\n")
 }
 
-// removeEntries leaves a directory without the entries that match, and with a mode that PostgreSQL accepts. It keeps the
+// clearDirectory leaves a directory without the entries that match, and with a mode that PostgreSQL accepts. It keeps the
 // directory, which may be a mount point.
-func removeEntries(dir string, matches func(name string) bool) error {
+func clearDirectory(dir string, matches func(name string) bool) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	names, err := safefile.ListNames(dir)
-	for _, name := range names {
-		if matches(name) {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, name)))
-		}
-	}
-	return errors.Join(err, os.Chmod(dir, 0o700)) //nolint:gosec // a directory
+	return errors.Join(safefile.RemoveEntries(dir, matches), os.Chmod(dir, 0o700)) //nolint:gosec // a directory
 }

@@ -135,7 +135,7 @@ func (d *Dir) controlWithOutput(ctx context.Context) (ControlData, string, error
 		c, output, err = d.controlOnce(ctx)
 	}
 	if errors.Is(err, ErrControlCRC) || errors.Is(err, ErrControlUnreadable) {
-		return ControlData{}, "", fmt.Errorf("%s: %w", d.Path("global/pg_control"), err)
+		return ControlData{}, "", fmt.Errorf("%s: %w", d.Path(ControlFile), err)
 	}
 	return c, output, err
 }

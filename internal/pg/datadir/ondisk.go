@@ -26,7 +26,7 @@ func (d *Dir) WALPositionOnDisk(ctx context.Context) (WALPosition, error) {
 // WAL is read the same way.
 func (d *Dir) WALPositionOf(ctx context.Context, c ControlData) (WALPosition, error) {
 	if wal.SegmentSuffix(0, c.Segment) == "" {
-		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", d.Path("global/pg_control"))
+		return WALPosition{}, fmt.Errorf("%s does not say how large a WAL segment is", d.Path(ControlFile))
 	}
 	s := WALPosition{System: c.SystemIdentifier, End: c.Replayed(), Replayed: c.Replayed()}
 	s.End, s.Read = d.LocalEnd(ctx, s, c.Segment)
@@ -63,7 +63,7 @@ func (d *Dir) EndAfterFork(ctx context.Context, fork wal.Position, theirs wal.Hi
 func (d *Dir) CrashEnd(ctx context.Context, c ControlData) (found walfile.CrashEnd, err error) {
 	system, err := strconv.ParseUint(c.SystemIdentifier, 10, 64)
 	if err != nil || c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
-		return found, fmt.Errorf("%s does not say where a replay begins", d.Path("global/pg_control"))
+		return found, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
 	history, err := d.KnownHistory(c.LatestTimeline())
 	if err != nil {

@@ -25,7 +25,7 @@ func (d *Dir) ToReplay(ctx context.Context, file string, segment uint64) (bytes 
 // the last segment in use. The WAL ends somewhere in that segment.
 func (d *Dir) Backlog(ctx context.Context, c ControlData) (end wal.Position, bytes uint64, err error) {
 	if c.Redo == 0 || wal.SegmentSuffix(0, c.Segment) == "" {
-		return end, 0, fmt.Errorf("%s does not say where a replay begins", d.Path("global/pg_control"))
+		return end, 0, fmt.Errorf("%s does not say where a replay begins", d.Path(ControlFile))
 	}
 	history := d.newestFrom(wal.Position{Timeline: c.Timeline, LSN: c.Checkpoint})
 	before := uint64(c.Redo) % c.Segment

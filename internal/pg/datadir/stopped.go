@@ -62,7 +62,7 @@ func (d *Dir) markControlDamage(err error) error {
 	if !errors.Is(err, ErrControlUnreadable) {
 		return err
 	}
-	text, readErr := d.ReadFile("global/pg_control", safefile.MaxSmall)
+	text, readErr := d.ReadFile(ControlFile, safefile.MaxSmall)
 	if errors.Is(readErr, fs.ErrNotExist) || readErr == nil && len(text) != ControlSize {
 		return damage{err}
 	}
