@@ -3,6 +3,8 @@ package health
 import (
 	"context"
 
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
 )
@@ -15,11 +17,13 @@ const primaryWait = databaseWait / 2
 func askPrimaryLSN(ctx context.Context, i survey.Instance, d Database) wal.LSN {
 	ctx, cancel := context.WithTimeout(ctx, primaryWait)
 	defer cancel()
-	c, err := i.Conninfo(ctx)
+	c, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
 	if err != nil {
 		return 0
 	}
-	primary, err := i.AskSource(ctx, c, wal.Position{}, wal.Position{})
+	primary, err := survey.Ask(ctx, i, func(of *pg.Instance) (remote.Source, error) {
+		return of.AskSource(ctx, c, "", wal.Position{}, wal.Position{})
+	})
 	if err != nil || primary.End.Timeline != d.End.Timeline {
 		return 0
 	}

@@ -19,7 +19,7 @@ func TestTheDocumentShowsNoPassword(t *testing.T) {
 func TestTheSourceRevealsNoPassword(t *testing.T) {
 	l := primaryNode()
 	l.Database.Standbys = []Standby{{"password=hunter2", "streaming", "async"}}
-	told, err := remote(t, supplies(local(t, l))).Snapshot(t.Context())
+	told, err := remoteOf(t, supplies(local(t, l))).Snapshot(t.Context())
 	require.NoError(t, err)
 	require.Len(t, told.Database.Standbys, 1)
 	require.NotContains(t, told.Database.Standbys[0].Name, "hunter2")

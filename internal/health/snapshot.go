@@ -251,13 +251,13 @@ func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, e
 // refusesOnlyUs reports whether a server that refused the connection is ready for its clients, as when its socket is gone or
 // pg_hba.conf requires a password.
 func refusesOnlyUs(ctx context.Context, i survey.Instance, refused error) bool {
-	status, err := i.PostmasterStatus(ctx)
+	status, err := survey.Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
 	return err == nil && status == pg.StatusReady && !query.IsStartingUp(refused)
 }
 
 // databaseFromControl reads the role from pg_control, for an instance that refuses this program's connection.
 func databaseFromControl(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
-	control, err := i.Control(ctx)
+	control, err := survey.Query(ctx, i, (*pg.Instance).Control)
 	if err != nil {
 		return Database{}, err
 	}
@@ -272,7 +272,7 @@ func isRecordedPrimary(ctx context.Context, i survey.Instance, c Cluster, t wal.
 	if err != nil {
 		return false
 	}
-	h, err := i.History(ctx, t)
+	h, err := survey.Ask(ctx, i, func(of *pg.Instance) (wal.History, error) { return of.History(t) })
 	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, survey.ErrHangs) {
 		return false
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// remote returns a Remote for a socket that talk serves.
-func remote(t *testing.T, talk connHandler) Remote {
+// remoteOf returns a Remote for a socket that talk serves.
+func remoteOf(t *testing.T, talk connHandler) Remote {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
 	listener, err := net.Listen("unix", socket)
@@ -41,7 +41,7 @@ func TestSourceGivesTheSameAnswers(t *testing.T) {
 		"maintenance": changed(primaryNode(), func(l *Snapshot) { l.Cluster.Quorum, l.Cluster.Maintenance = false, true }),
 		"old":         changed(primaryNode(), func(l *Snapshot) { l.Cluster.Asked = now.Add(-clusterValidity) }),
 	} {
-		far := handlerOf(remote(t, supplies(local(t, l))))
+		far := handlerOf(remoteOf(t, supplies(local(t, l))))
 		for _, path := range allPaths() {
 			want, _, wantBody := ask(t, handler(t, l), "GET "+path+" HTTP/1.0\r\n\r\n")
 			code, _, body := ask(t, far, "GET "+path+" HTTP/1.0\r\n\r\n")
@@ -53,7 +53,7 @@ func TestSourceGivesTheSameAnswers(t *testing.T) {
 
 func TestSourceKeepsTheParameters(t *testing.T) {
 	l := changed(primaryNode(), func(l *Snapshot) { l.Cluster.Parameters = map[string]string{"start_opts": "hunter2"} })
-	told, err := remote(t, supplies(local(t, l))).Snapshot(t.Context())
+	told, err := remoteOf(t, supplies(local(t, l))).Snapshot(t.Context())
 	require.NoError(t, err)
 	text, err := json.Marshal(told)
 	require.NoError(t, err)
@@ -64,8 +64,8 @@ func TestSourceKeepsTheParameters(t *testing.T) {
 func TestNoAnswerOfTheSourceIs503(t *testing.T) {
 	for name, s := range map[string]Source{
 		"missing":  Remote{Socket: filepath.Join(t.TempDir(), "s")},
-		"hangs up": remote(t, func(context.Context, net.Conn) {}),
-		"garbage": remote(t, func(_ context.Context, conn net.Conn) {
+		"hangs up": remoteOf(t, func(context.Context, net.Conn) {}),
+		"garbage": remoteOf(t, func(_ context.Context, conn net.Conn) {
 			_, _ = conn.Write([]byte(`{"look":{"Database":{"running":true}},`))
 		}),
 	} {
@@ -81,7 +81,7 @@ func TestNoAnswerOfTheSourceIs503(t *testing.T) {
 func TestNextSourceIsAsked(t *testing.T) {
 	var ended atomic.Bool
 	next := supplies(local(t, primaryNode()))
-	s := remote(t, func(ctx context.Context, conn net.Conn) {
+	s := remoteOf(t, func(ctx context.Context, conn net.Conn) {
 		if ended.Swap(true) {
 			next(ctx, conn)
 		}

@@ -10,11 +10,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
-	"pgsqlms/internal/pg/remote"
-	"pgsqlms/internal/wal"
 )
 
 // Every query of this node's instance reads files: ~/.pgpass and PG_VERSION before a connection, postmaster.pid,
@@ -75,7 +71,7 @@ func Ask[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T,
 	return Within(ctx, i.Hanging, i.DataDir, func() (T, error) { return question(i.Instance) })
 }
 
-// Within is like ask for any storage. where names that storage in the error.
+// Within is like Ask for any storage. where names that storage in the error.
 func Within[T any](ctx context.Context, h *Hanging, where string, question func() (T, error)) (T, error) {
 	var nothing T
 	if err := h.Err(); err != nil {
@@ -99,153 +95,29 @@ func Within[T any](ctx context.Context, h *Hanging, where string, question func(
 	return nothing, err
 }
 
-// Look is like ask for a query that takes no context, and needs only a few system calls.
+// Look is like Ask for a query that takes no context, and needs only a few system calls.
 func Look[T any](ctx context.Context, i Instance, question func(*pg.Instance) (T, error)) (T, error) {
 	ctx, cancel := command.WithTimeout(ctx, InstanceWait)
 	defer cancel()
 	return Ask(ctx, i, question)
 }
 
-// askWith is like ask for a method that takes a context; askOf is for one that also takes an argument.
-func askWith[T any](ctx context.Context, i Instance, question func(*pg.Instance, context.Context) (T, error)) (T, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx) })
+// Query is like Ask for a method that takes a context.
+func Query[T any](ctx context.Context, i Instance, method func(*pg.Instance, context.Context) (T, error)) (T, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return method(of, ctx) })
 }
 
-func askOf[S, T any](ctx context.Context, i Instance, question func(*pg.Instance, context.Context, S) (T, error), subject S) (T, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return question(of, ctx, subject) })
+// QueryFor is like Query, with a timeout.
+func QueryFor[T any](ctx context.Context, wait time.Duration, i Instance, method func(*pg.Instance, context.Context) (T, error)) (T, error) {
+	return Bounded(ctx, wait, func(ctx context.Context) (T, error) { return Query(ctx, i, method) })
 }
 
-// The methods below wrap those of the same name in package pg. All queries of the instance must go through them, because
-// one without a bound could block forever.
-
-func (i Instance) PostmasterStatus(ctx context.Context) (pg.PostmasterStatus, error) {
-	return Look(ctx, i, func(of *pg.Instance) (pg.PostmasterStatus, error) { return of.PostmasterStatus(), nil })
-}
-func (i Instance) Report(ctx context.Context) (query.Report, error) {
-	return askWith(ctx, i, (*pg.Instance).Report)
-}
-func (i Instance) Control(ctx context.Context) (datadir.ControlData, error) {
-	return askWith(ctx, i, (*pg.Instance).Control)
-}
-func (i Instance) Conninfo(ctx context.Context) (pg.Conninfo, error) {
-	return askWith(ctx, i, (*pg.Instance).Conninfo)
-}
-func (i Instance) Checkup(ctx context.Context) (query.Checkup, error) {
-	return askWith(ctx, i, (*pg.Instance).Checkup)
-}
-func (i Instance) ProgramVersion(ctx context.Context) (int, error) {
-	return askWith(ctx, i, (*pg.Instance).ProgramVersion)
-}
-func (i Instance) RejoinControl(ctx context.Context) (datadir.RejoinControl, error) {
-	return askWith(ctx, i, (*pg.Instance).RejoinControl)
-}
-func (i Instance) RejoinConninfo(ctx context.Context) (pg.Conninfo, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (pg.Conninfo, error) { return rejoin.Of(of).Conninfo(ctx) })
-}
-func (i Instance) DataDirState(ctx context.Context) (rejoin.DataDirState, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (rejoin.DataDirState, error) { return rejoin.Of(of).State(ctx) })
-}
-func (i Instance) Files(ctx context.Context) (rejoin.Files, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) })
-}
-func (i Instance) AskPrimary(ctx context.Context) (remote.Upstream, error) {
-	return askWith(ctx, i, (*pg.Instance).AskPrimary)
-}
-func (i Instance) Waits(ctx context.Context) (query.Waits, error) {
-	return askWith(ctx, i, (*pg.Instance).Waits)
+// QueryAt is like Query for a method that connects to another server.
+func QueryAt[T any](ctx context.Context, i Instance, method func(*pg.Instance, context.Context, pg.Conninfo) (T, error), c pg.Conninfo) (T, error) {
+	return Ask(ctx, i, func(of *pg.Instance) (T, error) { return method(of, ctx, c) })
 }
 
-func (i Instance) ReportAt(ctx context.Context, c pg.Conninfo) (query.Report, error) {
-	return askOf(ctx, i, (*pg.Instance).ReportAt, c)
-}
-func (i Instance) CheckupAt(ctx context.Context, c pg.Conninfo) (query.Checkup, error) {
-	return askOf(ctx, i, (*pg.Instance).CheckupAt, c)
-}
-func (i Instance) TryReplication(ctx context.Context, c pg.Conninfo) (string, error) {
-	return askOf(ctx, i, (*pg.Instance).TryReplication, c)
-}
-func (i Instance) AskRewindSource(ctx context.Context, c pg.Conninfo) (remote.RewindSource, error) {
-	return askOf(ctx, i, (*pg.Instance).AskRewindSource, c)
-}
-func (i Instance) AskSize(ctx context.Context, c pg.Conninfo) (uint64, error) {
-	return askOf(ctx, i, (*pg.Instance).AskSize, c)
-}
-func (i Instance) WaitsAt(ctx context.Context, c pg.Conninfo) (query.Waits, error) {
-	return askOf(ctx, i, (*pg.Instance).WaitsAt, c)
-}
-
-func (i Instance) TryStart(ctx context.Context) (pg.StartTrial, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (pg.StartTrial, error) { return of.TryStart(ctx) })
-}
-
-func (i Instance) HistoryFiles(ctx context.Context) ([]datadir.HistoryFile, error) {
-	return Ask(ctx, i, (*pg.Instance).HistoryFiles)
-}
-func (i Instance) Processes(ctx context.Context) (pg.Processes, error) {
-	return Look(ctx, i, (*pg.Instance).Processes)
-}
-func (i Instance) Version(ctx context.Context) (int, error) {
-	return Look(ctx, i, (*pg.Instance).Version)
-}
-func (i Instance) RejoinVersion(ctx context.Context) (int, error) {
-	return Look(ctx, i, (*pg.Instance).RejoinVersion)
-}
-func (i Instance) OldData(ctx context.Context) ([]rejoin.Kept, error) {
-	return Look(ctx, i, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() })
-}
-func (i Instance) Space(ctx context.Context) ([]datadir.Space, error) {
-	return Look(ctx, i, (*pg.Instance).Space)
-}
-
-func (i Instance) CheckBinaries(ctx context.Context) error {
-	_, err := Look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckBinaries() })
-	return err
-}
-
-func (i Instance) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (remote.Source, error) { return of.AskSource(ctx, c, "", replayed, end) })
-}
-
-func (i Instance) Recovery(ctx context.Context) (pg.Recovery, error) {
-	return Look(ctx, i, (*pg.Instance).Recovery)
-}
-
-func (i Instance) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
-}
-
-func (i Instance) CheckpointAt(ctx context.Context, c pg.Conninfo) error {
-	_, err := Ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.CheckpointAt(ctx, c) })
-	return err
-}
-
-func (i Instance) TryBackup(ctx context.Context, c pg.Conninfo) error {
-	_, err := Ask(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, of.TryBackup(ctx, c) })
-	return err
-}
-
-func (i Instance) RunBackupTrial(ctx context.Context, t remote.BackupTrial, c pg.Conninfo) error {
-	_, err := Ask(ctx, i, func(of *pg.Instance) ([]string, error) { return t.Run(ctx, of.Client, c) })
-	return err
-}
-
-func (i Instance) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {
-	ends, _ := Ask(ctx, i, func(of *pg.Instance) (ends [2]wal.Position, err error) {
-		ends[0], ends[1] = of.StoppedEnd(ctx, c)
-		return ends, nil
-	})
-	return ends[0], ends[1]
-}
-
-func (i Instance) RejoinSettings(ctx context.Context, names ...string) (map[string]string, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (map[string]string, error) { return rejoin.Of(of).Settings(ctx, names...) })
-}
-
-func (i Instance) HasRejoinTools(ctx context.Context) error {
-	_, err := Look(ctx, i, func(of *pg.Instance) (struct{}, error) { return struct{}{}, rejoin.Of(of).HasTools() })
-	return err
-}
-
+// LockRejoin takes the lock of the data.
 func (i Instance) LockRejoin() (*rejoin.Rejoin, error) {
 	return Look(context.Background(), i, func(of *pg.Instance) (*rejoin.Rejoin, error) { return rejoin.Of(of).Lock() })
 }

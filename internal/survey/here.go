@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
 )
 
 // Here returns the part of a survey that concerns only this node. It queries Pacemaker once, or twice if node is empty,
@@ -50,9 +49,4 @@ func (i Instance) Status(ctx context.Context) (query.Status, error) {
 		defer c.Close()
 		return c.Status(ctx)
 	})
-}
-
-// History reads a timeline's history file.
-func (i Instance) History(ctx context.Context, t wal.Timeline) (wal.History, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (wal.History, error) { return of.History(t) })
 }

@@ -67,17 +67,17 @@ func (s *Survey) AskWaits(ctx context.Context) map[string]probe.Result[query.Wai
 	return OfEach(nodes, func(node string) probe.Result[query.Waits] {
 		switch {
 		case node == s.Node:
-			return probe.Of(s.Instance.Waits(local))
+			return probe.Of(Query(local, s.Instance, (*pg.Instance).Waits))
 		case err != nil:
 			return probe.Failed[query.Waits](err)
 		}
-		return probe.Of(s.Instance.WaitsAt(ctx, conninfo.At(node)))
+		return probe.Of(QueryAt(ctx, s.Instance, (*pg.Instance).WaitsAt, conninfo.At(node)))
 	})
 }
 
 // PrimaryConninfo returns this node's primary_conninfo. An empty one is an error.
 func (s *Survey) PrimaryConninfo(ctx context.Context) (pg.Conninfo, error) {
-	c, err := s.Instance.Conninfo(ctx)
+	c, err := Query(ctx, s.Instance, (*pg.Instance).Conninfo)
 	if err == nil && c.Empty() {
 		err = ErrNoConninfo
 	}
@@ -92,11 +92,11 @@ func (s *Survey) DCClockAhead(ctx context.Context) time.Duration {
 	}
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
-	conninfo, err := s.Instance.Conninfo(ctx)
+	conninfo, err := Query(ctx, s.Instance, (*pg.Instance).Conninfo)
 	if err != nil {
 		return 0
 	}
-	there, err := s.Instance.CheckupAt(ctx, conninfo.At(s.State.DC))
+	there, err := QueryAt(ctx, s.Instance, (*pg.Instance).CheckupAt, conninfo.At(s.State.DC))
 	if err != nil {
 		return 0
 	}

@@ -169,7 +169,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	prepare(f.Instance)
 	f.askLocal(ctx)
 	if f.Local.OK() {
-		asked.Go(func() { f.Start = probe.Of(Bounded(ctx, trialWait, f.Instance.TryStart)) })
+		asked.Go(func() { f.Start = probe.Of(QueryFor(ctx, trialWait, f.Instance, (*pg.Instance).TryStart)) })
 	}
 	var site []SiteAnswer
 	if address := f.FollowedSite(); address != "" {
@@ -303,15 +303,15 @@ func (s Surveyor) choose(f Survey) (crm.Resource, error) {
 
 // askLocal queries this node's instance. If it does not answer, it inspects its processes and pg_control.
 func (s *Survey) askLocal(ctx context.Context) {
-	s.Local.Report, s.Local.Err = Bounded(ctx, InstanceWait, s.Instance.Report)
+	s.Local.Report, s.Local.Err = QueryFor(ctx, InstanceWait, s.Instance, (*pg.Instance).Report)
 	if s.Local.OK() { // a running server answers whatever bindir is now
-		s.BinariesErr = s.Instance.CheckBinaries(ctx)
+		_, s.BinariesErr = Look(ctx, s.Instance, func(of *pg.Instance) (any, error) { return nil, of.CheckBinaries() })
 		return
 	}
-	s.Processes, s.ProcessesErr = s.Instance.Processes(ctx)
+	s.Processes, s.ProcessesErr = Look(ctx, s.Instance, (*pg.Instance).Processes)
 	s.ControlErr = ErrNotAsked
 	if s.ProcessesErr == nil && !s.Processes.Running() {
-		s.Control, s.ControlErr = Bounded(ctx, LookWait, s.Instance.Control)
+		s.Control, s.ControlErr = QueryFor(ctx, LookWait, s.Instance, (*pg.Instance).Control)
 	}
 }
 
@@ -341,7 +341,7 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 var ErrOtherCluster = errors.New("the server there is not of this cluster")
 
 func (s *Survey) Ask(ctx context.Context, c pg.Conninfo) Answer {
-	report, err := s.Instance.ReportAt(ctx, c)
+	report, err := QueryAt(ctx, s.Instance, (*pg.Instance).ReportAt, c)
 	switch {
 	case err != nil:
 	case s.Local.OK() && report.System != s.Local.Report.System:

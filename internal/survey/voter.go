@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/metadata"
 )
@@ -26,6 +27,6 @@ func (s *Survey) lacksInstance(ctx context.Context) bool {
 	case errors.As(s.Local.Err, &unopened):
 		return unopened.Parameter == metadata.SystemUser
 	}
-	_, err := Bounded(ctx, LookWait, s.Instance.Version)
+	_, err := Bounded(ctx, LookWait, func(ctx context.Context) (int, error) { return Look(ctx, s.Instance, (*pg.Instance).Version) })
 	return errors.Is(err, datadir.ErrDataDirMissing)
 }

@@ -78,9 +78,13 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		asked.Wait()
 		return f
 	}
-	asked.Go(func() { f.Space, f.SpaceErr = s.Instance.Space(ctx) })
-	asked.Go(func() { f.OldData = probe.Of(s.Instance.OldData(ctx)) })
-	asked.Go(func() { f.Files = probe.Of(s.Instance.Files(ctx)) })
+	asked.Go(func() { f.Space, f.SpaceErr = survey.Look(ctx, s.Instance, (*pg.Instance).Space) })
+	asked.Go(func() {
+		f.OldData = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) ([]rejoin.Kept, error) { return rejoin.Of(of).KeptData() }))
+	})
+	asked.Go(func() {
+		f.Files = probe.Of(survey.Ask(ctx, s.Instance, func(of *pg.Instance) (rejoin.Files, error) { return rejoin.Of(of).Files(ctx) }))
+	})
 	asked.Go(func() { f.Units = probe.Of(enabledUnits(ctx, s.Instance)) })
 	asked.Go(func() { f.OutsiderWAL = tryOutsiders(longer, &s) })
 	asked.Go(func() { f.Host = askHost(ctx, s.Instance) })
@@ -95,20 +99,22 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 		here = []string{s.Node}
 	}
 	if f.SelfTried = err == nil && s.Local.OK() && s.Node != ""; f.SelfTried {
-		asked.Go(func() { _, f.SelfErr = s.Instance.TryReplication(ctx, conninfo.At(s.Node)) })
+		asked.Go(func() {
+			_, f.SelfErr = survey.QueryAt(ctx, s.Instance, (*pg.Instance).TryReplication, conninfo.At(s.Node))
+		})
 	}
 	asked.Go(func() {
 		f.Checkups = survey.OfEach(append(here, there...), func(node string) survey.Checkup {
 			if node == s.Node {
-				c, err := s.Instance.Checkup(ctx)
+				c, err := survey.Query(ctx, s.Instance, (*pg.Instance).Checkup)
 				return survey.Checkup{Checkup: c, Err: err}
 			}
-			c, err := s.Instance.CheckupAt(ctx, conninfo.At(node))
+			c, err := survey.QueryAt(ctx, s.Instance, (*pg.Instance).CheckupAt, conninfo.At(node))
 			return survey.Checkup{Checkup: c, Err: err}
 		})
 	})
 	f.Replication = survey.OfEach(there, func(node string) survey.ReplicationTest {
-		system, err := s.Instance.TryReplication(ctx, conninfo.At(node))
+		system, err := survey.QueryAt(ctx, s.Instance, (*pg.Instance).TryReplication, conninfo.At(node))
 		return survey.ReplicationTest{System: system, Err: err}
 	})
 	asked.Wait()

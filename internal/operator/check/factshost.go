@@ -33,7 +33,7 @@ func askHost(ctx context.Context, i survey.Instance) (h Host) {
 }
 
 func postmasterUnit(ctx context.Context, i survey.Instance) (string, error) {
-	p, err := i.Processes(ctx)
+	p, err := survey.Look(ctx, i, (*pg.Instance).Processes)
 	if err != nil || p.Postmaster == 0 {
 		return "", err
 	}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/systemd"
@@ -23,7 +24,7 @@ func enabledUnits(ctx context.Context, i survey.Instance) (map[string]string, er
 	if !systemd.Booted() {
 		return nil, ErrNoSystemd
 	}
-	major, err := i.Version(ctx)
+	major, err := survey.Look(ctx, i, (*pg.Instance).Version)
 	if errors.Is(err, datadir.ErrDataDirMissing) || errors.Is(err, datadir.ErrVersionMissing) { // a node without data, such as one that only provides quorum
 		major = 0
 	} else if err != nil {

@@ -8,6 +8,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/history"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/survey"
 )
@@ -66,7 +67,7 @@ func (f *Facts) ReadFiles(ctx context.Context) {
 	if f.FilesErr = f.Local.Err; f.Instance.Instance == nil {
 		return
 	}
-	f.Files, f.FilesErr = f.Instance.HistoryFiles(ctx)
+	f.Files, f.FilesErr = survey.Ask(ctx, f.Instance, (*pg.Instance).HistoryFiles)
 }
 
 func (f *Facts) ReadJournal(ctx context.Context, h *survey.Hanging) {

@@ -17,6 +17,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pool"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/systemd"
@@ -159,9 +160,9 @@ func checkpointBeforePause(ctx context.Context, run *procedure.Runner, i survey.
 		return
 	}
 	_, err := survey.Bounded(ctx, checkpointBefore, func(ctx context.Context) (struct{}, error) {
-		conninfo, err := i.Conninfo(ctx)
+		conninfo, err := survey.Query(ctx, i, (*pg.Instance).Conninfo)
 		if err == nil {
-			err = i.CheckpointAt(ctx, conninfo.At(primary))
+			_, err = survey.Ask(ctx, i, func(of *pg.Instance) (any, error) { return nil, of.CheckpointAt(ctx, conninfo.At(primary)) })
 		}
 		return struct{}{}, err
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/operator/rejoin/assess"
 	"pgsqlms/internal/pg/datadir"
 )
 
@@ -25,7 +26,7 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			}
 			w.Tool("postgres", `case "$*" in *archive_mode*) echo on;; *archive_command*) echo "echo %f >> $d/archive";; *) echo "postgres (PostgreSQL) 15.6";; esac`)
 			f := &w.r.found
-			state, err := f.Instance.DataDirState(t.Context())
+			state, err := assess.Queries{Instance: f.Instance}.DataDirState(t.Context())
 			require.NoError(t, err)
 			f.Archives, f.Disk.Segment = true, 1<<20
 			f.DataDirState.Unarchived, f.DataDirState.Segment = state.Unarchived, state.Segment

@@ -60,7 +60,7 @@ echo 15 > PG_VERSION; head -c 8192 /dev/zero > global/pg_control; echo theirs | 
 // rejoinWith plans by what is on disk, runs the rejoin, and returns its output in one line.
 func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 	w.T.Helper()
-	state, err := w.r.found.Instance.DataDirState(w.T.Context())
+	state, err := assess.Queries{Instance: w.r.found.Instance}.DataDirState(w.T.Context())
 	require.NoError(w.T, err)
 	state.Free, state.FreeInside = 20*operatortest.Gigabyte, 20*operatortest.Gigabyte
 	w.r.found.DataDirState, w.r.ready = state, false

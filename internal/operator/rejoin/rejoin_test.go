@@ -549,7 +549,7 @@ func TestRejoinGivesNoPassphraseAway(t *testing.T) {
 	w.Tool("postgres", `echo "host=n3 sslkey=k sslpassword=secret"`)
 	f := w.r.found
 	var err error
-	f.From, err = f.Instance.RejoinConninfo(t.Context())
+	f.From, err = assess.Queries{Instance: f.Instance}.RejoinConninfo(t.Context())
 	require.NoError(t, err)
 	p := planRejoin(f, rejoinOptions{})
 	require.True(t, p.Refused)

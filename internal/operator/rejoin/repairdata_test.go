@@ -151,7 +151,7 @@ func (w soleCopy) survey() (found repairSurvey) {
 	w.T.Helper()
 	var err error
 	found.Facts = w.r.found
-	found.DataDirState, err = found.Instance.DataDirState(w.T.Context())
+	found.DataDirState, err = assess.Queries{Instance: found.Instance}.DataDirState(w.T.Context())
 	require.NoError(w.T, err)
 	found.DataDirState.Free, found.DataDirState.FreeInside = 20*operatortest.Gigabyte, 20*operatortest.Gigabyte
 	found.plan = planRejoin(found.Facts, rejoinOptions{automatic: true, onlyRewind: w.mode == metadata.RepairRewind})

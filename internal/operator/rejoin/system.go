@@ -136,7 +136,7 @@ func (localNode) AskSourceReport(ctx context.Context, f assess.Facts) survey.Ans
 	return f.Ask(ctx, f.From)
 }
 
-func (localNode) Queries(i survey.Instance) InstanceQueries { return i }
+func (localNode) Queries(i survey.Instance) InstanceQueries { return assess.Queries{Instance: i} }
 
 func (localNode) Lock(i survey.Instance) (Work, error) {
 	if i.Instance == nil {

@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/switchover"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 )
@@ -87,10 +88,10 @@ func (r *restarter) requestRestart(ctx context.Context, found survey.Survey, i *
 
 // restartProbes returns the probes for the server before the restart and the one after it.
 func (r *restarter) restartProbes(ctx context.Context, found survey.Survey, node string, started time.Time) (probes [2]switchover.PrimaryProbe) {
-	conninfo, err := survey.Bounded(ctx, survey.LookWait, found.Instance.Conninfo)
+	conninfo, err := survey.QueryFor(ctx, survey.LookWait, found.Instance, (*pg.Instance).Conninfo)
 	ask := func(ctx context.Context) (query.Report, error) {
 		if node == found.Node {
-			return found.Instance.Report(ctx)
+			return survey.Query(ctx, found.Instance, (*pg.Instance).Report)
 		}
 		if err != nil {
 			return query.Report{}, err

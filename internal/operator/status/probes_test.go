@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/survey"
 )
 
@@ -39,7 +40,7 @@ func TestStatusOnStorageThatHangs(t *testing.T) {
 
 	f, err := s.Begin(t.Context(), time.Now())
 	require.NoError(t, err)
-	_, err = f.Instance.Report(t.Context())
+	_, err = survey.Query(t.Context(), f.Instance, (*pg.Instance).Report)
 	require.ErrorIs(t, err, survey.ErrHangs, "of which a test without a bound would never hear")
 	h.GoOn()
 	require.Eventually(t, func() bool { return h.Err() == nil }, 30*time.Second, time.Millisecond, "it is asked again")

@@ -30,11 +30,14 @@ func (m *mover) primaryProbes(ctx context.Context) (probes [2]PrimaryProbe) {
 	if m.found.Instance.Instance == nil { // its parameters are wrong
 		return probes
 	}
-	conninfo, err := survey.Bounded(ctx, survey.LookWait, m.found.Instance.Conninfo)
+	conninfo, err := survey.QueryFor(ctx, survey.LookWait, m.found.Instance, (*pg.Instance).Conninfo)
 	for n, node := range []string{m.v.From, m.v.Target} {
 		switch {
 		case node == m.found.Node:
-			probes[n] = m.found.Instance.Report
+			i := m.found.Instance
+			probes[n] = func(ctx context.Context) (query.Report, error) {
+				return survey.Query(ctx, i, (*pg.Instance).Report)
+			}
 		case err == nil && m.found.Others[node].OK():
 			probes[n] = RemoteProbe(m.found, conninfo.At(node))
 		}

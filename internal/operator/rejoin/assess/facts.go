@@ -71,7 +71,7 @@ const (
 func Gather(ctx context.Context, found survey.Survey) Facts {
 	f := Facts{Survey: found, AskedErr: survey.ErrNotAsked, FromErr: survey.ErrNotAsked, SQLErr: survey.ErrNotAsked}
 	f.Source = SourceNode(&found)
-	f.DataDirState, f.DataDirStateErr = survey.Bounded(ctx, SizeWait, f.Instance.DataDirState)
+	f.DataDirState, f.DataDirStateErr = survey.Bounded(ctx, SizeWait, Queries{f.Instance}.DataDirState)
 	i := f.Instance
 	if f.DataDirState.Aside != "" {
 		i.Instance = i.Instance.WithDataDir(f.DataDirState.Aside)
@@ -80,10 +80,10 @@ func Gather(ctx context.Context, found survey.Survey) Facts {
 	if f.Source == "" || f.Source == f.Node {
 		return f
 	}
-	f.askSource(ctx, i, f.ReadWAL(ctx, i))
+	f.askSource(ctx, i, f.ReadWAL(ctx, Queries{i}))
 	f.AwaitsWAL = f.IsClosed() && f.Restore != "" && awaitsWAL(ctx, i)
 	if streams, _ := f.Streams(); f.Local.OK() && f.Local.Report.InRecovery && !streams {
-		f.Asked, f.AskedErr = survey.Bounded(ctx, SourceWait, i.AskPrimary)
+		f.Asked, f.AskedErr = survey.QueryFor(ctx, SourceWait, i, (*pg.Instance).AskPrimary)
 	}
 	return f
 }
@@ -91,13 +91,13 @@ func Gather(ctx context.Context, found survey.Survey) Facts {
 // awaitsWAL reports whether the replay of a standby has come to the end of the WAL that it can get without a primary.
 func awaitsWAL(ctx context.Context, i survey.Instance) bool {
 	const delay = "recovery_min_apply_delay" // for which the startup process waits as it does for WAL
-	r, err := i.Recovery(ctx)
+	r, err := survey.Look(ctx, i, (*pg.Instance).Recovery)
 	if err != nil || r.Receiver || !r.Waits {
 		return r.Receiver
 	}
 	ctx, cancel := command.WithTimeout(ctx, dataWait)
 	defer cancel()
-	settings, err := i.RejoinSettings(ctx, delay)
+	settings, err := Queries{i}.RejoinSettings(ctx, delay)
 	return err == nil && settings[delay] == "0"
 }
 
@@ -130,14 +130,14 @@ func (f *Facts) Hangs() error {
 
 // lookAtData inspects the data directory and the installed programs.
 func (f *Facts) lookAtData(ctx context.Context, i survey.Instance) {
-	f.Programs, f.ProgramsErr = survey.Bounded(ctx, dataWait, i.ProgramVersion)
-	f.Disk, f.DiskErr = survey.Bounded(ctx, dataWait, i.RejoinControl)
-	f.Data, f.DataErr = i.RejoinVersion(ctx)
-	f.ToolsErr = i.HasRejoinTools(ctx)
+	f.Programs, f.ProgramsErr = survey.QueryFor(ctx, dataWait, i, (*pg.Instance).ProgramVersion)
+	f.Disk, f.DiskErr = survey.QueryFor(ctx, dataWait, i, (*pg.Instance).RejoinControl)
+	f.Data, f.DataErr = survey.Look(ctx, i, (*pg.Instance).RejoinVersion)
+	_, f.ToolsErr = survey.Look(ctx, i, func(of *pg.Instance) (any, error) { return nil, rejoin.Of(of).HasTools() })
 	bounded, cancel := command.WithTimeout(ctx, dataWait)
 	defer cancel()
 	const restore, slot, archive, list = "restore_command", "primary_slot_name", "archive_mode", "synchronous_standby_names"
-	settings, err := i.RejoinSettings(bounded, restore, slot, archive, list)
+	settings, err := Queries{i}.RejoinSettings(bounded, restore, slot, archive, list)
 	f.Restore, f.Slot, f.SettingsErr = settings[restore], settings[slot], err
 	f.Archives = err == nil && settings[archive] != "off"
 	if survey.Parameters(f.Resource).Sync != "" {
@@ -149,7 +149,7 @@ func (f *Facts) lookAtData(ctx context.Context, i survey.Instance) {
 func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) {
 	ctx, cancel := command.WithTimeout(ctx, 4*SourceWait) // for primary_conninfo, either server, and SQL
 	defer cancel()
-	conninfo, err := f.Instance.RejoinConninfo(ctx)
+	conninfo, err := Queries{f.Instance}.RejoinConninfo(ctx)
 	if err == nil && conninfo.Empty() {
 		err = errors.New("primary_conninfo is not set")
 	}
@@ -158,7 +158,7 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 	}
 	for _, from := range []pg.Conninfo{conninfo.At(f.Source), conninfo} {
 		bounded, cancel := command.WithTimeout(ctx, SourceWait)
-		up, err := held.CompareWith(bounded, i, from)
+		up, err := held.CompareWith(bounded, Queries{i}, from)
 		cancel()
 		if err == nil && up.Standby {
 			err = fmt.Errorf("what answers there is a standby, expected the primary on %s", f.Source)
@@ -171,7 +171,7 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 		}
 		f.From, f.FromErr, f.Upstream = from, nil, up
 		bounded, cancel = command.WithTimeout(ctx, SourceWait)
-		f.UpstreamSQL, f.SQLErr = f.Instance.AskRewindSource(bounded, from)
+		f.UpstreamSQL, f.SQLErr = survey.QueryAt(bounded, f.Instance, (*pg.Instance).AskRewindSource, from)
 		cancel()
 		return
 	}
