@@ -18,6 +18,7 @@ type Code string
 // conditions, so that they cannot contradict each other.
 type Condition struct {
 	Code   Code
+	Also   []Code // other codes that its findings can have
 	Check  string // the name under which check, switchover and rejoin list it
 	Level  Level  // the severity, unless the finding sets its own
 	Shown  Shown  // the commands that list it, whatever it blocks
@@ -64,6 +65,9 @@ func Codes(shown Shown) (codes []string) {
 		for _, c := range group {
 			if c.Shown&shown != 0 {
 				codes = append(codes, string(c.Code))
+				for _, also := range c.Also {
+					codes = append(codes, string(also))
+				}
 			}
 		}
 	}

@@ -18,7 +18,7 @@ const (
 )
 
 var spaceConditions = []Condition{
-	{Code: diskSpace, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
+	{Code: diskSpace, Also: []Code{inodes}, Check: SpaceCheck, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			if v.Here && d.Details.Asked { // check has measured it just now
 				return nil
