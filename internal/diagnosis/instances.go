@@ -272,8 +272,6 @@ const (
 	AgentStatus     Code = "agent-status"
 )
 
-var AgentCodes = []Code{Diverged, ElectionWaits, NoneWithinLimit, UnderRepair, StorageHangs, AgentStatus}
-
 // muchToReplay is the replay backlog, in bytes, from which it is reported: one WAL segment of the default size. Replaying
 // that takes about a tenth of a second.
 const muchToReplay = 16 << 20

@@ -12,12 +12,6 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// ChangeOfOwner returns the remedy for a path in the instance's directories that another user owns. It has no chown to paste: the
-// system user can turn any part of such a path into a link to a directory of the system.
-func ChangeOfOwner(user, path string) string {
-	return "move it out of the instance's directories; or make " + user + " its owner, if it is the instance's and no link leads elsewhere: namei -l " + shell.Word(path)
-}
-
 // ScoreText formats a score as Pacemaker does.
 func ScoreText(score int) string {
 	if score <= -crm.Infinity {
@@ -92,10 +86,7 @@ func GrantMonitor(r crm.Resource, primary, role string) string {
 	return text
 }
 
-// QuickStart is where the package installs the page on setting up a cluster.
-const QuickStart = "docs/quickstart.md (/usr/share/doc/pgsqlms)"
-
-// ManualSetup is where it installs the page that shows each part of a setup.
+// ManualSetup is where the package installs the page that shows each part of a setup.
 const ManualSetup = "docs/manual-setup.md (/usr/share/doc/pgsqlms)"
 
 // keepOff returns the command that permanently keeps the resource, and its probes, off a node.

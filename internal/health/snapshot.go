@@ -211,7 +211,7 @@ func clusterOf(f survey.Survey, named time.Time) Cluster {
 }
 
 func askDatabase(ctx context.Context, i survey.Instance, c Cluster) (Database, error) {
-	s, err := i.Status(ctx)
+	s, err := askStatus(ctx, i)
 	switch {
 	case query.IsTooManyConnections(err): // its clients are served, so it must not lose them for that
 		return databaseFromControl(ctx, i, c)
@@ -280,4 +280,16 @@ func isRecordedPrimary(ctx context.Context, i survey.Instance, c Cluster, t wal.
 		h = wal.History{Timeline: t} // as the agent does without the file
 	}
 	return record.IsPrimary(c.Node, h)
+}
+
+// askStatus runs the same query as the agent's monitor.
+func askStatus(ctx context.Context, i survey.Instance) (query.Status, error) {
+	return survey.Ask(ctx, i, func(of *pg.Instance) (query.Status, error) {
+		c, err := of.Connect(ctx)
+		if err != nil {
+			return query.Status{}, err
+		}
+		defer c.Close()
+		return c.Status(ctx)
+	})
 }

@@ -35,12 +35,12 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		p.Refuse(check, "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
-			"pcs cluster start --all --wait; a cluster is created as in "+diagnosis.QuickStart)
+			"pcs cluster start --all --wait; a cluster is created as in "+quickStart)
 		return nil
 	}
 	if p.cib.Properties["cluster-name"] == "debian" && slices.Equal(p.cib.NodeNames, []string{"node1"}) {
 		p.Refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
-			"create the cluster as in "+diagnosis.QuickStart+", or add this node to it as in docs/setup.md")
+			"create the cluster as in "+quickStart+", or add this node to it as in docs/setup.md")
 		return nil
 	}
 	node, known := p.state.Node(p.Node)
@@ -168,3 +168,6 @@ func (p *planner) addValidation(params map[string]string) {
 		return errors.New(strings.TrimSpace(cmp.Or(reason, log)))
 	})
 }
+
+// quickStart is where the package installs the page on setting up a cluster.
+const quickStart = "docs/quickstart.md (/usr/share/doc/pgsqlms)"

@@ -217,12 +217,6 @@ func RowOf(r *query.Report, node string) (found *query.StandbyReport) {
 	return found
 }
 
-// ByPacemaker returns a survey for a later state of the cluster. It has no answers from PostgreSQL, and no local node.
-func (s Survey) ByPacemaker(state crm.State) Survey {
-	notAsked := Answer{Err: ErrNotAsked}
-	return Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked}
-}
-
 // Stopped reports whether it is certain that no process runs in this node's data directory.
 func (s *Survey) Stopped() bool {
 	return !s.Local.OK() && !errors.Is(s.Local.Err, ErrNotAsked) && s.ProcessesErr == nil && !s.Processes.Running()

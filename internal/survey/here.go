@@ -6,8 +6,6 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg"
-	"pgsqlms/internal/pg/query"
 )
 
 // Here returns the part of a survey that concerns only this node. It queries Pacemaker once, or twice if node is empty,
@@ -37,16 +35,4 @@ func (s Surveyor) Open(ctx context.Context, r crm.Resource) (Instance, error) {
 	i, err := openInstance(ctx, r)
 	i.Hanging = s.Hanging
 	return i, err
-}
-
-// Status runs the same query as the agent's monitor.
-func (i Instance) Status(ctx context.Context) (query.Status, error) {
-	return Ask(ctx, i, func(of *pg.Instance) (query.Status, error) {
-		c, err := of.Connect(ctx)
-		if err != nil {
-			return query.Status{}, err
-		}
-		defer c.Close()
-		return c.Status(ctx)
-	})
 }

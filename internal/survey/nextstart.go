@@ -7,7 +7,6 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
-	"pgsqlms/internal/probe"
 )
 
 // NextStarts returns what the agents publish about the next start. They do so only if it changes something that SQL does
@@ -19,15 +18,6 @@ func (s Surveyor) NextStarts(ctx context.Context, f Survey) (map[string]pg.NextS
 		next[node] = pg.ParseNextStart(text)
 	}
 	return next, err
-}
-
-// AskNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a setting
-// matters.
-func (s Surveyor) AskNext(ctx context.Context, f Survey) (next probe.Result[map[string]pg.NextStart]) {
-	if _, untold := f.NextSizes(f.PromotedNode()); f.StateErr != nil || len(untold) == 0 {
-		return next
-	}
-	return probe.Of(s.NextStarts(ctx, f))
 }
 
 // NextSizes returns the values after a node's next start of the settings that must be at least as high on a standby as on

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"time"
@@ -33,9 +32,6 @@ func (a SiteAnswer) IsSilent() bool {
 	return query.IsTransient(a.Err) && !query.IsStartingUp(a.Err) && !query.IsTooManyConnections(a.Err)
 }
 
-// IsUnresolved reports whether the host's name has no address here.
-func (a SiteAnswer) IsUnresolved() bool { return errors.As(a.Err, new(*net.DNSError)) }
-
 // IsAstray reports whether the host leads to a server that is not the other site's.
 func (a SiteAnswer) IsAstray() bool {
 	return errors.Is(a.Err, ErrOtherCluster) || errors.Is(a.Err, ErrOwnServer)
@@ -58,15 +54,6 @@ func (a SiteAnswer) rank() int {
 
 // FollowedSite returns the other site's address if this cluster is a standby site, and "" otherwise.
 func (s *Survey) FollowedSite() string { return s.CIB.FollowedSite(s.Resource) }
-
-// PrimaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows. It is nil
-// if that has not answered.
-func (s *Survey) PrimaryReport(node string) *query.Report {
-	if node == "" && s.Site.IsPrimary() {
-		return &s.Site.Report
-	}
-	return s.ReportOf(node)
-}
 
 // SiteHosts returns the hosts in a site's address.
 func SiteHosts(address string) []string { return strings.Split(address, ",") }

@@ -243,18 +243,6 @@ func (s Surveyor) PrivateAttribute(ctx context.Context, attribute string) (map[s
 	return s.Cluster.PrivateOfAllStrict(ctx, attribute)
 }
 
-// AskCorosync adds Corosync's vote count to f; Pacemaker reports only whether there is quorum. Corosync refuses any user
-// but root, and logs an error for each attempt, so other users get the count from its file.
-func (s Surveyor) AskCorosync(ctx context.Context, f *Survey, uid int) {
-	switch {
-	case f.StateErr != nil:
-	case uid == 0:
-		f.Corosync = probe.Of(Bounded(ctx, ToolWait, s.Cluster.Quorum))
-	default:
-		f.Corosync = probe.Of(crm.QuorumByFile(s.CorosyncFile, f.State))
-	}
-}
-
 // nameByHost returns the host name, if the cluster has a node of that name. It is the fallback when Pacemaker does not run
 // here.
 func nameByHost(nodes []string) string {

@@ -699,7 +699,7 @@ func (j *checker) agentConnection() {
 			"a connection as "+j.Instance.User.Name, j.agentConnectionToDo())
 	}
 	for _, one := range j.Found {
-		if one.About != j.Node && slices.Contains(diagnosis.AgentCodes, one.Code) {
+		if one.About != j.Node && slices.Contains(agentCodes, one.Code) {
 			j.Warn("agent-of-other", check, one.About, "its agent says: "+one.Found, "nothing to say", one.ToDo)
 		}
 	}
@@ -720,4 +720,8 @@ const lowerLetters = "abcdefghijklmnopqrstuvwxyz"
 func consistsOf(name, letters string) bool {
 	const digits = "0123456789"
 	return strings.Trim(name, letters+"_"+digits) == "" && name != "" && !strings.Contains(digits, name[:1])
+}
+
+var agentCodes = []diagnosis.Code{
+	diagnosis.Diverged, diagnosis.ElectionWaits, diagnosis.NoneWithinLimit, diagnosis.UnderRepair, diagnosis.StorageHangs, diagnosis.AgentStatus,
 }

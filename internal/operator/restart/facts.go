@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
@@ -56,4 +57,13 @@ func (f Facts) NewProgram(node string) string {
 		return ""
 	}
 	return next[node].Version
+}
+
+// primaryReport returns the report of the primary on a node or, without a node, at the site that this cluster follows. It is nil
+// if that has not answered.
+func primaryReport(s *survey.Survey, node string) *query.Report {
+	if node == "" && s.Site.IsPrimary() {
+		return &s.Site.Report
+	}
+	return s.ReportOf(node)
 }

@@ -103,7 +103,7 @@ func (r *restarter) awaitReady(ctx context.Context, i *instanceRestart) (found s
 		if found, missing = r.s.Look(ctx, r.Call.Now()); missing == nil {
 			missing = r.obstacle(found, i)
 		}
-		primary, own := found.PrimaryReport(r.v.From), found.ReportOf(i.Node)
+		primary, own := primaryReport(&found, r.v.From), found.ReportOf(i.Node)
 		if missing != nil || primary == nil || own == nil || !own.InRecovery || own.ReplayPaused || i.delay > 0 {
 			return missing, nil
 		}
@@ -131,7 +131,7 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 		return errors.New(wrong[0].Sentence())
 	case d.PromotedNode() != r.v.From:
 		return fmt.Errorf("the primary is %s, and it was %s", console.OrUnknown(d.PromotedNode(), true), r.v.From)
-	case d.PrimaryReport(r.v.From) == nil:
+	case primaryReport(&d.Survey, r.v.From) == nil:
 		return fmt.Errorf("the primary on %s does not answer", cmp.Or(r.v.From, d.FollowedSite()))
 	}
 	for _, v := range d.Nodes {

@@ -15,7 +15,7 @@ import (
 // PostgreSQL does not start as a standby with less than the primary had. So a primary whose value decreases is restarted
 // first, and in place.
 func (p *restartPlanner) checkSizes() {
-	primary := p.PrimaryReport(p.plan.From)
+	primary := primaryReport(&p.Survey, p.plan.From)
 	if primary == nil {
 		return
 	}

@@ -2,6 +2,7 @@ package site
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -77,3 +78,6 @@ func readFollowing(ctx context.Context, conn *query.Conn) (f Following, named []
 	}
 	return f, named, err
 }
+
+// isUnresolved reports whether the host's name has no address here.
+func isUnresolved(a survey.SiteAnswer) bool { return errors.As(a.Err, new(*net.DNSError)) }

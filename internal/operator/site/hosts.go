@@ -53,7 +53,7 @@ func (p *sitePlanner) checkHostsAreOthers() {
 // server leaves no doubt: a standby site does not run its virtual IP.
 func (p *sitePlanner) doubtAbout(a survey.SiteAnswer) (why, todo string) {
 	switch {
-	case a.IsUnresolved():
+	case isUnresolved(a):
 		return console.FirstLine(a.Err), "correct the name, or give the IP address"
 	case a.IsSilent(), a.IsAstray():
 		return "", ""

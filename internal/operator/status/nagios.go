@@ -21,7 +21,7 @@ func nagios(ctx context.Context, c *cli.Call, s survey.Surveyor) (cli.ExitCode, 
 	if err != nil {
 		return c.NagiosUnknown(err), nil
 	}
-	s.AskCorosync(ctx, &found, c.UID())
+	askCorosync(ctx, s, &found, c.UID())
 	d := diagnosis.Of(found)
 	v := ViewOf(d)
 	code, said := NagiosVerdict(d, v)

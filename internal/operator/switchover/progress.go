@@ -99,7 +99,7 @@ func (p *progress) thirdPrimary(s crm.State) string {
 // targetLost reports whether the target can no longer be promoted, or the old primary is promoted again, and why. Waiting
 // longer would only pin the role to a node that may come back later.
 func (p *progress) targetLost(s crm.State) (reason string, is bool) {
-	if why := diagnosis.Of(p.found.ByPacemaker(s)).WhyUnfit(p.target); why != "" {
+	if why := diagnosis.Of(byPacemaker(p.found, s)).WhyUnfit(p.target); why != "" {
 		return why, true
 	}
 	if slices.Contains(p.printed, p.from+" is demoted") && slices.Equal(s.Primaries(p.resource), []string{p.from}) && !p.busy(s) {
@@ -118,4 +118,10 @@ func (p *progress) withFollowerFailure(s crm.State, outcome string) string {
 		return f.Resource() + " failed on " + p.target + " (" + f.Task + ": " + cmp.Or(f.Reason, f.Text) + "), and " + outcome
 	}
 	return outcome
+}
+
+// byPacemaker returns a survey for a later state of the cluster. It has no answers from PostgreSQL, and no local node.
+func byPacemaker(s survey.Survey, state crm.State) survey.Survey {
+	notAsked := survey.Answer{Err: survey.ErrNotAsked}
+	return survey.Survey{Taken: s.Taken, State: state, CIB: s.CIB, Resource: s.Resource, Local: notAsked, ByAddress: notAsked}
 }

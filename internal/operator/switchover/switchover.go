@@ -10,7 +10,9 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pool"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 )
 
@@ -134,7 +136,7 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 		if found, err = s.Look(ctx, now()); err != nil {
 			return found, false
 		}
-		found.Waits, found.Next = found.AskWaits(ctx), s.AskNext(ctx, found)
+		found.Waits, found.Next = found.AskWaits(ctx), askNext(ctx, s, found)
 		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
 		plan = NewPlan(found, target)
 		if first == nil {
@@ -146,4 +148,13 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 		plan.refuseAfterFailover(first.From)
 	}
 	return found, plan, err
+}
+
+// askNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a setting
+// matters.
+func askNext(ctx context.Context, s survey.Surveyor, f survey.Survey) (next probe.Result[map[string]pg.NextStart]) {
+	if _, untold := f.NextSizes(f.PromotedNode()); f.StateErr != nil || len(untold) == 0 {
+		return next
+	}
+	return probe.Of(s.NextStarts(ctx, f))
 }

@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/probe"
+	"pgsqlms/internal/shell"
 )
 
 // FilesCheck is the name of the check for files on which pg_rewind or pg_basebackup would fail.
@@ -61,5 +62,11 @@ func UnreadableText(user, path string) string {
 }
 
 func GiveToUser(user, path string) string {
-	return "on every node, " + diagnosis.ChangeOfOwner(user, path)
+	return "on every node, " + changeOfOwner(user, path)
+}
+
+// changeOfOwner returns the remedy for a path in the instance's directories that another user owns. It has no chown to paste: the
+// system user can turn any part of such a path into a link to a directory of the system.
+func changeOfOwner(user, path string) string {
+	return "move it out of the instance's directories; or make " + user + " its owner, if it is the instance's and no link leads elsewhere: namei -l " + shell.Word(path)
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/shell"
 )
@@ -41,7 +40,7 @@ func (j *checker) leftovers() {
 		j.Fail("mounted-left-over", "directory", "", point+" is a mount point", "no file system in "+d.Work+", which is removed", "umount "+shell.Word(point))
 	}
 	if d.StuckInWork != "" {
-		j.Fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name, "the right to do so: the directory is removed", diagnosis.ChangeOfOwner(j.Instance.User.Name, d.StuckInWork))
+		j.Fail("left-over-stuck", "directory", "", d.StuckInWork+" cannot be emptied by "+j.Instance.User.Name, "the right to do so: the directory is removed", changeOfOwner(j.Instance.User.Name, d.StuckInWork))
 	}
 }
 
@@ -101,7 +100,7 @@ func (j *checker) ownFiles() {
 		j.Fail("own-files-unreadable", "own files", "", console.FirstLine(d.OwnErr), "this node's own files in the data directory, which "+j.Instance.User.Name+" can read", "give them to "+j.Instance.User.Name+", or move them away")
 	}
 	if (j.options.Discard || j.InPlace) && d.Unremovable != "" {
-		j.Fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", diagnosis.ChangeOfOwner(j.Instance.User.Name, d.Unremovable))
+		j.Fail("own-files-stuck", "own files", "", d.Unremovable+" cannot be emptied by "+j.Instance.User.Name, "directories that can be emptied, since the old data are not kept", changeOfOwner(j.Instance.User.Name, d.Unremovable))
 	}
 }
 
