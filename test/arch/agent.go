@@ -36,18 +36,23 @@ var belowAgent = []string{
 	"internal/pg/unlogged", "internal/pg/rejoin", "internal/pg/readiness", "internal/nodereport",
 }
 
-// mayImportInAgent returns what a package of the agent may import, and whether it has a floor.
-func mayImportInAgent(from string) (allowed []string, known bool) {
-	allowed = slices.Clone(belowAgent)
-	for _, floor := range agentFloors {
-		if slices.ContainsFunc(floor, func(name string) bool { return path.Join(agentRoot, name) == from }) {
-			return allowed, true
+// floorsBelow returns the packages on the floors below that of from. If from has no floor, it returns all, and false.
+func floorsBelow(root string, floors [][]string, from string) (below []string, known bool) {
+	for _, floor := range floors {
+		if slices.ContainsFunc(floor, func(name string) bool { return path.Join(root, name) == from }) {
+			return below, true
 		}
 		for _, name := range floor {
-			allowed = append(allowed, path.Join(agentRoot, name))
+			below = append(below, path.Join(root, name))
 		}
 	}
-	return nil, false
+	return below, false
+}
+
+// mayImportInAgent returns what a package of the agent may import, and whether it has a floor.
+func mayImportInAgent(from string) (allowed []string, known bool) {
+	below, known := floorsBelow(agentRoot, agentFloors, from)
+	return append(below, belowAgent...), known
 }
 
 // neverInAgent returns what a package must do without, so that it reaches the machine through package system alone. The

@@ -2,7 +2,6 @@ package arch
 
 import (
 	"path"
-	"slices"
 	"strings"
 )
 
@@ -32,19 +31,11 @@ var belowOperator = []string{
 
 // mayImportInOperator returns what a package of the commands may import. The table of commands may import each one that it wants.
 func mayImportInOperator(from, wanted string) []string {
-	allowed := slices.Clone(belowOperator)
+	below, _ := floorsBelow(operatorRoot, operatorFloors, from)
 	if from == operatorRoot && within(wanted, operatorRoot) && wanted != operatorTest {
-		return append(allowed, wanted)
+		below = append(below, wanted)
 	}
-	for _, floor := range operatorFloors {
-		if slices.ContainsFunc(floor, func(name string) bool { return path.Join(operatorRoot, name) == from }) {
-			break
-		}
-		for _, name := range floor {
-			allowed = append(allowed, path.Join(operatorRoot, name))
-		}
-	}
-	return allowed
+	return append(below, belowOperator...)
 }
 
 // isFlagOfCommand reports whether a command imports the package with which it declares its flags.

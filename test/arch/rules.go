@@ -162,7 +162,7 @@ func violation(i imported) string {
 		return violationOfFloors(i, ours)
 	}
 	for path, homes := range onlyIn {
-		if within(i.path, path) && !contains(homes, i.from) && !isFlagOfCommand(i) {
+		if within(i.path, path) && !slices.Contains(homes, i.from) && !isFlagOfCommand(i) {
 			return fmt.Sprintf("%s: %s may not import %s, expected only in %s", i.file, i.from, i.path, orTests(homes))
 		}
 	}
@@ -189,7 +189,7 @@ func violationOfFloors(i imported, ours string) string {
 	case usesPartOfPg(i.from, ours, allowed):
 	case !known:
 		return fmt.Sprintf("%s: package %s has no place in the table mayImport", i.file, i.from)
-	case !contains(allowed, ours) && !contains(forAll, ours):
+	case !slices.Contains(allowed, ours) && !slices.Contains(forAll, ours):
 		return fmt.Sprintf("%s: %s may not import %s, expected one of %v", i.file, i.from, ours, allowed)
 	}
 	return ""
@@ -198,15 +198,6 @@ func violationOfFloors(i imported, ours string) string {
 // within tells whether an import path is the other one or lies below it. Major versions count as below.
 func within(path, parent string) bool {
 	return path == parent || strings.HasPrefix(path, parent+"/")
-}
-
-func contains(list []string, s string) bool {
-	for _, item := range list {
-		if item == s {
-			return true
-		}
-	}
-	return false
 }
 
 func orTests(homes []string) string {
