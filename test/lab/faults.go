@@ -55,13 +55,7 @@ func (l *Lab) CutCluster(ctx context.Context, node string) error {
 	return l.powerOp(ctx, "clustercut", node)
 }
 
-// Part cuts all nodes off from each other. Clients reach each of them, and so
-// does Patroni's etcd where that has a host of its own.
-func (l *Lab) Part(ctx context.Context) error {
-	return l.eachNode(func(n Node) error { return l.powerOp(ctx, "part", n.Name) })
-}
-
-// Heal undoes Cut, SilentCut, CutCluster and, for the node, Part. They last over a power cycle until then.
+// Heal undoes Cut, SilentCut and CutCluster. They last over a power cycle until then.
 func (l *Lab) Heal(ctx context.Context, node string) error { return l.powerOp(ctx, "heal", node) }
 
 // Freeze stops all that runs in a node, as a hypervisor would. Exec is refused

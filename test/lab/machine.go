@@ -67,7 +67,7 @@ func newMachine(labDir string, p plan, n Node) *machine {
 		},
 		net:    network{p.Config.Name},
 		cgroup: nodeCgroup(p, n.Name),
-		boots:  systemOf(p.Config.Agent).services(p, n),
+		boots:  systemOf(p.Config.Agent).services(n),
 		filter: func(ctx context.Context, script string) error {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
@@ -130,11 +130,6 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	}
 	if m.cut == "silent" {
 		if err := m.net.isolate(ctx, m.node.Name); err != nil {
-			return err
-		}
-	}
-	if m.cut == "peers" {
-		if err := m.net.part(ctx, m.node.Name, true); err != nil {
 			return err
 		}
 	}
@@ -319,11 +314,6 @@ func (m *machine) cable(ctx context.Context, op string) error {
 		if m.power {
 			return m.net.isolate(ctx, m.node.Name)
 		}
-	case "part":
-		m.cut = "peers"
-		if m.power {
-			return m.net.part(ctx, m.node.Name, true)
-		}
 	case "clustercut":
 		m.cut = "corosync"
 		if m.power {
@@ -361,8 +351,6 @@ func (m *machine) restoreCable(ctx context.Context) error {
 		return m.net.portUp(ctx, m.node.Name)
 	case was == "silent":
 		return m.net.join(ctx, m.node.Name)
-	case was == "peers":
-		return m.net.part(ctx, m.node.Name, false)
 	}
 	return nil
 }

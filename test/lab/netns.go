@@ -116,15 +116,6 @@ func (n network) join(ctx context.Context, machine string) error {
 	return ipBatch(ctx, n.switchNS(), "link set "+machine+" master br0")
 }
 
-// part keeps the port from all others that are parted so, or no longer. The rest of the switch still reaches it.
-func (n network) part(ctx context.Context, machine string, parted bool) error {
-	state := "off"
-	if parted {
-		state = "on"
-	}
-	return ipBatch(ctx, n.switchNS(), "link set dev "+machine+" type bridge_slave isolated "+state)
-}
-
 // remove takes all namespaces of the lab away.
 func (n network) remove(ctx context.Context) error {
 	for _, path := range glob(filepath.Join(netnsDir, n.ns("*"))) {

@@ -243,18 +243,6 @@ func testCables(t *testing.T, l *Lab) {
 	require.Equal(t, PowerState{Powered: true, Cut: "cut"}, p["n3"])
 	require.NoError(t, l.Heal(ctx, "n3"))
 	reachSoon(t, l, "n1", "n3:7002")
-
-	require.NoError(t, l.Part(ctx))
-	require.Equal(t, "1", carrier())
-	require.False(t, reach(t, l, "n1", "n3:7002"))
-	require.True(t, reach(t, l, Client, "n3:7002"))
-	require.NoError(t, l.Heal(ctx, "n3"))
-	reachSoon(t, l, "n1", "n3:7002")
-	listen(t, l, "n2", "7002")
-	require.False(t, reach(t, l, "n1", "n2:7002"), "the others are parted as before")
-	require.NoError(t, l.Heal(ctx, "n1"))
-	require.NoError(t, l.Heal(ctx, "n2"))
-	reachSoon(t, l, "n1", "n2:7002")
 }
 
 func testBlockPort(t *testing.T, l *Lab) {

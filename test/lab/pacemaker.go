@@ -15,7 +15,7 @@ type pacemaker struct{}
 
 func (pacemaker) packages() []string { return nil }
 
-func (pacemaker) services(_ plan, n Node) string {
+func (pacemaker) services(n Node) string {
 	if n == otherSite {
 		return ""
 	}

@@ -14,8 +14,7 @@ import (
 	"time"
 )
 
-// patroni is Patroni on every node, with an etcd of as many members beside it,
-// or of one member on a host of its own.
+// patroni is Patroni on every node, with an etcd of as many members beside it.
 // No node is fenced. The clients' address is moved by Patroni's own callback.
 type patroni struct{}
 
@@ -36,22 +35,6 @@ type PatroniConfig struct {
 	RetryTimeout  time.Duration // 3 s
 	EtcdHeartbeat time.Duration // 100 ms
 	EtcdElection  time.Duration // 1 s
-	// EtcdApart has etcd on a host that is no node, with one member, and not on
-	// each node: with two nodes it has no majority left when one is lost.
-	EtcdApart bool
-}
-
-// etcdHost is etcd's host where it has one of its own.
-var etcdHost = Node{Name: "etcd", ID: 89, Addr: netPrefix + "99"}
-
-func (p plan) etcdApart() bool { return p.Config.Agent == AgentPatroni && p.Config.Patroni.EtcdApart }
-
-// etcdMembers are the machines that etcd runs on.
-func (p plan) etcdMembers() []Node {
-	if p.etcdApart() {
-		return []Node{etcdHost}
-	}
-	return p.nodes()
 }
 
 func (p PatroniConfig) withDefaults() PatroniConfig {
@@ -84,23 +67,12 @@ func (p PatroniConfig) settings(sync bool) map[string]string {
 	for _, name := range []string{"ttl", "loop_wait", "retry_timeout", "primary_start_timeout", "synchronous_mode"} {
 		s[name] = fmt.Sprint(d[name])
 	}
-	if p.EtcdApart {
-		s["etcd"] = "on a host of its own"
-	}
 	return s
 }
 
 func (patroni) packages() []string { return []string{"etcd-server", "patroni", "python3-etcd"} }
 
-func (patroni) services(p plan, n Node) string {
-	switch {
-	case !p.etcdApart():
-		return "peer"
-	case n == etcdHost:
-		return "etcd"
-	}
-	return "patroni"
-}
+func (patroni) services(Node) string { return "peer" }
 
 func (p patroni) steps(l *Lab) []step {
 	return []step{
@@ -162,8 +134,8 @@ func (patroni) equip(l *Lab, n Node) error {
 		return err
 	}
 	for path, conf := range map[string]map[string]any{
-		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.plan.etcdMembers(), n),
-		"/etc/patroni/config.yml": patroniConf(l.plan.Facts, l.plan.etcdMembers(), n),
+		"/etc/etcd.yml":           etcdConf(l.plan.Config, l.plan.nodes(), n),
+		"/etc/patroni/config.yml": patroniConf(l.plan.Facts, l.plan.nodes(), n),
 	} {
 		text, err := json.MarshalIndent(conf, "", "  ")
 		if err != nil {
@@ -177,7 +149,7 @@ func (patroni) equip(l *Lab, n Node) error {
 }
 
 func (p patroni) startEtcd(ctx context.Context, l *Lab) error {
-	members := l.plan.etcdMembers()
+	members := l.plan.nodes()
 	err := each(members, func(n Node) error {
 		_, err := l.Run(ctx, n.Name, helperPath, cmdServices, "etcd")
 		return err
@@ -306,7 +278,7 @@ type etcdStatus struct {
 // etcdLeader is the machine whose etcd leads: with it the others lose the time of
 // an election. "" when none says so.
 func (l *Lab) etcdLeader(ctx context.Context, s *Status) string {
-	for _, n := range l.plan.etcdMembers() {
+	for _, n := range l.plan.nodes() {
 		if p, isNode := s.Nodes[n.Name]; isNode && (!p.Powered || p.Frozen) {
 			continue
 		}

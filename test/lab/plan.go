@@ -54,9 +54,6 @@ func (p plan) machines() []Node {
 		}
 		return append(machines, hostClient)
 	}
-	if p.etcdApart() {
-		machines = append(machines, etcdHost)
-	}
 	if p.Config.OtherSite {
 		machines = append(machines, otherSite)
 	}

@@ -144,7 +144,7 @@ func (d *powerd) switchNode(ctx context.Context, m *machine, req powerRequest) e
 		}
 		d.onLater(m)
 		return nil
-	case "cut", "silentcut", "clustercut", "part", "heal":
+	case "cut", "silentcut", "clustercut", "heal":
 		return m.cable(ctx, req.Op)
 	case "freeze", "thaw":
 		return m.setFrozen(ctx, req.Op == "freeze")

@@ -79,27 +79,6 @@ func TestPatroniConf(t *testing.T) {
 	require.Contains(t, string(text), `"election-timeout":1000`)
 }
 
-func TestEtcdOnAHostOfItsOwn(t *testing.T) {
-	apart := plan{Config: Config{Agent: AgentPatroni, Nodes: 2, Patroni: PatroniConfig{EtcdApart: true}}}
-	nodes := nodesOf(2)
-	require.Equal(t, nodes, apart.nodes())
-	require.Equal(t, append(nodesOf(2), etcdHost), apart.machines())
-	require.Equal(t, []Node{etcdHost}, apart.etcdMembers())
-	require.Equal(t, "patroni", patroni{}.services(apart, nodes[0]))
-	require.Equal(t, "etcd", patroni{}.services(apart, etcdHost))
-	require.Equal(t, "on a host of its own", apart.Config.Patroni.settings(true)["etcd"])
-
-	beside := apart
-	beside.Config.Patroni.EtcdApart = false
-	require.Equal(t, nodes, beside.machines())
-	require.Equal(t, nodes, beside.etcdMembers())
-	require.Equal(t, "peer", patroni{}.services(beside, nodes[0]))
-
-	other := apart
-	other.Config.Agent = AgentPAF
-	require.Equal(t, nodes, other.machines(), "it is Patroni's")
-}
-
 // What a connection string has beside its time-outs is nobody's business.
 func TestReadDatabaseSettings(t *testing.T) {
 	const rows = `shared_buffers=64MB

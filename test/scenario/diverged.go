@@ -23,24 +23,15 @@ var divergence = regexp.MustCompile(`forked off current database system timeline
 func (r Runner) whole(ctx context.Context, play *Play, result *Result) error {
 	ctx, cancel := context.WithTimeout(ctx, r.Settle)
 	defer cancel()
-	mendErr := play.mend(ctx)
+	mendErr := play.Lab.Mend(ctx, play.Primary)
 	err := r.Lab.WaitWholeWith(ctx, func(error) error {
-		mendErr = play.mend(ctx)
+		mendErr = play.Lab.Mend(ctx, play.Primary)
 		return r.repair(ctx, play, result)
 	})
 	if err != nil && ctx.Err() != nil {
 		return errors.Join(fmt.Errorf("not whole within %s: %w", r.Settle, err), mendErr)
 	}
 	return err
-}
-
-// mend does what the system's documentation asks of a person for former primaries.
-func (p *Play) mend(ctx context.Context) error {
-	var errs []error
-	for _, node := range p.former() {
-		errs = append(errs, p.Lab.Mend(ctx, node))
-	}
-	return errors.Join(errs...)
 }
 
 // repair makes a standby again of a node that has diverged, once.

@@ -9,7 +9,6 @@
 //
 //   - scenario.go: the scenarios themselves
 //   - run.go: the course of one: ready, steady, fault, settled, judged
-//   - steps.go, twonodes.go: several things one after the other, after which perhaps nobody can write
 //   - start.go: the first start, which brings the lab up under a writer
 //   - result.go, table.go: what is told afterwards
 package scenario

@@ -33,7 +33,6 @@ type Result struct {
 	Backlog       map[string]float64
 	History       writer.History // of the writer at the VIP
 	PinnedHistory writer.History // of those at the nodes' own addresses
-	Steps         []Stretch      // see Runner.RunSteps
 	judged        bool
 }
 
@@ -60,9 +59,6 @@ func (r *Result) conclude(stored map[int64]struct{}) {
 	r.Overlaps = writer.Overlaps(all)
 	r.judged = true
 }
-
-// Judged says whether what the table holds afterwards was read: only then it is known what is lost.
-func (r Result) Judged() bool { return r.judged }
 
 // Complaints are the invariants that did not hold; empty when all is well.
 func (r Result) Complaints() []string {

@@ -37,7 +37,6 @@ type Play struct {
 	Dirty   map[string]float64 // MB of dirty buffers on each node, where a scenario made some
 	Backlog map[string]float64 // MB received and not replayed when the fault came
 	fault   time.Time
-	lost    []string // nodes whose power was taken by steps
 	stops   []func()
 }
 

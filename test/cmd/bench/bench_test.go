@@ -95,19 +95,11 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, []agent{{Name: "pgsqlms", Path: file, Settings: recommended}, {Name: "paf", Path: lab.AgentPAF, Settings: recommended}}, o.agents)
 	assert.Equal(t, slices.Concat(light, repairs), o.what)
 	assert.Equal(t, []int{500, 5000}, o.repairMB)
-	assert.Equal(t, []int{1, 2, 3, 4, 5, 6, 7}, o.turns)
-	o, err = parse([]string{"-agents", "paf", "-n", "3", "-turns", "3,1"}, io.Discard)
-	require.NoError(t, err)
-	assert.Equal(t, []int{3, 1}, o.turns)
-	o, err = parse([]string{"-from", "a.json,b.json", "-agents", "/nonexistent/agent"}, io.Discard)
-	require.NoError(t, err)
-	assert.Equal(t, []string{"a.json", "b.json"}, o.from)
-	o, err = parse([]string{"-agents", "paf,hand", "-settings", "recommended,equal", "-nodes", "2,9"}, io.Discard)
+	o, err = parse([]string{"-agents", "paf,hand", "-settings", "recommended,equal"}, io.Discard)
 	require.NoError(t, err)
 	assert.Equal(t, []agent{
 		{Name: "paf", Path: "paf", Settings: recommended}, {Name: floorName, Path: "hand", Settings: recommended}, {Name: "paf equal", Path: "paf", Settings: equal},
 	}, o.agents)
-	assert.Equal(t, []int{2, 9}, o.nodes)
 	o, err = parse([]string{"-agents", "paf,hand", "-cpu", "100,25", "-suite", "trixie"}, io.Discard)
 	require.NoError(t, err)
 	var names []string
@@ -117,10 +109,10 @@ func TestParse(t *testing.T) {
 	assert.Equal(t, []string{"paf on trixie", "floor on trixie", "paf on trixie at 25 %", "floor on trixie at 25 %"}, names)
 	assert.Equal(t, "patroni on trixie at 25 %", o.agents[2].peer("patroni"))
 	for _, args := range [][]string{
-		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-nodes", "x"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
+		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
 		{"-repair-mb", "500,0"},
 		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
-		{"-turns", "4"}, {"-turns", "0"}, {"-turns", "x"}, {"-patience", "0"}, {"-head-start", "1500ms"}, {"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
+		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)
 		assert.Error(t, err, "%v", args)
@@ -135,10 +127,10 @@ func sampleReport() *report {
 		r.configured(a, map[string]string{"token": "1s", "monitor Promoted": "15s (timeout 10s)", "shared_buffers": "64MB"})
 	}
 	r.configured(ours, map[string]string{"shared_buffers": "3GB"})
-	r.Runs[0].Begun = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	r.Runs[0].Machine = machine{CPUs: 2, CPU: "Some CPU", MemoryMB: 24000, Kernel: "6.1.0"}
-	r.Runs[0].Versions = map[string]string{"pacemaker": "2.1.5-1+deb12u1", "pgsqlms": "v1.2.3, sha256 0123456789ab"}
-	r.Runs[0].Load = []loadFigure{{1, "pgsqlms", 0.5}, {1, "paf", 1.5}, {2, "pgsqlms", 0.25}}
+	r.Run.Begun = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
+	r.Run.Machine = machine{CPUs: 2, CPU: "Some CPU", MemoryMB: 24000, Kernel: "6.1.0"}
+	r.Run.Versions = map[string]string{"pacemaker": "2.1.5-1+deb12u1", "pgsqlms": "v1.2.3, sha256 0123456789ab"}
+	r.Run.Load = []loadFigure{{1, "pgsqlms", 0.5}, {1, "paf", 1.5}, {2, "pgsqlms", 0.25}}
 	corosync := &corosyncFigures{Token: 1, Consensus: 1.2}
 	r.Faults = []faultFigures{
 		{What: whatSwitchover, Agent: "pgsqlms", Measured: true, Gap: 0.5,
@@ -161,20 +153,8 @@ func sampleReport() *report {
 		{Agent: "paf", Role: "primary", CPU: 0.100, Wall: 0.200, PeakMB: 20, Forks: 32},
 	}
 	r.Instances = []instancesFigure{{Agent: "pgsqlms", Instances: 5, Without: 0.01, With: 0.05}}
-	for _, nodes := range []int{2, 3, 5} {
-		gap := 1 + 0.1*float64(nodes-2)
-		r.Growth = append(r.Growth, faultFigures{What: whatSwitchover, Agent: "pgsqlms", Nodes: nodes, Measured: true, Gap: gap,
-			Split: map[string]float64{"notify": gap / 2, "stop": gap / 2}})
-	}
-	r.TwoNodes = []twoNodesFigures{
-		{Run: 1, Turn: 1, What: "standby-lost", Agent: "pgsqlms", Before: "n1", After: "n1", Judged: true, Steps: []stepFigure{{scenario.StepFault, true, 3.25}}},
-		{Run: 1, Turn: 1, What: "standby-lost", Agent: "paf", Before: "n1", After: "n1", Judged: true,
-			Steps: []stepFigure{{scenario.StepFault, false, 60.01}, {scenario.StepBothBack, true, 12.5}}},
-		{Run: 1, Turn: 1, What: "network-cut", Agent: "paf", Before: "n1", Steps: []stepFigure{{scenario.StepFault, false, 60.01}}, Error: "not whole"},
-		{Run: 1, Turn: 1, What: "primary-lost", Agent: "paf", Error: "never ready"},
-	}
 	for i := range r.Faults {
-		r.Faults[i].Run, r.Faults[i].Turn = 1, max(1, r.Faults[i].Turn)
+		r.Faults[i].Turn = max(1, r.Faults[i].Turn)
 	}
 	return r
 }
@@ -211,11 +191,6 @@ func TestThePlotComparesUnderTheSameConditions(t *testing.T) {
 	assert.NotContains(t, text, ">1.0 s")
 	assert.Contains(t, text, ">2.0 s")
 	assert.Contains(t, text, ">3.0 s")
-}
-
-func TestSlope(t *testing.T) {
-	assert.InDelta(t, 0.05, points{2: {0.1}, 3: {0.15}, 8: {0.4, 0.3, 0.5}}.slope(), 1e-9)
-	assert.Zero(t, points{2: {1}}.slope())
 }
 
 func TestEnoughMemory(t *testing.T) {

@@ -54,7 +54,6 @@ func (r *report) budgets() []budget {
 			all = append(all, r.gapBudgets(a)...)
 			all = append(all, r.programBudgets(a)...)
 			all = append(all, r.cpuBudgets(a)...)
-			all = append(all, r.growthBudgets(a)...)
 		case a.Settings == migrated:
 			all = append(all, r.ratioBudget(a, whatSwitchover, lab.AgentPAF, 0.3))
 			continue
@@ -249,19 +248,6 @@ func (r *report) over(what, agent string, of func(faultFigures) (float64, bool))
 		}
 	}
 	return figures
-}
-
-func (r *report) growthBudgets(a agent) []budget {
-	var all []budget
-	for _, what := range []string{whatSwitchover, whatKillNode} {
-		_, elections := r.growthOf(what, a.Name)
-		slope := math.NaN()
-		if len(elections) > 1 {
-			slope = elections.slope()
-		}
-		all = append(all, judged("election of a "+what+": less than 50 ms more a node", a, slope, slope < 0.05, "%.0f ms", slope*1000))
-	}
-	return all
 }
 
 func (r *report) patroniBudgets(a agent) []budget {

@@ -46,8 +46,6 @@ func TestBudgets(t *testing.T) {
 		"kill-node: at most half of the first release's CPU":                        "not measured: -",
 		"kill-pg: 58 programs at most":                                              "not measured: -",
 		"kill-node: 75 programs at most":                                            "not measured: -",
-		"election of a switchover: less than 50 ms more a node":                     "not met: 50 ms",
-		"election of a kill-node: less than 50 ms more a node":                      "not measured: -",
 	}, verdicts(sampleReport()))
 }
 

@@ -1,6 +1,6 @@
 // Command bench compares what keeps PostgreSQL available, in the lab: what a switchover, a crash of the primary's PostgreSQL
-// and the loss of the primary's node cost a client, idle and under load, where the time goes, what a healthy monitor costs
-// the machine, and how that grows. The same work done by hand is the floor. docs/performance.md has what came out.
+// and the loss of the primary's node cost a client, idle and under load, where the time goes, and what a healthy monitor costs
+// the machine. The same work done by hand is the floor. docs/performance.md has what came out.
 //
 // # How to run it
 //
@@ -15,9 +15,6 @@
 //     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
 //   - bin/bench -what light -settings equal -n 3: once more with detection made equal; 40 min
 //   - bin/bench -what instances -n 1 -agents bin/pgsqlms,paf: 1, 5, 10, 20 instances on one node; 12 min
-//   - bin/bench -what two-nodes -n 1 -agents bin/pgsqlms,paf,pgsql,patroni: a cluster of two nodes that loses one, both, or the
-//     network between them; 10 min an agent
-//   - bin/bench -what growth -n 3 -agents bin/pgsqlms,paf -for 3h: 2, 3, 5, 8 nodes; 50 min an agent
 //
 // -json FILE saves every single figure, -markdown FILE what is printed, -svg FILE a plot of switchover, kill-pg and kill-node
 // for this agent, PAF and Patroni, -logs DIR the nodes' logs of every turn. All are written anew after each figure, in
@@ -36,29 +33,6 @@
 //	bin/bench -what switchover-load,kill-pg-dirty -settings equal -cpu 100,25 -n 1 -agents bin/pgsqlms,patroni -json out/load.json
 //
 // FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
-//
-// # In slices
-//
-// All of it takes longer than most have a machine for. -turns plays some of the -n turns, and -from joins what several
-// runs have saved, without measuring anything: the same plot, and the same tables and JSON with each run's command, machine,
-// versions and load. The number of turns has to be the same in all: where a fault falls within a monitor's interval
-// hangs on it.
-//
-//	for k in 1 2 3; do
-//	    bin/bench -what light -n 3 -turns $k -json out/light$k.json -logs out/logs
-//	    bin/bench -what heavy -n 3 -turns $k -agents bin/pgsqlms,paf,hand -json out/heavy$k.json -logs out/logs
-//	    bin/bench -what heavy -n 3 -turns $k -agents pgsql,patroni -json out/heavy-peers$k.json -logs out/logs
-//	    bin/bench -what switchover,kill-pg,kill-node -settings equal -n 3 -turns $k -agents bin/pgsqlms,paf,pgsql,patroni \
-//	        -json out/equal$k.json -logs out/logs
-//	    bin/bench -what heavy -settings equal -n 3 -turns $k -agents bin/pgsqlms,patroni -json out/equal-heavy$k.json -logs out/logs
-//	    bin/bench -what growth -n 3 -turns $k -agents bin/pgsqlms -json out/growth$k.json -logs out/logs
-//	    bin/bench -what growth -n 3 -turns $k -agents paf -json out/growth-paf$k.json -logs out/logs
-//	done
-//	bin/bench -what instances -n 1 -agents bin/pgsqlms,paf -json out/instances.json -logs out/logs
-//	bin/bench -from $(ls out/*.json | paste -sd,) -json all.json -markdown all.md -svg all.svg
-//
-// Each should take less than 35 minutes; what fails takes longer. With -n 1, and so without -turns, it is a third of
-// all.
 //
 // # Turns
 //
@@ -216,13 +190,6 @@
 // second for each, and reads from the node's cgroup what CPU time all of it used in 20 s. The difference is what
 // monitoring costs, Pacemaker's and PostgreSQL's share included.
 //
-// # Growth
-//
-// -what growth plays a switchover and the loss of the primary's node on clusters of 2, 3, 5 and 8 nodes, with
-// asynchronous replication (of two nodes one would be left, with nobody to confirm its commits), and prints the gap,
-// the part of it that is the election (notify, agent, promote, cluster), and what each node more costs: the slope of
-// the line of least squares through the medians.
-//
 // # Repairs
 //
 // -what repair measures the time until all nodes stream again after a lost primary that has diverged. This agent has
@@ -249,27 +216,6 @@
 // Filling a database takes longer than repairing it. So the systems do not take turns here: each gets one cluster, after the
 // last turn, which grows from size to size and plays all turns at each. The big table has one row on each page.
 //
-// # Two nodes
-//
-// -what two-nodes plays what a third node is spared: the standby's node is lost, the primary's, both in each order, and the network
-// between them, each on a cluster that is synchronous again. Beside the client at the VIP one writes to each node's own address: that shows two
-// primaries. Replication is synchronous as each system has it for two nodes: this agent with sync=prefer, Patroni with
-// synchronous_mode, ocf:heartbeat:pgsql with rep_mode=sync. PAF has nothing for it, and keeps ANY 1. After a failover its old primary
-// does not start until a person has given it new data, which is not played: how long that takes is the data's size.
-//
-//   - A node that is lost stays without power, also when it is fenced, until writes are acknowledged again, or for -patience at
-//     most. The node that is left writes for 5 s more, so that there is something to lose.
-//   - When both are lost, the one that was lost last has the newest data. Once it gets its power back first, and once (-stale) the
-//     other one does; the second follows after -patience, if nobody can write by then. With ocf:heartbeat:pgsql a person removes the
-//     lock that it leaves where the primary was, if that is still so.
-//   - When the network between the nodes is cut, clients reach both for 30 s more. What is fenced meanwhile boots into that.
-//
-// Under Pacemaker corosync has two_node, and so wait_for_all: a node that boots alone waits for the other one, whatever the agent. The
-// fencing of the primary's node is delayed (priority-fencing-delay, -head-start), so that not each node fences the other. The
-// default, 15 s, is that of docs/topologies.md, and part of each gap in which the primary is lost. Patroni's etcd is one member on a third host
-// that is never lost: with one on each node there would be no majority without the other node. A third host for corosync's quorum
-// (corosync-qnetd) would be the same for Pacemaker; it is not measured.
-//
 // # Budgets
 //
 // What this agent may cost is judged from the figures, with the recommended settings, as met, not met or not measured:
@@ -277,8 +223,8 @@
 // core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on within
 // 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5 s; a lost node below 0.6 of PAF's, and at most
 // corosync's token and consensus, the fencing and 0.7 s, of which at most 0.5 s follow the fencing's answer;
-// dirty buffers 1 s more than clean ones; an election less than 50 ms
-// more a node; a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
+// dirty buffers 1 s more than clean ones;
+// a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
 // half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
 // and with equal settings below 0.45 of Patroni in a switchover (1 with less CPU, 0.8 under load) and 0.9 in the rest. With PAF's
 // operations a switchover stays below 0.3 of PAF's. With any settings, a repair ends sooner than

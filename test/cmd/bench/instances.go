@@ -12,7 +12,6 @@ import (
 
 // instancesFigure is what monitoring every second costs a node, with Pacemaker's and PostgreSQL's part in it.
 type instancesFigure struct {
-	Run       int     `json:"run"`
 	Agent     string  `json:"agent"`
 	Instances int     `json:"instances"`
 	Without   float64 `json:"without"` // share of a core that the node used without monitors
@@ -39,7 +38,7 @@ func (s *series) instancesTurn(ctx context.Context, turn int, a agent, _ []strin
 		}
 		for _, n := range counts {
 			c.say(fmt.Sprintf("%d instances", n))
-			figure := instancesFigure{Run: 1, Agent: a.Name, Instances: n}
+			figure := instancesFigure{Agent: a.Name, Instances: n}
 			for _, one := range []struct {
 				every time.Duration
 				share *float64

@@ -40,7 +40,7 @@ func (r *report) lossText() string {
 	var cells [][]string
 	for _, f := range r.Faults {
 		if f.Loss != nil && f.Measured {
-			cells = append(cells, append([]string{f.What, f.Agent, r.turn(f.Run, f.Turn)}, f.lossCells()...))
+			cells = append(cells, append([]string{f.What, f.Agent, fmt.Sprint(f.Turn)}, f.lossCells()...))
 		}
 	}
 	if len(cells) == 0 {

@@ -38,10 +38,17 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	if err != nil {
 		return fail(2, err)
 	}
-	report, runErr, err := figures(ctx, args, options, stderr)
+	if err := scenario.Possible(); err != nil {
+		return fail(2, err)
+	}
+	release, err := lab.Reserve(options.name)
 	if err != nil {
 		return fail(2, err)
 	}
+	defer release()
+	report := newReport(args, options)
+	series := &series{options: options, report: report, progress: newProgress(stderr)}
+	runErr := series.run(ctx)
 	_, _ = fmt.Fprint(stdout, report.text())
 	if err := report.save(options); err != nil {
 		return fail(1, err)
@@ -50,25 +57,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return fail(1, fmt.Errorf("not complete: %w", runErr))
 	}
 	return 0
-}
-
-// figures are those of earlier runs, or of one that is made now. runErr is why that is not complete, err why there is none.
-func figures(ctx context.Context, args []string, o options, stderr io.Writer) (r *report, runErr, err error) {
-	if len(o.from) > 0 {
-		r, err = joined(args, o.from)
-		return r, nil, err
-	}
-	if err := scenario.Possible(); err != nil {
-		return nil, nil, err
-	}
-	release, err := lab.Reserve(o.name)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer release()
-	r = newReport(args, o)
-	series := &series{options: o, report: r, progress: newProgress(stderr)}
-	return r, series.run(ctx), nil
 }
 
 // newProgress gives a function that prints what is happening, with the seconds since the begin.

@@ -28,7 +28,6 @@ const (
 	whatKillNodeBacklog = "kill-node-backlog"
 	whatStopNode        = "stop-node"
 	whatInstances       = "instances"
-	whatGrowth          = "growth"
 	whatRepair          = "repair"
 	whatRejoin          = "rejoin"
 )
@@ -39,14 +38,13 @@ var (
 	light = []string{whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
-	apart      = []string{whatStopNode, whatInstances, whatGrowth}
+	apart      = []string{whatStopNode, whatInstances}
 	repairs    = []string{whatRepair, whatRejoin}
-	twoNodes   = whatsOf(twoNodesFaults)
-	everything = slices.Concat(light, heavy, apart, repairs, twoNodes)
+	everything = slices.Concat(light, heavy, apart, repairs)
 )
 
 // groups are the short names for several things.
-var groups = map[string][]string{"light": light, "heavy": heavy, "repairs": repairs, "two-nodes": twoNodes, "all": everything}
+var groups = map[string][]string{"light": light, "heavy": heavy, "repairs": repairs, "all": everything}
 
 // Settings that an agent is measured with.
 const (
@@ -103,10 +101,8 @@ func (a agent) can(what string) bool {
 }
 
 type options struct {
-	from      []string // reports of earlier runs, to be joined; nothing is measured then
 	what      []string
 	n         int
-	turns     []int // those of the n that are played
 	monitors  int
 	agents    []agent
 	only      map[string][]string // by an agent's name: the part of what that is measured with it; all if it has no entry
@@ -118,7 +114,6 @@ type options struct {
 	replayMB  int
 	repairMB  []int
 	instances []int
-	nodes     []int
 	json      string
 	markdown  string
 	svg       string
@@ -126,21 +121,17 @@ type options struct {
 	suite     string
 	name      string
 	sync      bool
-	patience  time.Duration // with writes, where two nodes are lost
-	headStart time.Duration // of the primary's node, where each of two fences the other
 }
 
 func parse(args []string, stderr io.Writer) (options, error) {
 	var o options
-	var from, published, what, turns, agents, settings, cpus, instances, nodes, repairMB string
+	var published, what, agents, settings, cpus, instances, repairMB string
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
-	flags.StringVar(&from, "from", "", "comma-separated: files that -json wrote; measure nothing, and print and save what is in all of them")
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
-		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), two-nodes (the last seven), all")
+		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), all")
 	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent; excludes -what, -agents, -settings, -cpu and -detection")
 	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
-	flags.StringVar(&turns, "turns", "", "comma-separated: play only these of the -n turns, and the others in another run; all unless given")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
 		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
@@ -151,8 +142,6 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	o.heavyFlags(flags)
 	flags.StringVar(&repairMB, "repair-mb", "500,5000", "comma-separated: the sizes of the database in "+whatRepair+" and "+whatRejoin+"; each node has a copy")
 	flags.StringVar(&instances, "instances", "1,5,10,20", "how many instances on one node")
-	flags.StringVar(&nodes, "nodes", "2,3,5,8", "how many nodes")
-	o.twoNodesFlags(flags)
 	o.outputFlags(flags)
 	flags.StringVar(&o.suite, "suite", lab.DefaultSuite(), "the Debian release that the nodes run")
 	flags.StringVar(&o.name, "name", "bench", "the lab's name")
@@ -166,11 +155,7 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	if err := o.bounds(); err != nil {
 		return o, err
 	}
-	if from != "" {
-		o.from = strings.Split(from, ",")
-		return o, nil
-	}
-	var errs [8]error
+	var errs [6]error
 	if published != "" {
 		errs[0] = o.choosePublished(published, flags)
 	} else {
@@ -179,11 +164,9 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		shares, errs[5] = numbers("cpu", cpus, 5, 100)
 		o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
 	}
-	errs[6] = o.detectionIsEqual()
+	errs[3] = o.detectionIsEqual()
 	o.instances, errs[2] = numbers("instances", instances, 1, 20)
-	o.nodes, errs[3] = numbers("nodes", nodes, 2, 9)
-	o.turns, errs[4] = turnsOf(turns, o.n)
-	o.repairMB, errs[7] = numbers("repair-mb", repairMB, 20, 1<<20)
+	o.repairMB, errs[4] = numbers("repair-mb", repairMB, 20, 1<<20)
 	return o, errors.Join(errs[:]...)
 }
 
@@ -192,11 +175,6 @@ func (o *options) heavyFlags(flags *flag.FlagSet) {
 	flags.IntVar(&o.loadMB, "load-mb", 400, "dirty buffers of "+whatSwitchoverLoad)
 	flags.IntVar(&o.backlogMB, "backlog-mb", 512, "WAL that the standbys have not replayed in "+whatKillNodeBacklog)
 	flags.IntVar(&o.replayMB, "replay-mb", 3072, "WAL that the primary of "+whatKillPGDirty+" has to replay")
-}
-
-func (o *options) twoNodesFlags(flags *flag.FlagSet) {
-	flags.DurationVar(&o.patience, "patience", time.Minute, "with two-nodes, how long writes are waited for after each step")
-	flags.DurationVar(&o.headStart, "head-start", 15*time.Second, "with two-nodes, priority-fencing-delay: whole seconds, more than a fencing takes")
 }
 
 func (o *options) outputFlags(flags *flag.FlagSet) {
@@ -210,9 +188,6 @@ func (o *options) outputFlags(flags *flag.FlagSet) {
 func (o options) bounds() error {
 	if min(o.n, o.monitors, o.dirtyMB, o.loadMB, o.backlogMB, o.replayMB) < 1 {
 		return errors.New("-n, -monitors, -dirty-mb, -load-mb, -backlog-mb, -replay-mb: want at least 1")
-	}
-	if o.patience < time.Second || o.headStart < time.Second || o.headStart%time.Second != 0 {
-		return errors.New("-patience, -head-start: want at least 1s, and whole seconds for -head-start")
 	}
 	if o.detection < 3*time.Second || o.detection%time.Second != 0 {
 		return fmt.Errorf("-detection %s: want whole seconds, at least 3: Patroni and etcd take no less", o.detection)
@@ -231,18 +206,6 @@ func (o options) detectionIsEqual() error {
 		return fmt.Errorf("-detection %s: the Patroni of %s waits at least %s for a lost node: give -detection %[3]s", o.detection, o.suite, leastTTL)
 	}
 	return nil
-}
-
-// turnsOf are the turns that are played, of n.
-func turnsOf(list string, n int) ([]int, error) {
-	if list != "" {
-		return numbers("turns", list, 1, n)
-	}
-	var all []int
-	for turn := range n {
-		all = append(all, turn+1)
-	}
-	return all, nil
 }
 
 // mayWrite says whether what will be measured can be saved.
@@ -277,7 +240,7 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, repairs, two-nodes, all", name, strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, repairs, all", name, strings.Join(everything, ", "))
 		}
 	}
 	return among(everything, names), nil

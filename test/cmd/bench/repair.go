@@ -48,7 +48,7 @@ func (o options) repairConfig(a agent) lab.Config {
 
 // repairTurns plays all turns at all sizes on one cluster, because filling it takes longer than they do. It acts in the last turn.
 func (s *series) repairTurns(ctx context.Context, turn int, a agent, what []string) []error {
-	if turn+1 != s.options.turns[len(s.options.turns)-1] {
+	if turn+1 != s.options.n {
 		return nil
 	}
 	err := s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
@@ -76,9 +76,9 @@ func (s *series) repairsOf(ctx context.Context, c *cluster, what string, mb int)
 	if err := c.allowRepair(ctx, what == whatRepair); err != nil {
 		return err
 	}
-	for _, turn := range s.options.turns {
+	for turn := 1; turn <= s.options.n; turn++ {
 		for _, way := range waysOf[what] {
-			f := repairFigures{Run: 1, Agent: c.agent.Name, Turn: turn, Way: way, MB: mb}
+			f := repairFigures{Agent: c.agent.Name, Turn: turn, Way: way, MB: mb}
 			err := c.playRepair(ctx, &f)
 			if err != nil {
 				f.Error = err.Error()

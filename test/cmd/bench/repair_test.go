@@ -13,10 +13,10 @@ import (
 )
 
 func repairReport() *report {
-	r := &report{Runs: []runFigures{{}}, Settings: map[string]map[string]string{},
+	r := &report{Settings: map[string]map[string]string{},
 		Agents: []agent{{Name: "pgsqlms", Path: "/bin/pgsqlms", Settings: recommended}, {Name: "patroni", Path: lab.AgentPatroni, Settings: recommended}}}
 	add := func(agent string, way repairWay, mb int, took float64, besideMB int64) {
-		r.Repairs = append(r.Repairs, repairFigures{Run: 1, Turn: 1, Agent: agent, Way: way, MB: mb, Measured: true, Took: took, SinceLoss: took + 7,
+		r.Repairs = append(r.Repairs, repairFigures{Turn: 1, Agent: agent, Way: way, MB: mb, Measured: true, Took: took, SinceLoss: took + 7,
 			DivergedBytes: 64 << 10, SourceWALBytes: 160 << 20, Disk: diskFigures{Beside: besideMB << 20}})
 	}
 	add("pgsqlms", bySystem, 500, 4, 16)
@@ -43,18 +43,9 @@ func TestRepairBudgets(t *testing.T) {
 	assert.Empty(t, r.repairBudgets(r.Agents[1]))
 	assert.Regexp(t, `500 MB +\| by itself +\| pgsqlms \| 1 \| +0 \| 4.00 s .* 11.00 s \| +64 kB \| +160 MB \| +0 MB \| +16 MB`, r.text())
 
-	r.Repairs = append(r.Repairs, repairFigures{Run: 1, Turn: 2, Agent: "pgsqlms", Way: bySystem, MB: 500, Error: "no failover"})
+	r.Repairs = append(r.Repairs, repairFigures{Turn: 2, Agent: "pgsqlms", Way: bySystem, MB: 500, Error: "no failover"})
 	assert.Equal(t, "0.80, and 1 without an end: not met", repairVerdicts(r)[0])
 	assert.Contains(t, r.text(), "pgsqlms, 500 MB, by itself, turn 2: no failover")
-}
-
-func TestRepairsAreJoined(t *testing.T) {
-	r, more := repairReport(), repairReport()
-	more.Runs[0].Command = "another"
-	require.NoError(t, r.join(*more))
-	plays := r.repairPlays("patroni", bySystem, 500)
-	require.Len(t, plays, 2)
-	assert.Equal(t, 2, plays[1].Run)
 }
 
 func TestDiskWatch(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 
 // repairFigures is one repair of a lost primary that has diverged. Times are seconds.
 type repairFigures struct {
-	Run      int       `json:"run"` // that measured it, of report.Runs, from 1
 	Agent    string    `json:"agent"`
 	Turn     int       `json:"turn"`
 	Way      repairWay `json:"way"`
@@ -110,7 +109,7 @@ func (r *report) repairComplaints() string {
 	var b strings.Builder
 	for _, f := range r.Repairs {
 		if f.Error != "" {
-			fmt.Fprintf(&b, "\n%s, %d MB, %s, turn %s: %s\n", f.Agent, f.MB, f.Way, r.turn(f.Run, f.Turn), f.Error)
+			fmt.Fprintf(&b, "\n%s, %d MB, %s, turn %d: %s\n", f.Agent, f.MB, f.Way, f.Turn, f.Error)
 		}
 	}
 	return b.String()

@@ -13,10 +13,9 @@ import (
 	"pgsqlms/test/scenario"
 )
 
-// report is everything that was measured, by one run or by several, as it is saved.
+// report is everything that was measured, as it is saved.
 type report struct {
-	Joined    string                       `json:"joined,omitempty"` // the command that put several runs together
-	Runs      []runFigures                 `json:"runs"`
+	Run       runFigures                   `json:"run"`
 	Settings  map[string]map[string]string `json:"settings"` // by system
 	Agents    []agent                      `json:"agents"`
 	Rows      []row                        `json:"summary"`
@@ -24,8 +23,6 @@ type report struct {
 	Faults    []faultFigures               `json:"faults"`
 	Monitors  []monitorFigures             `json:"monitors"`
 	Instances []instancesFigure            `json:"instances,omitempty"`
-	Growth    []faultFigures               `json:"growth,omitempty"`
-	TwoNodes  []twoNodesFigures            `json:"two_nodes,omitempty"`
 	Repairs   []repairFigures              `json:"repairs,omitempty"`
 }
 
@@ -51,7 +48,7 @@ func newReport(args []string, o options) *report {
 			run.Versions[a.Name] = versionOf(a.Path)
 		}
 	}
-	return &report{Runs: []runFigures{run}, Agents: o.agents, Settings: map[string]map[string]string{}}
+	return &report{Run: run, Agents: o.agents, Settings: map[string]map[string]string{}}
 }
 
 // summary gives a row for each figure and agent that there is something of.
@@ -172,15 +169,15 @@ var monitorKinds = []monitorKind{
 func (r *report) text() string {
 	r.Rows, r.Budgets = r.summary(), r.budgets()
 	var b strings.Builder
-	b.WriteString(r.runsText())
+	b.WriteString(r.Run.text())
 	header := []string{"figure", "system", "n", "median", "min", "max", "ratio to PAF", "to Patroni", "to floor", "failed", "lost rows"}
 	var cells [][]string
 	for _, one := range r.Rows {
 		cells = append(cells, one.cells())
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
-	for _, text := range []func() string{r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.spentText, r.instancesText, r.growthText,
-		r.twoNodesText, r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.twoNodesComplaints, r.repairComplaints} {
+	for _, text := range []func() string{r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.spentText, r.instancesText,
+		r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.repairComplaints} {
 		b.WriteString(text())
 	}
 	return b.String()
@@ -237,7 +234,7 @@ func (r *report) preparedText() string {
 			by   map[string]float64
 		}{{"dirty", f.Dirty}, {"not replayed", f.Backlog}} {
 			if len(one.by) > 0 {
-				cells = append(cells, []string{f.What, f.Agent, r.turn(f.Run, f.Turn), f.Before, one.what, scenario.Megabytes(one.by)})
+				cells = append(cells, []string{f.What, f.Agent, fmt.Sprint(f.Turn), f.Before, one.what, scenario.Megabytes(one.by)})
 			}
 		}
 	}
@@ -250,10 +247,10 @@ func (r *report) preparedText() string {
 // complaintsText names what went wrong.
 func (r *report) complaintsText() string {
 	var b strings.Builder
-	for _, f := range append(slices.Clone(r.Faults), r.Growth...) {
+	for _, f := range r.Faults {
 		for _, text := range append(f.Complaints, f.Error) {
 			if text != "" {
-				fmt.Fprintf(&b, "\n%s, %s, turn %s: %s", f.Agent, f.What, r.turn(f.Run, f.Turn), text)
+				fmt.Fprintf(&b, "\n%s, %s, turn %d: %s", f.Agent, f.What, f.Turn, text)
 			}
 		}
 	}

@@ -3,7 +3,6 @@ package main
 import (
 	"crypto/sha256"
 	"debug/buildinfo"
-	"encoding/json"
 	"fmt"
 	"io"
 	"maps"
@@ -95,12 +94,12 @@ func (r *report) loaded(turn int, a agent) {
 		return
 	}
 	if _, err := fmt.Sscan(string(text), &figure.Load); err == nil {
-		r.Runs[0].Load = append(r.Runs[0].Load, figure)
+		r.Run.Load = append(r.Run.Load, figure)
 	}
 }
 
 // versions notes those of the nodes' packages.
-func (r *report) versions(packages map[string]string) { maps.Copy(r.Runs[0].Versions, packages) }
+func (r *report) versions(packages map[string]string) { maps.Copy(r.Run.Versions, packages) }
 
 // configured notes settings that a system was measured with. Where clusters differ, all values are told.
 func (r *report) configured(a agent, settings map[string]string) {
@@ -127,98 +126,16 @@ func either(values, value string) string {
 	return strings.Join(all, or)
 }
 
-// joined puts the reports of several runs together.
-func joined(args, paths []string) (*report, error) {
-	all := &report{Joined: strings.Join(args, " "), Settings: map[string]map[string]string{}}
-	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			return nil, err
-		}
-		var one report
-		if err := json.Unmarshal(text, &one); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
-		if len(one.Runs) == 0 {
-			return nil, fmt.Errorf("%s: expected a report that -json wrote, found one without runs", path)
-		}
-		if err := all.join(one); err != nil {
-			return nil, fmt.Errorf("%s: %w", path, err)
-		}
+// text tells which command measured, and on what.
+func (r runFigures) text() string {
+	replication := "asynchronous"
+	if r.Sync {
+		replication = "synchronous (ANY 1)"
 	}
-	return all, nil
-}
-
-// join adds what another report has. A run that is there already would count twice.
-func (r *report) join(more report) error {
-	for _, run := range more.Runs {
-		if slices.ContainsFunc(r.Runs, func(other runFigures) bool { return run.Command == other.Command && run.Begun.Equal(other.Begun) }) {
-			return fmt.Errorf("the run begun at %s is joined already: %s", run.Begun.Format(time.RFC3339), run.Command)
-		}
-	}
-	before := len(r.Runs)
-	r.Runs = append(r.Runs, more.Runs...)
-	for _, a := range more.Agents {
-		if !slices.ContainsFunc(r.Agents, func(b agent) bool { return a.Name == b.Name }) {
-			r.Agents = append(r.Agents, a)
-		}
-		r.configured(a, more.Settings[a.Name])
-	}
-	for _, f := range more.Faults {
-		f.Run += before
-		r.Faults = append(r.Faults, f)
-	}
-	for _, f := range more.Growth {
-		f.Run += before
-		r.Growth = append(r.Growth, f)
-	}
-	for _, f := range more.TwoNodes {
-		f.Run += before
-		r.TwoNodes = append(r.TwoNodes, f)
-	}
-	for _, f := range more.Repairs {
-		f.Run += before
-		r.Repairs = append(r.Repairs, f)
-	}
-	for _, m := range more.Monitors {
-		m.Run += before
-		r.Monitors = append(r.Monitors, m)
-	}
-	for _, i := range more.Instances {
-		i.Run += before
-		r.Instances = append(r.Instances, i)
-	}
-	return nil
-}
-
-// turn names a turn: with its run, where there are several.
-func (r *report) turn(run, turn int) string {
-	if len(r.Runs) < 2 {
-		return fmt.Sprint(turn)
-	}
-	return fmt.Sprintf("%d.%d", run, turn)
-}
-
-// runsText tells what was measured by which command, and on what.
-func (r *report) runsText() string {
-	var b strings.Builder
-	if r.Joined != "" {
-		fmt.Fprintf(&b, "\nJoined by: %s\nA turn is named by its run and its number there.\n", r.Joined)
-	}
-	b.WriteString("\nMeasured by:\n\n")
-	var cells [][]string
-	for i, run := range r.Runs {
-		replication := "asynchronous"
-		if run.Sync {
-			replication = "synchronous (ANY 1)"
-		}
-		cells = append(cells, []string{fmt.Sprint(i + 1), run.Begun.Format(time.RFC3339), run.Suite, replication,
-			fmt.Sprintf("%d of %s", run.Machine.CPUs, run.Machine.CPU), fmt.Sprintf("%d MB", run.Machine.MemoryMB), run.Machine.Kernel,
-			run.loads(), run.Command})
-	}
-	header := []string{"run", "begun", "nodes", "replication", "CPUs", "memory", "kernel", "load before each turn", "command"}
-	b.WriteString(scenario.Table(header, cells))
-	return b.String()
+	header := []string{"begun", "nodes", "replication", "CPUs", "memory", "kernel", "load before each turn", "command"}
+	cells := []string{r.Begun.Format(time.RFC3339), r.Suite, replication, fmt.Sprintf("%d of %s", r.Machine.CPUs, r.Machine.CPU),
+		fmt.Sprintf("%d MB", r.Machine.MemoryMB), r.Machine.Kernel, r.loads(), r.Command}
+	return "\nMeasured by:\n\n" + scenario.Table(header, [][]string{cells})
 }
 
 // loads tells the load before each turn, as the median of the minutes before its clusters came up.
@@ -236,12 +153,7 @@ func (r runFigures) loads() string {
 
 // versionsText tells what was measured.
 func (r *report) versionsText() string {
-	versions := map[string]string{}
-	for _, run := range r.Runs {
-		for name, version := range run.Versions {
-			versions[name] = either(versions[name], version)
-		}
-	}
+	versions := r.Run.Versions
 	var cells [][]string
 	for _, name := range slices.Sorted(maps.Keys(versions)) {
 		cells = append(cells, []string{name, versions[name]})

@@ -17,13 +17,11 @@ const (
 
 // faultFigures is one fault under a writer. Times are seconds.
 type faultFigures struct {
-	Run          int                `json:"run"` // that measured it, of report.Runs, from 1
 	What         string             `json:"what"`
 	Agent        string             `json:"agent"`
 	Turn         int                `json:"turn"`
 	Interval     float64            `json:"interval"`           // between two looks at the primary
 	Corosync     *corosyncFigures   `json:"corosync,omitempty"` // in effect
-	Nodes        int                `json:"nodes,omitempty"`    // where that is what differs
 	Measured     bool               `json:"measured"`           // the gap is a figure, whatever went wrong besides
 	Gap          float64            `json:"gap"`
 	Before       string             `json:"before"`
@@ -141,7 +139,6 @@ func lossOf(r scenario.Result) *lossFigure {
 
 // monitorFigures is one healthy monitor. Times are seconds.
 type monitorFigures struct {
-	Run   int     `json:"run"`
 	Agent string  `json:"agent"`
 	Turn  int     `json:"turn"`
 	Role  string  `json:"role"` // primary or standby

@@ -28,8 +28,8 @@ func (s *series) run(ctx context.Context) error {
 		what []string
 		do   func(context.Context, int, agent, []string) []error
 	}{{light, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn},
-		{[]string{whatGrowth}, s.growthTurn}, {twoNodes, s.twoNodesTurn}, {repairs, s.repairTurns}}
-	for _, turn := range s.options.turns {
+		{repairs, s.repairTurns}}
+	for turn := 1; turn <= s.options.n; turn++ {
 		for _, part := range parts {
 			for _, a := range s.options.agents {
 				what := slices.DeleteFunc(among(part.what, s.options.what), func(what string) bool { return !s.options.measures(a, what) })
@@ -94,7 +94,6 @@ type cluster struct {
 	*lab.Lab
 	turn     int // from 0
 	agent    agent
-	nodes    int              // where their number is what differs, or 0
 	corosync *corosyncFigures // nil without corosync
 	say      func(string)
 }
@@ -134,7 +133,7 @@ func untilDone(ctx context.Context, what []string, onCluster func(left []string)
 
 // withLab does something with a fresh lab, keeps its logs, and takes it down.
 func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Config, do func(*cluster) error) error {
-	c := &cluster{turn: turn, agent: a, nodes: config.Nodes,
+	c := &cluster{turn: turn, agent: a,
 		say: func(text string) { s.progress(fmt.Sprintf("turn %d of %d, %s: %s", turn+1, s.options.n, a.Name, text)) }}
 	c.say("bringing the cluster up")
 	s.report.loaded(turn+1, a)
@@ -216,20 +215,13 @@ func (s *series) measure(ctx context.Context, c *cluster, what string) error {
 		c.say("monitor")
 		samples, err := monitorCosts(ctx, c.Lab, s.options.monitors)
 		for _, sample := range samples {
-			sample.Agent, sample.Turn, sample.Run = c.agent.Name, c.turn+1, 1
+			sample.Agent, sample.Turn = c.agent.Name, c.turn+1
 			s.report.Monitors = append(s.report.Monitors, sample)
 		}
 		return err
 	}
-	if slices.Contains(twoNodes, what) {
-		return s.playTwoNodes(ctx, c, what)
-	}
 	sample, err := s.play(ctx, c, what)
-	if c.nodes > 0 {
-		s.report.Growth = append(s.report.Growth, sample)
-	} else {
-		s.report.Faults = append(s.report.Faults, sample)
-	}
+	s.report.Faults = append(s.report.Faults, sample)
 	return err
 }
 
@@ -246,8 +238,7 @@ func (s *series) play(ctx context.Context, c *cluster, what string) (faultFigure
 	}
 	result, err := runner.Run(ctx, s.options.fault(what))
 	sample := faultSample(what, result, err)
-	sample.Agent, sample.Turn, sample.Run = c.agent.Name, c.turn+1, 1
-	sample.Nodes = c.nodes
+	sample.Agent, sample.Turn = c.agent.Name, c.turn+1
 	sample.Corosync, sample.Interval = c.corosync, lookInterval(c.Lab).Seconds()
 	c.say(fmt.Sprintf("%s: write gap %s", what, seconds(sample.Gap)))
 	if err != nil && sample.Measured {
