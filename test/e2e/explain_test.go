@@ -174,13 +174,3 @@ func TestExplainBan(t *testing.T) {
 	})
 	c.end(outcome{})
 }
-
-// assertExplainsTheWait wants an election that waits to be told of, with whom it waits for.
-func (c *cluster) assertExplainsTheWait(on, old, either string) {
-	c.t.Helper()
-	s := c.explained(on, 1)
-	assert.Contains(c.t, s.Verdict, "no node is promoted, because of "+on+": the election waits for "+either)
-	require.NotEmpty(c.t, s.Changes)
-	assert.True(c.t, s.Changes[0].did(old+" is lost"))
-	assert.True(c.t, s.Changes[0].did("promote failed"))
-}

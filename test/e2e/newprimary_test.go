@@ -72,15 +72,6 @@ func (c *cluster) switchoverWithoutFollowers(ctx context.Context, target string,
 	return awaitErr(ctx, "promoted", func() error { return c.recordNames(ctx, target) })
 }
 
-// poweredAgain is when a node that was fenced got its power back.
-func (c *cluster) poweredAgain(node string) time.Time {
-	c.t.Helper()
-	fencings := c.fencings()
-	require.NotEmpty(c.t, fencings)
-	require.Equal(c.t, node, fencings[0].Victim)
-	return fencings[0].Answered.Add(c.Config().FenceReboot)
-}
-
 // lastPromotion is when a node's PostgreSQL was told to promote for the last time.
 func (c *cluster) lastPromotion(node string) time.Time {
 	c.t.Helper()

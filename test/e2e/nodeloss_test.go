@@ -5,6 +5,7 @@ package e2e
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -81,4 +82,18 @@ func (c *cluster) assertPromotedAfterFencing(r scenario.Result) {
 	promoted := c.postgresLogged(r.After, logPromoted)
 	assert.True(c.t, promoted.After(r.Fencings[0].Answered), "%s was promoted at %s, the fence device answered at %s",
 		r.After, promoted, r.Fencings[0].Answered)
+}
+
+// failed says whether Pacemaker remembers a failed action with these texts in it.
+func (c *cluster) failed(ctx context.Context, texts ...string) error {
+	status, err := c.Status(ctx)
+	if err != nil {
+		return err
+	}
+	for _, f := range status.Failures {
+		if !slices.ContainsFunc(texts, func(text string) bool { return !strings.Contains(f, text) }) {
+			return nil
+		}
+	}
+	return fmt.Errorf("no failed action with %q, found: %q", texts, status.Failures)
 }
