@@ -30,3 +30,6 @@ func FindAgent(name string) (string, error) {
 	}
 	return path, nil
 }
+
+// Agent is the path of the agent under test, in every node.
+func (l *Lab) Agent() string { return agentPathOf(l.plan.Config.Agent) }

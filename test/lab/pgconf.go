@@ -9,9 +9,8 @@ import (
 
 // Names in PostgreSQL.
 const (
-	pgPort      = "5432"
-	replUser    = "replicator"
-	pgLogInNode = "/var/log/postgresql/postgresql.log"
+	pgPort   = "5432"
+	replUser = "replicator"
 	// conninfoPatience makes a standby notice soon that its connection is broken.
 	conninfoPatience = "connect_timeout=3 keepalives_idle=2 keepalives_interval=1 keepalives_count=3"
 	// quickStartPatience is what the manual setup has in its place.
