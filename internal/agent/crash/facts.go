@@ -57,7 +57,7 @@ func (h *Handler) hasSuccessor(ctx context.Context) bool {
 	if !h.Conf.SyncGuard {
 		return false
 	}
-	record, err := h.Records.Reconcile(ctx)
+	record, err := h.Records.Read(ctx)
 	if err != nil || !record.Synchronous() {
 		return false
 	}

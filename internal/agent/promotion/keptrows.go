@@ -38,7 +38,7 @@ func (d *RowDiscarder) DiscardSuperseded(ctx context.Context) {
 	if !d.kept(ctx).Usable() || d.Req.Node() == "" {
 		return
 	}
-	record, err := d.Records.ReconcileBriefly(ctx)
+	record, err := d.Records.ReadBriefly(ctx)
 	if err != nil || record == nil || strings.EqualFold(record.LastToldToPromote(), d.Req.Node()) {
 		return
 	}

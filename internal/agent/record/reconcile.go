@@ -14,21 +14,28 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// Reconcile compares the CIB's record with this node's, writes the later one over the other, and returns it; nil if there is none. So
-// it may write the record file, the CIB and admin_epoch. Stored only reads. With sync_guard, a record that cannot be parsed is an
-// error, because it may be the only evidence against a promotion.
+// Read returns the later of the CIB's record and this node's; nil if there is none. It writes nothing. With sync_guard, a record that
+// cannot be parsed is an error, because it may be the only evidence against a promotion. Without, it is ignored.
+func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
+	found, err := rk.read(ctx)
+	return found.inForce, err
+}
+
+// ReadBriefly is Read within the time that a standby's monitor allows for a query.
+func (rk *Keeper) ReadBriefly(ctx context.Context) (*election.Record, error) {
+	ctx, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	return rk.Read(ctx)
+}
+
+// Reconcile is Read, and then writes the later record over the other: to the record file, or to the CIB, which aborts a transition.
+// A node calls it before it votes, confirms, streams or acts as the primary, so that it never goes back to an earlier record.
 func (rk *Keeper) Reconcile(ctx context.Context) (*election.Record, error) {
-	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
-	if err != nil {
-		return nil, err
+	found, err := rk.read(ctx)
+	if err == nil && !found.malformed {
+		rk.reconcile(ctx, found)
 	}
-	r, err := rk.reconcileWith(ctx, text)
-	if err != nil && rk.Conf.SyncGuard {
-		return nil, fmt.Errorf("the promotion record cannot be read "+
-			"(correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
-			shell.Word(crm.PropertyName(rk.Req.Instance)), err)
-	}
-	return r, nil // without sync_guard, a record that cannot be parsed is ignored
+	return found.inForce, err
 }
 
 // ReconcileBriefly is Reconcile within the time that a standby's monitor allows for a query.
@@ -68,17 +75,17 @@ func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, err
 		}
 		return nil, nil
 	}
-	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
-	if err != nil {
+	found, err := rk.read(ctx)
+	switch {
+	case found.malformed:
+		rk.State.Update(func(st *State) { st.Record = found.text })
+	case err != nil:
 		return nil, err
+	default:
+		rk.reconcile(ctx, found)
 	}
-	r, err := rk.reconcileWith(ctx, text)
-	rk.State.Update(func(st *State) {
-		if st.Recorded = rk.Host.Now(); err != nil {
-			st.Record = text
-		}
-	})
-	return r, nil
+	rk.State.Update(func(st *State) { st.Recorded = rk.Host.Now() })
+	return found.inForce, nil
 }
 
 // CIBChanged reports whether Pacemaker has saved the CIB since the last call. It is only a hint, but starts no process.
@@ -102,33 +109,56 @@ func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
 	return nil
 }
 
-// reconcileWith returns the record that is valid, given the text in the CIB. It stores a record that is newer than any this node has
-// seen, and replaces an older one. A deleted record stays deleted.
-func (rk *Keeper) reconcileWith(ctx context.Context, text string) (*election.Record, error) {
-	if text == "" {
-		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.Host.Now(), 0 })
-		rk.StoreOrLog(ctx, election.Stored.Deleted)
-		return nil, nil
-	}
-	present, err := election.ParseRecord(text)
-	if err != nil {
-		return nil, err
-	}
-	r, outdated := rk.inForce(present)
-	if outdated {
-		rk.restore(ctx, present, r)
-	} else if before := rk.State.Get().Record; before != text {
-		rk.Journal.NoteRecord(before, text)
-		rk.State.Update(func(st *State) { st.Record, st.Recorded = text, rk.Host.Now() })
-	}
-	// A primary stores its own revisions only when it acts on them.
-	if r.Node != rk.Req.Node() || !rk.Stored().Record.SamePromotion(&r) || r.Revision == 0 {
-		rk.StoreOrLog(ctx, seeing(r))
-	}
-	return &r, nil
+// reading is the CIB's record, compared with this node's.
+type reading struct {
+	text      string           // in the CIB
+	malformed bool             // text cannot be parsed
+	present   election.Record  // text, parsed
+	inForce   *election.Record // nil if text is empty or malformed
+	outdated  bool             // present is older than inForce
 }
 
-// inForce returns the record that is valid, and whether the one in the CIB is outdated. It writes nothing.
+// read is Read with the details that reconcile needs.
+func (rk *Keeper) read(ctx context.Context) (reading, error) {
+	text, _, err := rk.CRM.Property(ctx, rk.Req.Instance)
+	if err != nil || text == "" {
+		return reading{}, err
+	}
+	present, err := election.ParseRecord(text)
+	if err == nil {
+		r, outdated := rk.inForce(present)
+		return reading{text: text, present: present, inForce: &r, outdated: outdated}, nil
+	}
+	found := reading{text: text, malformed: true}
+	if !rk.Conf.SyncGuard {
+		return found, nil
+	}
+	return found, fmt.Errorf("the promotion record cannot be read "+
+		"(correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
+		shell.Word(crm.PropertyName(rk.Req.Instance)), err)
+}
+
+// reconcile stores a record that is newer than any this node has seen, and replaces an older one. A deleted record stays deleted.
+func (rk *Keeper) reconcile(ctx context.Context, found reading) {
+	r := found.inForce
+	if r == nil {
+		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.Host.Now(), 0 })
+		rk.StoreOrLog(ctx, election.Stored.Deleted)
+		return
+	}
+	if found.outdated {
+		rk.restore(ctx, found.present, *r)
+	} else if before := rk.State.Get().Record; before != found.text {
+		rk.Journal.NoteRecord(before, found.text)
+		rk.State.Update(func(st *State) { st.Record, st.Recorded = found.text, rk.Host.Now() })
+	}
+	// A primary stores its own revisions only when it acts on them.
+	if r.Node != rk.Req.Node() || !rk.Stored().Record.SamePromotion(r) || r.Revision == 0 {
+		rk.StoreOrLog(ctx, seeing(*r))
+	}
+}
+
+// inForce returns the record that is valid, and whether the one in the CIB is outdated.
 func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
 	seen := rk.Stored()
 	if last, err := election.ParseRecord(rk.State.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {

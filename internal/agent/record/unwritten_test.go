@@ -62,6 +62,22 @@ func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
 	}
 }
 
+func TestReadReturnsTheLaterRecordAndWritesNothing(t *testing.T) {
+	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
+	a, cluster, next := agenttest.BeforePromotion(t)
+	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	stored, seen := a.Records.Stored(), a.Records.LastSeen()
+	for inCIB, serial := range map[string]uint64{agenttest.RecordOfA: next.Serial, later: 5, "": 0} {
+		cluster.Record = inCIB
+		read, err := a.Records.Read(t.Context())
+		require.NoError(t, err)
+		assert.Equal(t, serial, read.Version().Serial)
+		assert.Equal(t, inCIB, cluster.Record)
+		assert.Equal(t, stored, a.Records.Stored())
+		assert.Equal(t, seen, a.Records.LastSeen())
+	}
+}
+
 // readOnly is a cluster whose record cannot be written.
 type readOnly struct{ *agenttest.FakeCluster }
 

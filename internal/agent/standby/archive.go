@@ -39,7 +39,7 @@ func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
-	record, err := sb.Records.ReconcileBriefly(ctx)
+	record, err := sb.Records.ReadBriefly(ctx)
 	if err != nil || record == nil || len(record.Sync) == 0 {
 		return false
 	}

@@ -84,7 +84,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 // not have the primary's history: that primary may have been promoted by hand.
 func (sb *Monitor) requestRestart(ctx context.Context, a diverge.Answer) error {
 	up := a.Upstream
-	record, err := sb.Records.ReconcileBriefly(ctx)
+	record, err := sb.Records.ReadBriefly(ctx)
 	if trusted := err == nil && (record == nil || record.HasHistory(up.History)); !trusted {
 		return nil
 	}

@@ -112,7 +112,7 @@ func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 	v.Ballots.NoteUnpromptedVote()
 	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
 	defer cancel()
-	record, unread := v.Records.Reconcile(ctx)
+	record, unread := v.Records.Read(ctx)
 	if err != nil && unread == nil && v.Conf.SyncGuard && record.Synchronous() {
 		v.Log.Warnf("this node has not voted, and counts as absent in the election: %v", err)
 		err = nil

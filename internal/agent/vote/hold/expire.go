@@ -79,7 +79,7 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 // begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether that was after this
 // node's vote.
 func (h *Holder) begunPromotion(ctx context.Context) (node string, afterVote bool) {
-	record, err := h.Records.ReconcileBriefly(ctx)
+	record, err := h.Records.ReadBriefly(ctx)
 	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.Req.Node() {
 		return "", false
 	}
