@@ -47,7 +47,7 @@ func TestWhatARecordAnticipates(t *testing.T) {
 			record, err := ParseRecord("serial=3 timeline=2 node=a from=1@0/100 sync=a:1:b,c")
 			require.NoError(t, err)
 			me := Vote{Node: "b", Position: wal.Position{Timeline: 2, LSN: 500}, History: record.History}
-			next, _ := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
+			next := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
 			m := move{record, next, &next.Next[0].Rule, map[string]Knowledge{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
 			c.change(&m)
 			assert.Equal(t, c.want, m.record.Anticipates(m.next, m.known, "a", "b", "c"))

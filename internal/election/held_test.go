@@ -82,7 +82,7 @@ func TestOnlyARecordedPromotionKeepsTheSystem(t *testing.T) {
 	record, err := ParseRecord(recordOfSystem7)
 	require.NoError(t, err)
 	winner := voteOnTimeline("n2", "7", 2, 0x4000010)
-	begun, _ := record.Promoting(winner, Rule{})
+	begun := record.Promoting(winner, Rule{})
 	assert.Equal(t, "7", begun.Promoted("n2", winner.History.After(3, winner.Position.LSN), Rule{}).System)
 	assert.Empty(t, record.Promoted("n1", wal.History{Timeline: 1}, Rule{}).System, "upgraded and started by hand")
 }

@@ -430,7 +430,7 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 			w.lost = fmt.Sprintf("%s is promoted without byte %d\n%s", m.name, id, w.picture(q))
 		}
 	}
-	r, _ := q.Record.Promoting(q.Candidate, rule)
+	r := q.Record.Promoting(q.Candidate, rule)
 	if !w.has(beginsTerms) {
 		term = 0
 	}

@@ -114,8 +114,8 @@ func (w *lyingWorld) elect(t *rapid.T) {
 	}
 	w.promotions++
 	m := w.node(o.Winner)
-	r, ok := w.record.Promoting(w.vote(m), w.rule(m))
-	require.True(t, ok)
+	r := w.record.Promoting(w.vote(m), w.rule(m))
+	require.NotZero(t, r)
 	w.record, w.truth = w.published(r), m.disk
 	w.writes(m, w.newTimeline(m))
 	w.primary, w.since = m, 0

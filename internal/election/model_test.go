@@ -497,8 +497,8 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	w.promotions++
 	w.truth = m.disk
 	winner := w.vote(m)
-	r, ok := w.record.Promoting(winner, w.rule(m))
-	require.True(t, ok)
+	r := w.record.Promoting(winner, w.rule(m))
+	require.NotZero(t, r)
 	w.publish(r)
 	w.raiseAdminEpoch()
 	if rapid.IntRange(0, 5).Draw(t, "lost before the promotion") == 0 {

@@ -50,7 +50,7 @@ func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
 		s := Setup{Nodes: names("n1", "n2"), Outsiders: names("barman"), SyncMode: Strict}
 		return Decide(Question{Candidate: v, Record: &r, Guard: true, Setup: s}).Fetch.Unrecorded
 	}
-	begun, _ := settled.Promoting(vote("n1"), settled.Sync[0])
+	begun := settled.Promoting(vote("n1"), settled.Sync[0])
 	require.Empty(t, unrecorded(settled, nil))
 	require.NotEmpty(t, unrecorded(begun, nil))
 	require.NotEmpty(t, unrecorded(settled, CandidateTerms{"n1": 1}))

@@ -18,8 +18,7 @@ func TestPromotionInTheRecord(t *testing.T) {
 	first.SetCause(CauseNoPrimary, "", 1700000000)
 
 	winner := Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 0x2000000}, History: first.History}
-	begun, known := first.Promoting(winner, Rule{})
-	require.True(t, known)
+	begun := first.Promoting(winner, Rule{})
 	begun = begun.WithPromotion(Promotion{Time: 1700000100, From: "n1", To: "n2", Lost: Loss{Bytes: 40, Known: true, Settled: true}})
 	const told = " past=0:1700000100:n1:n2:%:%:40+,2:1700000000:%:n1:noprimary:%:?-"
 	assert.Contains(t, begun.String(), told)
@@ -45,7 +44,7 @@ func TestPromotionsBegunAndLost(t *testing.T) {
 	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
 	for _, node := range names("n2", "n3") {
-		r, _ = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(len(r.Next))<<24}, History: h}, Rule{})
+		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(len(r.Next))<<24}, History: h}, Rule{})
 		r = r.WithPromotion(Promotion{Time: 7, From: "n1", To: node})
 	}
 	ended := r.Promoted("n1", h.After(4, 0x3000000).After(5, 0x4000000), Rule{})
@@ -60,7 +59,7 @@ func TestAPromotionNamesThoseThatItHasGivenUp(t *testing.T) {
 	h := history(2, wal.Ancestor{Timeline: 1, End: 0x1000000})
 	r := (*Record)(nil).Promoted("n1", h, Rule{})
 	for n, node := range names("n2", "n1") {
-		r, _ = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(n)<<24}, History: h}, Rule{})
+		r = r.Promoting(Vote{Node: node, Position: wal.Position{Timeline: 2, LSN: 0x2000000 + wal.LSN(n)<<24}, History: h}, Rule{})
 		r = r.WithPromotion(Promotion{Time: 7, To: node})
 	}
 	read, err := ParseRecord(r.Promoted("n1", h.After(4, 0x3000000), Rule{}).String())

@@ -65,10 +65,10 @@ type Attempt struct {
 }
 
 // Promoting returns the record to write before the winner of an election is promoted. rule is the one under which the
-// winner will acknowledge commits. It returns false if there is no record to add to.
-func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
+// winner will acknowledge commits. The result is empty if there is no record to add to.
+func (r *Record) Promoting(winner Vote, rule Rule) Record {
 	if r == nil {
-		return Record{}, false
+		return Record{}
 	}
 	n := r.clone()
 	n.Serial, n.Revision, n.System = n.Serial+1, 0, cmp.Or(n.System, winner.System)
@@ -77,7 +77,7 @@ func (r *Record) Promoting(winner Vote, rule Rule) (Record, bool) {
 		h = wal.History{Timeline: winner.Position.Timeline}
 	}
 	n.Next = append(n.Next, Attempt{Rule: rule.withPrimary(winner.Node), At: winner.Position, History: h.Latest(MaxAncestors)})
-	return n, true
+	return n
 }
 
 // Promoted returns the record to write once node has begun the timeline of h. It is written after a promotion, and by a

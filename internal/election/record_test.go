@@ -107,14 +107,12 @@ func TestRecordOfAPromotion(t *testing.T) {
 	at := func(node string) Vote {
 		return Vote{Node: node, Position: wal.Position{Timeline: 1, LSN: 0x3000000}, History: history(1)}
 	}
-	_, ok := (*Record)(nil).Promoting(at("n2"), oneOfThree("n2"))
-	assert.False(t, ok)
+	assert.Zero(t, (*Record)(nil).Promoting(at("n2"), oneOfThree("n2")))
 
-	begun, ok := first.Promoting(at("n2"), oneOfThree("n2"))
-	require.True(t, ok)
+	begun := first.Promoting(at("n2"), oneOfThree("n2"))
 	assert.Equal(t, "serial=2 timeline=1 node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:1@0/3000000", begun.String())
 	assert.Empty(t, first.Next, "the older value is left as it was")
-	again, _ := begun.Promoting(at("n3"), oneOfThree("n3"))
+	again := begun.Promoting(at("n3"), oneOfThree("n3"))
 	assert.Equal(t, "serial=3 timeline=1 node=n1 sync=n1:1:n2,n3 next=n2:1:n1,n3:1@0/3000000 next=n3:1:n1,n2:1@0/3000000", again.String())
 	done := again.Promoted("n3", history(2, wal.Ancestor{Timeline: 1, End: 0x3000000}), oneOfThree("n3"))
 	assert.Equal(t, "serial=4 timeline=2 node=n3 from=1@0/3000000 sync=n3:1:n1,n2 past=2:0:n1:n3:%:%:?-", done.String(), "the rules of before are covered")
@@ -139,10 +137,10 @@ func TestRecordKeepsTheRulesThatANewOneDoesNotMakeUpFor(t *testing.T) {
 			assert.Len(t, before.Promoted("n2", two, c.rule).Sync, 1+c.kept)
 		})
 	}
-	begun, _ := before.Promoting(Vote{Node: "n2"}, Rule{Need: 1, Of: names("n1", "dr")})
+	begun := before.Promoting(Vote{Node: "n2"}, Rule{Need: 1, Of: names("n1", "dr")})
 	after := begun.Promoted("n3", two, Rule{Need: 1, Of: names("n2", "dr")})
 	assert.Equal(t, "n3 needs 1 of n2, dr; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3", rulesText(after.Sync), "the newest first")
-	begun, _ = begun.Promoting(Vote{Node: "n4"}, Rule{Need: 1, Of: names("dr", "n5")})
+	begun = begun.Promoting(Vote{Node: "n4"}, Rule{Need: 1, Of: names("dr", "n5")})
 	after = begun.Promoted("n3", two, Rule{Need: 1, Of: names("n2", "dr")})
 	assert.Equal(t, "n3 needs 1 of n2, dr; n4 needs 1 of dr, n5; n2 needs 1 of n1, dr; n1 needs 1 of n2, n3", rulesText(after.Sync))
 }

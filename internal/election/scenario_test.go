@@ -178,8 +178,8 @@ func (s *scenario) promoting(v string) {
 	rule := s.rule(v)
 	winner, votes := s.votes[rule.Primary]
 	require.True(s.t, votes, "%s: it has no vote", s.where)
-	r, ok := s.record.Promoting(winner, rule)
-	require.True(s.t, ok, s.where)
+	r := s.record.Promoting(winner, rule)
+	require.NotZero(s.t, r, s.where)
 	s.record = &r
 }
 

@@ -36,7 +36,7 @@ func TestAPromotionGoesPastWhatAnEarlierOneSkipped(t *testing.T) {
 	on := func(node string, serial uint64) Vote {
 		return Vote{Node: node, Position: wal.Position{Timeline: 4, LSN: 500}, History: first.History, Serial: serial}
 	}
-	begun, _ := first.Promoting(on("n2", 1), Rule{})
+	begun := first.Promoting(on("n2", 1), Rule{})
 	assert.Equal(t, begun, begun.Skipping(4, 4), "nothing was skipped")
 	r, err := ParseRecord(begun.Skipping(4, 8).String())
 	require.NoError(t, err)
@@ -60,7 +60,7 @@ func TestAPrimaryThatWasStillPromotingIsNotTakenForItsSuccessor(t *testing.T) {
 	for _, candidate := range []string{"n3", "n1", "n2"} {
 		last := HighestTimeline(on(candidate), nil, &r)
 		assert.Equal(t, begun, r.TimelineReplacedBy(candidate), "before %s writes", candidate)
-		r, _ = r.Promoting(on(candidate), Rule{})
+		r = r.Promoting(on(candidate), Rule{})
 		r = r.Skipping(4, last)
 		assert.Equal(t, last, r.TimelineReplacedBy(candidate), "after %s has written", candidate)
 		begun = last + 1

@@ -71,7 +71,7 @@ func TestPromotionsBeyondTheRecord(t *testing.T) {
 // A timeline after the record's is not disowned while the record may be behind.
 func TestPromotionAfterTheRecord(t *testing.T) {
 	r := recordOf(2)
-	begun, _ := r.Promoting(election.Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 2 << 24}, History: r.History}, election.Rule{})
+	begun := r.Promoting(election.Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 2 << 24}, History: r.History}, election.Rule{})
 	fromDisk := clusterWith(r)
 	fromDisk.State = crm.State{}
 	for name, c := range map[string]struct {

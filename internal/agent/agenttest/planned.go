@@ -25,7 +25,7 @@ func BeforePromotion(t *testing.T) (*Agent, *FakeCluster, election.Record) {
 	record, err := a.Records.Reconcile(t.Context())
 	require.NoError(t, err)
 	me := election.Vote{Node: "b", Position: wal.Position{Timeline: 2, LSN: 500}, History: record.History}
-	next, _ := record.Promoting(me, election.Rule{Need: 1, Of: []string{"a", "c"}})
+	next := record.Promoting(me, election.Rule{Need: 1, Of: []string{"a", "c"}})
 	return a, cluster, next
 }
 

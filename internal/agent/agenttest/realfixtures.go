@@ -114,9 +114,8 @@ func BegunRecord(t *testing.T, primary RealInstance, node string) string {
 	before, found := h.Until(2)
 	require.True(t, found)
 	at := wal.Position{Timeline: h.Parent().Timeline, LSN: h.Parent().End}
-	record, changed := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at,
+	record := (&election.Record{Serial: 1, Node: "b", History: before}).Promoting(election.Vote{Node: node, Position: at,
 		History: before}, election.Rule{})
-	require.True(t, changed)
 	return record.String()
 }
 

@@ -107,7 +107,7 @@ func TestVerdict(t *testing.T) {
 			beforeSwitchPoint,
 			func(w *world) {
 				at := wal.Position{Timeline: 2, LSN: 0x400}
-				*w.record.Record, _ = w.record.Record.Promoting(election.Vote{Node: "c", Position: at, History: w.record.Record.History},
+				*w.record.Record = w.record.Record.Promoting(election.Vote{Node: "c", Position: at, History: w.record.Record.History},
 					election.Rule{})
 			},
 			row{f, u, u, u, f, u, u, u, f},
@@ -133,7 +133,7 @@ func TestVerdict(t *testing.T) {
 			pastSwitchPoint,
 			func(w *world) {
 				before := election.Record{Serial: 1, Node: "b", History: w.local.History}
-				*w.record.Record, _ = before.Promoting(election.Vote{Node: "a", Position: wal.Position{Timeline: 1, LSN: 0x200}}, election.Rule{})
+				*w.record.Record = before.Promoting(election.Vote{Node: "a", Position: wal.Position{Timeline: 1, LSN: 0x200}}, election.Rule{})
 				w.answer.Upstream = oldPrimary
 			},
 			row{d, u, u, u, f, u, u, d, u},

@@ -67,7 +67,7 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	if err != nil {
 		return err
 	}
-	next, _ := record.Promoting(a.me, rule)
+	next := record.Promoting(a.me, rule)
 	entry := v.promotionEntry(a.me, record, a.lost)
 	entry.GivenUp = record.UnrecordedPromotions(a.me, a.votes, e.known)
 	next = next.Skipping(a.me.Position.Timeline, last).InTerm(term).WithPromotion(entry)

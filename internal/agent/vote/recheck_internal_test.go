@@ -25,7 +25,7 @@ func TestLastPrimaryVoted(t *testing.T) {
 func TestAPrimaryBehindThisNodesOwnPromotionIsNotAnotherSites(t *testing.T) {
 	record := election.Record{Node: "a", History: wal.History{Timeline: 3}}
 	me := election.Vote{Node: "a", Position: wal.Position{Timeline: 3}}
-	begun, _ := record.Promoting(me, election.Rule{})
+	begun := record.Promoting(me, election.Rule{})
 	me.Position.Timeline = 7
 	require.True(t, isClusterNode(remote.Server{Primary: true, Timeline: 4}, me, nil, &begun))
 	require.False(t, isClusterNode(remote.Server{Primary: true, Timeline: 7}, me, nil, &begun), "this node may follow it")
