@@ -27,7 +27,7 @@ func Decide(q Question) Outcome {
 		return Outcome{Outside: nodes}
 	}
 	q = q.withReadyCandidate()
-	late := q.replaying()
+	late, ending := q.replaying()
 	if len(late) == 0 {
 		return decide(q)
 	}
@@ -37,7 +37,6 @@ func Decide(q Question) Outcome {
 		}
 	}
 	o := decide(q)
-	ending := q.endingReplays()
 	needed := slices.DeleteFunc(slices.Clone(ending), func(n string) bool { return !slices.Contains(o.Ahead, n) })
 	if primary := q.lastPrimary(); q.Waiting == WaitForPrimary && containsName(ending, primary) {
 		needed = []string{primary}
@@ -63,24 +62,18 @@ func (q Question) withReadyCandidate() Question {
 	return q
 }
 
-// replaying returns the voters that are still replaying.
-func (q Question) replaying() []string {
-	return q.votersWhere(func(v Vote) bool { return v.Replays })
-}
-
-// endingReplays returns those of them whose replay ends without a primary. Only that can be waited for.
-func (q Question) endingReplays() []string {
-	return q.votersWhere(func(v Vote) bool { return v.Replays && !v.Inconsistent })
-}
-
-// votersWhere returns the nodes whose votes meet a condition, the candidate first.
-func (q Question) votersWhere(meets func(Vote) bool) (nodes []string) {
+// replaying returns the voters that are still replaying, and those of them whose replay ends without a primary. Only that can be
+// waited for.
+func (q Question) replaying() (all, ending []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if meets(v) {
-			nodes = append(nodes, v.Node)
+		if v.Replays {
+			all = append(all, v.Node)
+		}
+		if v.Replays && !v.Inconsistent {
+			ending = append(ending, v.Node)
 		}
 	}
-	return nodes
+	return all, ending
 }
 
 func (q Question) without(nodes []string) Question {
