@@ -26,18 +26,10 @@ func (j *Judge) firstServer(ctx context.Context) (remote.Server, error) {
 
 // OldPrimaryAnswers returns a refusal if primary_conninfo leads to a primary on a timeline that the cluster has left.
 func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, promoted ...string) error {
-	refusal, _ := j.askFirstServer(ctx, func(t wal.Timeline) bool { return record.HasLeft(t, promoted...) })
-	return refusal
-}
-
-// askFirstServer returns a refusal if primary_conninfo leads to a primary on a timeline for which left is true, and the error of the
-// question.
-func (j *Judge) askFirstServer(ctx context.Context, left func(wal.Timeline) bool) (refusal, err error) {
-	s, err := j.firstServer(ctx)
-	if err == nil && s.Primary && left(s.Timeline) {
-		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline), nil
+	if s, err := j.firstServer(ctx); err == nil && s.Primary && record.HasLeft(s.Timeline, promoted...) {
+		return reason.OldPrimaryAnswers.With(s.Address, s.Timeline)
 	}
-	return nil, err
+	return nil
 }
 
 // recordOrStored returns the record or, if that cannot be read, what this node has stored, with its votes. It is not complete if
@@ -116,8 +108,9 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	if !j.mayAskFor(ctx, control, left) {
 		return false, false
 	}
-	refusal, err := j.askFirstServer(ctx, left)
-	return refusal != nil, refusal != nil || isSilent(err)
+	s, err := j.firstServer(ctx)
+	answers = err == nil && s.Primary && left(s.Timeline)
+	return answers, answers || isSilent(err)
 }
 
 // mayAskFor reports whether the WAL receiver may ask for a timeline for which left is true. A replay begins at the last checkpoint, and
