@@ -14,6 +14,9 @@ import (
 	"pgsqlms/internal/command"
 )
 
+// voteThenBallot is the order in which the two attributes are deleted: a vote without its ballot would pass for PAF's.
+var voteThenBallot = []string{attrVote, attrBallot}
+
 // Withdraw deletes this node's vote, and reports whether it could: a stopped instance cannot be promoted, and must not be
 // nominated. It also deletes the count of unanswered monitors, which does not apply to the next server. A failure is only
 // logged, since it must not fail a stop.
@@ -24,8 +27,8 @@ func (b *Box) Withdraw(ctx context.Context) bool {
 	}
 	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	err := parallel.Each([][]string{{attrVote, attrBallot}, {judge.AttrMisses}}, func(names []string) error {
-		for _, name := range names { // a vote without its ballot would pass for PAF's
+	err := parallel.Each([][]string{voteThenBallot, {judge.AttrMisses}}, func(names []string) error {
+		for _, name := range names {
 			if err := b.CRM.DeletePrivate(ctx, self, b.Req.Attribute(name)); err != nil {
 				return err
 			}
@@ -56,8 +59,8 @@ func (b *Box) CleanUp(ctx context.Context) {
 	if !m.CleanupDue || system.Within(b.Host, m.CleanupTimedOutAt, timing.VerifyInterval) {
 		return
 	}
-	private := parallel.Each([][]string{{attrVote, attrBallot}, {attrShutdown}}, func(names []string) (err error) {
-		for _, name := range names { // a vote without its ballot would pass for PAF's
+	private := parallel.Each([][]string{voteThenBallot, {attrShutdown}}, func(names []string) (err error) {
+		for _, name := range names {
 			values, readErr := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(name))
 			err = errors.Join(err, readErr)
 			for _, node := range slices.Sorted(maps.Keys(values)) {
