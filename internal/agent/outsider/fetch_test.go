@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/require"
 
@@ -124,4 +125,37 @@ func TestAnOutsiderIsFoundThatHasStoppedBeforeASwitchPoint(t *testing.T) {
 	job := election.Fetch{Lineage: wal.History{Timeline: 1}.After(2, 5800)}
 	s := scan{archive: &archive{ends: []wal.LSN{5700}}, job: job, own: wal.Position{Timeline: 2, LSN: 6500}}
 	require.NoError(t, s.run(t.Context()))
+}
+
+// stalledArchive answers no request for a history file until resume is closed.
+type stalledArchive struct {
+	archive
+	requests chan wal.Timeline
+	resume   chan struct{}
+}
+
+func (a *stalledArchive) History(_ context.Context, t wal.Timeline, _ bool) (wal.History, error) {
+	a.requests <- t
+	<-a.resume
+	return wal.History{}, restored.ErrAbsent
+}
+
+func TestAllHistoriesAreRequestedButFewAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timelines, maxStartups = 20, 10
+		a := &stalledArchive{requests: make(chan wal.Timeline, timelines*timelines), resume: make(chan struct{})}
+		s := scan{archive: a}
+		for n := range wal.Timeline(timelines) {
+			s.job.Unrecorded = append(s.job.Unrecorded, n+2)
+		}
+		result := make(chan error)
+		go func() { result <- s.expectAbsent(t.Context(), delivery{}, wal.Position{}) }()
+		synctest.Wait()
+		atOnce := len(a.requests)
+		close(a.resume)
+		require.NoError(t, <-result)
+		require.Equal(t, historiesAtOnce, atOnce)
+		require.Less(t, atOnce+1, maxStartups, "with the request for the segment")
+		require.Len(t, a.requests, timelines)
+	})
 }
