@@ -66,7 +66,7 @@ func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorl
 	}
 	wish := SyncSpec(parsed([]string{"ANY 1 (*)", "ANY 1 (*)", "ANY 2 (*)"}[rng.IntN(3)]))
 	if keeping != Fixed {
-		w.kept = &keptList{prefer: keeping == Prefer, wish: wish}
+		w.kept = &wish
 	}
 	for _, name := range w.nodes {
 		m := &machine{name: name, up: true, disk: []stored{{0, 1}}, setting: parsed(wish.Setting(wish.Rule(name, except(w.nodes, name))))}
@@ -303,7 +303,7 @@ func (w *lossyWorld) monitorPrimary() {
 
 func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 	flushed := map[string]wal.LSN{p.name: wal.LSN(len(p.disk))}
-	c := StandbySet{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Spec: w.kept.wish, Prefer: w.kept.prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone()}
+	c := StandbySet{Primary: p.name, Others: except(w.nodes, p.name), Listed: have.Listed(), Spec: *w.kept, Prefer: w.keeping == Prefer, AwayNodesWillKnow: true, IsAlone: have.IsAlone()}
 	var peers []Peer
 	for _, name := range c.Others {
 		m := w.node(name)
@@ -335,7 +335,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 		if have.Loosens(want) {
 			w.hosts[p].stored = w.hosts[p].stored.AfterSeeing(r)
 		}
-		p.setting, w.since = parsed(w.kept.wish.Setting(want)), 0
+		p.setting, w.since = parsed(w.kept.Setting(want)), 0
 		if want.IsAlone() {
 			w.alone++
 		}
@@ -440,7 +440,7 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 		return
 	}
 	if w.keeping != Fixed && rule.IsAlone() { // see syncrep.Keeper.PrepareForPromotion
-		m.setting = parsed(w.kept.wish.Setting(w.kept.wish.Rule(m.name, except(w.nodes, m.name))))
+		m.setting = parsed(w.kept.Setting(w.kept.Rule(m.name, except(w.nodes, m.name))))
 	}
 	w.writes(m, int(last)+1)
 	w.primary = m
@@ -645,3 +645,11 @@ func TestEachSafeguardIsNeeded(t *testing.T) {
 }
 
 func ptr[T any](v T) *T { return &v }
+
+func parsed(setting string) StandbyNames {
+	s, err := ParseSynchronousStandbyNames(setting)
+	if err != nil {
+		panic(err)
+	}
+	return s
+}

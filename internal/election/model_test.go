@@ -35,7 +35,6 @@ type machine struct {
 	setting  StandbyNames
 	left     *Vote // its last published vote, if that was not withdrawn
 	paf      bool
-	node     membership // in worlds with kept lists
 }
 
 type world struct {
@@ -52,7 +51,7 @@ type world struct {
 	// are no two with the same number in such a world.
 	paf bool
 
-	kept *keptList // set if the primary manages its list of standbys
+	kept *SyncSpec // set if the primary manages its list of standbys
 
 	elections, promotions, refusals int
 }
@@ -101,7 +100,6 @@ func (w *world) published(r Record) *Record {
 // publish makes r the cluster's record.
 func (w *world) publish(r Record) {
 	w.record = w.published(r)
-	w.spread()
 }
 
 // rule returns the rule that the agent derives from a machine's setting.
@@ -251,7 +249,6 @@ func (w *world) crash(t *rapid.T) {
 
 func (w *world) lose(m *machine) {
 	m.up = false
-	m.node.alive, m.node.met = false, false
 	if w.primary == m {
 		w.truth = m.disk
 		w.primary = nil
@@ -269,7 +266,6 @@ func (w *world) losePrimary(t *rapid.T) {
 func (w *world) start(t *rapid.T) {
 	m := pick(t, "start", w.machines, func(m *machine) bool { return !m.up })
 	m.up = true
-	w.join(m)
 }
 
 // promoteByHand cuts a standby off, promotes it, and writes to it.
@@ -399,7 +395,6 @@ func (w *world) elect(t *rapid.T) {
 	if w.primary != nil {
 		t.Skip("there is a primary")
 	}
-	w.usePresentRecord(t)
 	candidate := pick(t, "ask", w.cluster(), func(m *machine) bool { return m.up })
 	q := Question{Record: w.record, Guard: true}
 	everybody, byHand, replaying := true, 0, false
@@ -500,7 +495,6 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	r := w.record.Promoting(winner, w.rule(m))
 	require.NotZero(t, r)
 	w.publish(r)
-	w.raiseAdminEpoch()
 	if rapid.IntRange(0, 5).Draw(t, "lost before the promotion") == 0 {
 		w.lose(m)
 		return
@@ -508,7 +502,7 @@ func (w *world) promote(t *rapid.T, m *machine) {
 	w.writes(m, w.newTimeline(m))
 	w.primary, m.byHand, w.since = m, false, 0
 	w.guaranteeEnds(m)
-	if w.kept == nil && rapid.IntRange(0, 3).Draw(t, "recorded at once") > 0 {
+	if rapid.IntRange(0, 3).Draw(t, "recorded at once") > 0 {
 		w.monitor(t)
 	}
 }

@@ -220,6 +220,13 @@ func TestCoveringRulesProtectOlderCommits(t *testing.T) {
 	assert.NotZero(t, covered)
 }
 
+func TestOnlyBeingAloneCoversAPrimaryThatWasAlone(t *testing.T) {
+	alone, listed := AloneRule("n1"), Rule{Primary: "n1", Need: 1, Of: []string{"n2", "n3"}}
+	assert.False(t, listed.covers(alone), "the standbys may lack what n1 has acknowledged alone")
+	assert.True(t, alone.covers(listed))
+	assert.True(t, alone.covers(alone))
+}
+
 func FuzzParseSynchronousStandbyNames(f *testing.F) {
 	for _, seed := range []string{"", "ANY 2 (n1, n2, n3)", `FIRST 1 ("a b", *)`, "n1,n2", "2 (a)", `"x""y"`, "any, first", "1,2", "\xff"} {
 		f.Add(seed)
