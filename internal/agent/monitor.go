@@ -108,7 +108,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		code, err = a.monitorRole(ctx, status)
 		return err
 	})
-	if lost || a.Records.AttributesLost() {
+	if lost {
 		a.resetPublished()
 	}
 	if err == nil && a.Req.Recurring() {
@@ -133,14 +133,18 @@ func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitC
 		return a.Promoter.MonitorResult(err)
 	}
 	a.Ballots.AllowPromotion(ctx)
-	code, err := a.Standby.Monitor(ctx, status)
-	if err == nil && status.Closed == datadir.NotClosed {
+	attributesLost, err := a.Standby.Monitor(ctx, status)
+	if attributesLost {
+		defer a.resetPublished()
+	}
+	if err != nil {
+		return reason.Refuse(err)
+	}
+	if status.Closed == datadir.NotClosed {
 		a.Consumers.MonitorStandby(ctx, status)
 	}
-	if err == nil {
-		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
-	}
-	return code, err
+	a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
+	return ocf.Success, nil
 }
 
 // monitorPrimary checks that the primary has not been replaced, and then does its upkeep, the most urgent first.

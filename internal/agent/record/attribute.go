@@ -81,21 +81,19 @@ func (rk *Keeper) publishAndWait(ctx context.Context, k election.Knowledge) erro
 }
 
 // PublishStored updates the attribute from the record file, and returns its new value. It never makes the node unbroken.
-func (rk *Keeper) PublishStored(ctx context.Context) (election.Knowledge, error) {
+//
+// lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all attributes of its
+// node, and this can tell up to a minute before the version is read back.
+func (rk *Keeper) PublishStored(ctx context.Context) (k election.Knowledge, lost bool, err error) {
 	published, err := rk.ownKnowledge(ctx)
-	if before, _ := parseAttribute(rk.State.Get().StoredPublished, ""); err == nil && published.Version.Serial == 0 && before.Version.Serial != 0 {
-		rk.attributesLost = true
-	}
-	k := rk.Stored().Knowledge(published.Unbroken)
+	before, _ := parseAttribute(rk.State.Get().StoredPublished, "")
+	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
+	k = rk.Stored().Knowledge(published.Unbroken)
 	if err == nil && k.String() != published.String() {
 		err = rk.publishAndWait(ctx, k)
 	}
-	return k, err
+	return k, lost, err
 }
-
-// AttributesLost reports whether this action has missed the attribute that an earlier one had published. A restart of attrd loses all
-// attributes of its node. This costs no query, and can tell up to a minute before the version is read back.
-func (rk *Keeper) AttributesLost() bool { return rk.attributesLost }
 
 // PublishAsPrimary publishes the version of the primary's record. The caller has brought the record up to date.
 func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) error {

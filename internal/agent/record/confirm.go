@@ -18,10 +18,20 @@ func (rk *Keeper) IsConfirmed(t wal.Timeline) bool {
 }
 
 // ConfirmWithPrimary makes a standby unbroken if it receives timeline t from the record's primary, and that has no later record.
-func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) error {
-	done, err := record == nil, error(nil)
-	if record != nil {
-		done, err = rk.compareWithPrimary(ctx, record, t)
+// It publishes what this node has stored before it reads what the primary has, so that at least one of them sees the other's latest
+// value. For attributesLost, see PublishStored.
+func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (attributesLost bool, err error) {
+	var done bool
+	switch {
+	case record == nil:
+		done = true
+	case !record.Synchronous() || rk.Stored().Record.Version() != record.Version():
+		done, err = rk.detectOutsidePrimary(ctx, record, t)
+	default:
+		var published election.Knowledge
+		if published, attributesLost, err = rk.PublishStored(ctx); err == nil {
+			done, err = rk.compareWithPrimary(ctx, record, t, published)
+		}
 	}
 	if done {
 		rk.State.Update(func(st *State) {
@@ -29,20 +39,14 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 			st.StoredPublishedAt, st.ConfirmedTimeline = rk.Host.Now(), t
 		})
 	}
-	return err
+	return attributesLost, err
 }
 
-// compareWithPrimary publishes what this node has stored before it reads what the primary has, so that at least one of them sees
-// the other's latest value. If done is false, the next monitor has to try again.
-func (rk *Keeper) compareWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s := rk.Stored()
-	if !record.Synchronous() || s.Record.Version() != record.Version() {
-		return rk.detectOutsidePrimary(ctx, record, t)
-	}
-	published, err := rk.PublishStored(ctx)
-	if err != nil {
-		return false, err
-	}
+// compareWithPrimary stores and publishes the confirmation if the primary vouches for the record. If done is false, the next monitor
+// has to try again.
+func (rk *Keeper) compareWithPrimary(
+	ctx context.Context, record *election.Record, t wal.Timeline, published election.Knowledge,
+) (done bool, err error) {
 	primary, vouched, err := rk.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
@@ -51,7 +55,7 @@ func (rk *Keeper) compareWithPrimary(ctx context.Context, record *election.Recor
 		done, err := rk.detectOutsidePrimary(ctx, record, t)
 		return done && (t != record.History.Timeline || rk.Stored().FollowsOutside), err
 	}
-	s, err = rk.Store(ctx, func(s election.Stored) election.Stored { return s.ConfirmedBy(primary) })
+	s, err := rk.Store(ctx, func(s election.Stored) election.Stored { return s.ConfirmedBy(primary) })
 	if err == nil && s.Knowledge(true).String() != published.String() {
 		err = rk.publish(ctx, s.Knowledge(true))
 	}

@@ -27,13 +27,16 @@ func TestPacemakerVouchesForAPrimaryWhoseAgentWasRolledBack(t *testing.T) {
 func TestAStandbyNoticesThatItsAttributesAreLost(t *testing.T) {
 	a, c, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=1 sync=b:1:a,c",
 		map[string]string{"b stored-pgsqld": "stored=5.1 unbroken=yes"})
-	require.NoError(t, a.Records.ConfirmWithPrimary(t.Context(), &r, 1))
-	require.NoError(t, a.Records.ConfirmWithPrimary(t.Context(), &r, 1))
-	assert.False(t, a.Records.AttributesLost())
+	findsThemLost := func() bool {
+		lost, err := a.Records.ConfirmWithPrimary(t.Context(), &r, 1)
+		require.NoError(t, err)
+		return lost
+	}
+	assert.False(t, findsThemLost(), "none was published yet")
+	assert.False(t, findsThemLost())
 
 	delete(c.Attributes, "a stored-pgsqld")
-	require.NoError(t, a.Records.ConfirmWithPrimary(t.Context(), &r, 1))
-	assert.True(t, a.Records.AttributesLost())
+	assert.True(t, findsThemLost())
 }
 
 func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {

@@ -22,8 +22,6 @@ type Keeper struct {
 	Server       *server.View
 	Cause        *CauseFinder
 	NotStreaming func() bool // the last monitor has found a standby that does not stream
-
-	attributesLost bool // see AttributesLost
 }
 
 // KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes nothing:

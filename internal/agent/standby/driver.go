@@ -19,7 +19,6 @@ const electionShare = 0.7
 // check examines a standby that is up. It returns an error if the standby has diverged, because it then serves data that never were
 // the cluster's and will not recover by itself, or if it needs a restart.
 func (sb *Monitor) check(ctx context.Context, status query.Status) error {
-	sb.followRecord(ctx, status)
 	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 var Unreachable = unreachable
 
 func (sb *Monitor) Check(ctx context.Context, status query.Status) error {
+	sb.followRecord(ctx, status)
 	return sb.check(ctx, status)
 }
 

@@ -8,15 +8,15 @@ import (
 )
 
 // followRecord stores the record if it may have changed, and has the primary confirm that it is current.
-func (sb *Monitor) followRecord(ctx context.Context, status query.Status) {
+func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attributesLost bool) {
 	if !sb.Req.Recurring() {
-		return
+		return false
 	}
 	_, halted := sb.Receiver.Current()
 	streams := status.Streams() && !halted
 	changed := sb.Records.CIBChanged() || status.Streams() && sb.Records.LastSeen().Recorded.IsZero()
 	if !changed && (!streams || sb.Records.IsConfirmed(status.Receiver.Timeline)) {
-		return
+		return false
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
 	defer cancel()
@@ -25,13 +25,14 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) {
 	case err != nil:
 	case !streams: // the primary still waits for its confirmation
 		if record.Synchronous() {
-			_, err = sb.Records.PublishStored(ctx)
+			_, attributesLost, err = sb.Records.PublishStored(ctx)
 		}
 	case !sb.Receiver.HaltOnLeftTimeline(ctx, record, status) && !sb.Records.IsConfirmed(status.Receiver.Timeline):
-		err = sb.Records.ConfirmWithPrimary(ctx, record, status.Receiver.Timeline)
+		attributesLost, err = sb.Records.ConfirmWithPrimary(ctx, record, status.Receiver.Timeline)
 	}
 	if err != nil {
 		sb.Records.ExpireCIB()
 		sb.Log.Infof("the promotion record cannot be read: %v", err)
 	}
+	return attributesLost
 }

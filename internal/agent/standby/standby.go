@@ -8,7 +8,6 @@ import (
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/peers"
-	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/restart"
 	"pgsqlms/internal/agent/score"
@@ -19,7 +18,6 @@ import (
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/hold"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 )
@@ -42,11 +40,12 @@ type Monitor struct {
 	Restarts   *restart.Planner
 }
 
-// Monitor returns a monitor's result for an instance in recovery.
-func (sb *Monitor) Monitor(ctx context.Context, status query.Status) (ocf.ExitCode, error) {
+// Monitor monitors an instance in recovery. It also reports whether it has noticed that attrd has lost this node's attributes.
+func (sb *Monitor) Monitor(ctx context.Context, status query.Status) (attributesLost bool, err error) {
 	deadline := time.Now().Add(sb.State.Get().askTimeout(sb.Req.Interval))
+	attributesLost = sb.followRecord(ctx, status)
 	if err := sb.check(ctx, status); err != nil {
-		return reason.Refuse(err)
+		return attributesLost, err
 	}
 	sb.endCascade(ctx, status, deadline)
 	if status.Closed != datadir.NotClosed && sb.Req.Recurring() {
@@ -59,5 +58,5 @@ func (sb *Monitor) Monitor(ctx context.Context, status query.Status) (ocf.ExitCo
 	default:
 		sb.Upstream.Monitor(ctx, status)
 	}
-	return ocf.Success, nil
+	return attributesLost, nil
 }
