@@ -434,7 +434,10 @@ func (w *lossyWorld) begin(m *machine, q Question, term Term) {
 	if !w.has(beginsTerms) {
 		term = 0
 	}
-	last := max(HighestTimeline(q.Candidate, q.Others, q.Record), HighestTimelineBefore(term, q.Record))
+	term, last := Numbering{
+		Candidate: q.Candidate, Others: q.Others, Record: q.Record, Transition: Transition{Kind: Failover, OldPrimary: q.Record.Node},
+		Guard: true, Term: term, DatabaseNodes: func() []string { return w.nodes },
+	}.Choose()
 	w.writeRecord(m, r.InTerm(term).Skipping(q.Candidate.Position.Timeline, last), false)
 	if w.oneIn(10) {
 		return

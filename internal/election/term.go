@@ -66,8 +66,8 @@ func absentCandidates(votes []Vote) CandidateTerms {
 	return candidates(votes).without(NodesOf(votes)...)
 }
 
-// VotedForAbsent reports whether a voter has stored a vote for a node that does not vote now, and that may have been promoted.
-func VotedForAbsent(votes []Vote) bool { return len(absentCandidates(votes)) > 0 }
+// votedForAbsent reports whether a voter has stored a vote for a node that does not vote now, and that may have been promoted.
+func votedForAbsent(votes []Vote) bool { return len(absentCandidates(votes)) > 0 }
 
 // NodesOf returns the nodes that gave these votes.
 func NodesOf(votes []Vote) (nodes []string) {

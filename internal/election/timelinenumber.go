@@ -77,10 +77,10 @@ func (r *Record) hasVote(votes []Vote, node string) bool {
 	return false
 }
 
-// HighestTimelineBefore returns the highest timeline number that may be in use when a promotion begins term t: in each earlier term
+// highestTimelineBefore returns the highest timeline number that may be in use when a promotion begins term t: in each earlier term
 // an absent node may have begun a timeline. The result is capped, because a term that was taken from the clock is far
 // ahead.
-func HighestTimelineBefore(t Term, r *Record) wal.Timeline {
+func highestTimelineBefore(t Term, r *Record) wal.Timeline {
 	if r == nil || t <= r.Version().Term() {
 		return 0
 	}

@@ -43,7 +43,7 @@ func TestAPromotionGoesPastWhatAnEarlierOneSkipped(t *testing.T) {
 
 	assert.EqualValues(t, 9, HighestTimeline(on("n3", 2), nil, &r), "n2 may have begun timeline 9")
 	assert.EqualValues(t, 9, HighestTimeline(on("n3", 2), []Vote{on("n2", 2)}, &r), "n2 may have its history file")
-	assert.EqualValues(t, 10, HighestTimelineBefore(1, &r), "a promotion that the CIB has lost may have begun timeline 10")
+	assert.EqualValues(t, 10, highestTimelineBefore(1, &r), "a promotion that the CIB has lost may have begun timeline 10")
 	assert.EqualValues(t, 9, r.Promoted("n1", first.History, Rule{}).Reserved, "the old primary has stayed")
 	assert.Zero(t, r.Promoted("n2", first.History.After(9, 500), Rule{}).Reserved)
 }

@@ -29,15 +29,14 @@ func (v *Voter) ownRule(ctx context.Context, self string, status query.Status) (
 // skipUsedTimelines makes PostgreSQL skip the timeline numbers that other nodes may have used, and returns the promotion's term and the
 // last of those numbers. PostgreSQL identifies a timeline by its number and its switch point, and could follow the wrong one of two.
 func (v *Voter) skipUsedTimelines(ctx context.Context, a approval, record *election.Record) (election.Term, wal.Timeline, error) {
-	last := max(election.HighestTimeline(a.me, a.votes, record), election.HighestTimelineBefore(a.term, record))
-	term, last := v.allowForUnseen(ctx, a.me, a.votes, record, last)
+	term, last := v.numbering(ctx, a, record).Choose()
 	for t := a.me.Position.Timeline + 1; t <= last; t++ {
 		if err := v.DB.SkipTimeline(ctx, t); err != nil {
 			return 0, 0, reason.Promote.Because(err, v.Conf.DataDir)
 		}
 		failpoint.Hit("promote-skipped")
 	}
-	return max(a.term, term), last, nil
+	return term, last, nil
 }
 
 // recordAndRecheck replaces the record by next, checks again that the promotion is safe, and then has the scores written.

@@ -33,10 +33,8 @@ func (v *Voter) CheckVotesUnchanged(ctx context.Context, q election.Question) er
 	return v.checkVotesUnchanged(ctx, approval{me: q.Candidate, votes: q.Others, lost: election.Loss{Settled: o.Settled && !o.Unproved}, question: q})
 }
 
-func (v *Voter) AllowForUnseen(
-	ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record, last wal.Timeline,
-) (election.Term, wal.Timeline) {
-	return v.allowForUnseen(ctx, me, votes, r, last)
+func (v *Voter) ChooseNumbers(ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record) (election.Term, wal.Timeline) {
+	return v.numbering(ctx, approval{me: me, votes: votes}, r).Choose()
 }
 
 func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.Knowledge) error {

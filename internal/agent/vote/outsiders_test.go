@@ -17,7 +17,7 @@ func TestAPromotionAllowsForAnElectionWithAnOutsider(t *testing.T) {
 	for _, outsiders := range [][]string{nil, {"barman"}} {
 		a, cluster := agenttest.New(nil)
 		a.Conf.SyncOutsiders, cluster.Configuration.NodeNames = outsiders, []string{"a", "b", "c"}
-		_, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record, 2)
+		_, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record)
 		assert.Equal(t, outsiders != nil, last > 2, "timelines are skipped")
 
 		unaware := map[string]election.Knowledge{"c": {Version: record.Version(), Unbroken: true}}
@@ -35,7 +35,7 @@ func TestAnElectionOfOneNodeAndAnOutsiderTakesItsTermFromTheClock(t *testing.T) 
 		a.Conf.SyncOutsiders, cluster.Configuration.NodeNames = outsiders, []string{"a", "b"}
 		me := candidate
 		me.Knowledge = &election.Knowledge{Version: record.Version(), Unbroken: unbroken}
-		term, _ := a.Voter.AllowForUnseen(t.Context(), me, votes, &record, 2)
+		term, _ := a.Voter.ChooseNumbers(t.Context(), me, votes, &record)
 		return term > 0
 	}
 	assert.True(t, byClock(false, nil, "barman"))

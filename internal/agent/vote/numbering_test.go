@@ -20,13 +20,13 @@ func TestElectionsWithoutACommonVoterBeginDifferentTimelines(t *testing.T) {
 		require.NoError(t, err)
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
-		term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record, 2)
+		term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record)
 		assert.Equal(t, skips, last > 2, "%s, without c", rule)
 		assert.Equal(t, !record.Synchronous(), term > 0, "%s: stored votes limit the term", rule)
 
 		cluster.Configuration.NodeNames, cluster.Failing = nil, context.DeadlineExceeded
 		a.Req.Notify.Available = []string{"a", "b", "c"}
-		_, withoutCIB := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record, 2)
+		_, withoutCIB := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record)
 		assert.Equal(t, last, withoutCIB, rule)
 	}
 }
@@ -39,7 +39,7 @@ func TestAnOldPrimaryThatTheRecordLacksMayHaveBegunATimeline(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{old}, []string{"b"}
-		_, last := a.Voter.AllowForUnseen(t.Context(), candidate, nil, &record, 2)
+		_, last := a.Voter.ChooseNumbers(t.Context(), candidate, nil, &record)
 		assert.Equal(t, skips, last > 2, old)
 	}
 }
@@ -48,13 +48,13 @@ func TestAnOldPrimaryThatTheRecordLacksMayHaveBegunATimeline(t *testing.T) {
 func TestAStoredVoteForAnAbsentNodeLeadsToATimelineOfOnesOwn(t *testing.T) {
 	record, err := election.ParseRecord("serial=5 timeline=2 node=a from=1@0/100 sync=a:1:b,c")
 	require.NoError(t, err)
-	for votedFor, skips := range map[string]bool{"b": false, "c": true} {
+	for votedFor, begins := range map[string]wal.Timeline{"b": 3, "c": 7} {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
 		voter := election.Vote{Node: "a", Knowledge: &election.Knowledge{VotedFor: election.CandidateTerms{votedFor: 1}}}
-		term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{voter}, &record, 2)
-		assert.Equal(t, skips, last > 2, votedFor)
+		term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{voter}, &record)
+		assert.Equal(t, begins, last+1, votedFor)
 		assert.Zero(t, term)
 	}
 }
@@ -67,7 +67,8 @@ func TestAPromotionThatSkipsANumberBeginsOneOfItsOwn(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b"}
 		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
-		_, last := a.Voter.AllowForUnseen(t.Context(), candidate, nil, &record, inUse)
+		record.Reserved = inUse
+		_, last := a.Voter.ChooseNumbers(t.Context(), candidate, nil, &record)
 		assert.Equal(t, begins, last+1, "after %d", inUse)
 	}
 }
@@ -78,10 +79,10 @@ func TestWithoutTheGuardAnyAbsentNodeLeadsToATermFromTheClock(t *testing.T) {
 	require.NoError(t, err)
 	a, _ := agenttest.New(nil)
 	a.Req.Notify.Promoted, a.Req.Notify.Promote, a.Req.Notify.Available = []string{"a"}, []string{"b"}, []string{"a", "b", "c"}
-	term, last := a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "c"}}, &record, 2)
+	term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "c"}}, &record)
 	assert.NotZero(t, term)
 	assert.EqualValues(t, 2, last)
-	term, _ = a.Voter.AllowForUnseen(t.Context(), candidate, []election.Vote{{Node: "a"}, {Node: "c"}}, &record, 2)
+	term, _ = a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "a"}, {Node: "c"}}, &record)
 	assert.Zero(t, term)
 }
 

@@ -1,0 +1,47 @@
+package vote
+
+import (
+	"context"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+)
+
+// numbering returns the facts from which this promotion chooses its term and its timeline.
+func (v *Voter) numbering(ctx context.Context, a approval, record *election.Record) election.Numbering {
+	return election.Numbering{
+		Candidate: a.me, Others: a.votes, Record: record, Transition: v.Req.Transition(),
+		Guard: v.Conf.SyncGuard, Outsiders: v.Conf.SyncOutsiders,
+		Term: a.term, ClockTerm: v.Records.TermByClock(), Confirmed: v.Records.LastSeen().ConfirmedTimeline,
+		Takeover:  record == nil && v.mayTakeOver(ctx, a.me.Node),
+		Available: v.Req.Notify.Available, DatabaseNodes: v.databaseNodes(ctx),
+	}
+}
+
+// mayTakeOver reports whether this site takes over from another. Without an answer it assumes so, which costs nothing but numbers.
+func (v *Voter) mayTakeOver(ctx context.Context, self string) bool {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	_, announced, err := v.CRM.Private(ctx, self, crm.TakeoverAttribute(v.Req.Instance))
+	return announced || err != nil
+}
+
+// databaseNodes returns a function that lists the nodes that may run an instance. It keeps the CIB's first answer, and falls back to
+// Pacemaker's list while there is none.
+func (v *Voter) databaseNodes(ctx context.Context) func() []string {
+	var nodes []string
+	return func() []string {
+		if nodes != nil {
+			return nodes
+		}
+		ctx, cancel := timing.ForQuery(ctx)
+		defer cancel()
+		cib, err := v.CRM.CIB(ctx)
+		if err != nil {
+			return v.Req.Notify.Available
+		}
+		nodes = cib.DatabaseNodes(v.Req.Instance)
+		return nodes
+	}
+}

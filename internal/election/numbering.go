@@ -1,0 +1,91 @@
+package election
+
+import (
+	"slices"
+
+	"pgsqlms/internal/wal"
+)
+
+// takeoverSkip is how many timeline numbers a site that takes over leaves to the other one. That may restart, and promote its last
+// primary at the very same LSN. With the same number, too, nothing would tell the two timelines apart.
+const takeoverSkip wal.Timeline = 10
+
+// Numbering holds the facts from which a promotion chooses its term and its timeline.
+type Numbering struct {
+	Candidate  Vote
+	Others     []Vote
+	Record     *Record
+	Transition Transition
+	Guard      bool
+	Outsiders  []string
+
+	Term      Term         // see Outcome.Term
+	ClockTerm Term         // later than any term begun by votes
+	Confirmed wal.Timeline // the one that the candidate was receiving when its record was last confirmed
+	Takeover  bool         // there is no record, and this site may be taking over from another
+
+	Available     []string        // Pacemaker's list of nodes, which also has those without data
+	DatabaseNodes func() []string // called only in doubt, because it reads the CIB while clients wait
+}
+
+// Choose returns the term that the promotion begins, or zero, and the last timeline number that it skips.
+//
+// Absent nodes may have gone through promotions that the CIB has lost, and may come back with their timelines and their record. With a
+// record, a promotion that skips any number begins one of its own, because no other node can tell how many it skips.
+func (n Numbering) Choose() (term Term, last wal.Timeline) {
+	term, last = n.Term, max(HighestTimeline(n.Candidate, n.Others, n.Record), highestTimelineBefore(n.Term, n.Record))
+	if n.Takeover {
+		last += takeoverSkip
+	}
+	if n.Record == nil {
+		return term, last
+	}
+	missed, byClock := n.mayHaveMissed()
+	if byClock {
+		term = max(term, n.ClockTerm)
+	}
+	if missed {
+		last++ // that node may have begun the very next number
+	}
+	if last > n.Candidate.Position.Timeline {
+		last = SkipToOwnTimeline(last, n.Candidate.Node, n.DatabaseNodes())
+	}
+	return term, last
+}
+
+// mayHaveMissed reports whether an absent node may have been promoted without the candidate's knowledge, and whether the term must come
+// from the clock.
+//
+// With the guard the stored votes limit the term, but see sharesOnlyOutsiders. Without, it is from the clock if any node is absent:
+// that node may have stored a record with such a term, even if it was never promoted.
+func (n Numbering) mayHaveMissed() (missed, byClock bool) {
+	r, votes := n.Record, append([]Vote{n.Candidate}, n.Others...)
+	voters, elected := NodesOf(votes), n.Transition.Kind != Switchover
+	informed := n.knowsLastPrimary(voters)
+	if n.Guard && r.Synchronous() {
+		rival := elected && votedForAbsent(votes)
+		return rival || !informed && r.SettledBy(append(except(n.DatabaseNodes(), voters...), n.Outsiders...)), n.sharesOnlyOutsiders()
+	}
+	if informed {
+		return false, elected && !subset(n.Available, voters)
+	}
+	absent := !subset(n.DatabaseNodes(), voters)
+	return absent, absent || !slices.Contains(voters, r.LastToldToPromote())
+}
+
+// sharesOnlyOutsiders reports whether the other of two nodes may have been elected without this one, as this one is now without it. An
+// outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
+func (n Numbering) sharesOnlyOutsiders() bool {
+	broken := n.Candidate.Knowledge != nil && !n.Candidate.Knowledge.Unbroken
+	return len(n.Outsiders) > 0 && broken && len(n.Others) == 0 && len(n.DatabaseNodes()) == 2
+}
+
+// knowsLastPrimary reports whether no promotion can have been missed. Either Pacemaker names an old primary that the record names, too,
+// or that votes. Or it names none, and the candidate has followed the record's primary to its end.
+func (n Numbering) knowsLastPrimary(voters []string) bool {
+	r, old := n.Record, n.Transition.OldPrimary
+	if old == "" {
+		return n.Confirmed == r.History.Timeline
+	}
+	return slices.Contains(slices.Concat(voters, r.Successors(), []string{r.Node}), old)
+}
