@@ -149,6 +149,14 @@ func (d *Diagnosis) NotCompared(node string) []Case {
 
 const NodesCheck = "nodes"
 
+// WhoHasEach returns "n1 has x" for each of the values, with quote on both sides. nodes holds the nodes by value.
+func WhoHasEach(values []string, nodes map[string][]string, quote string) (all []string) {
+	for _, value := range values {
+		all = append(all, WhoHas(nodes[value])+" "+quote+value+quote)
+	}
+	return all
+}
+
 // WhoHas returns "n1 has", or "n1 and n2 have".
 func WhoHas(nodes []string) string {
 	if len(nodes) == 1 {

@@ -187,10 +187,7 @@ func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case 
 	if needs, err := d.Readiness.Needs.Get(); len(versions) < 2 || err == nil && !slices.Contains(needs.Providers, provider) {
 		return nil
 	}
-	var all []string
-	for _, version := range slices.Sorted(maps.Keys(versions)) {
-		all = append(all, WhoHas(versions[version])+" "+version)
-	}
+	all := WhoHasEach(slices.Sorted(maps.Keys(versions)), versions, "")
 	found := Report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
 		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
 	if d.Details.Asked {

@@ -123,10 +123,8 @@ func (j *checker) compare(one sharedSetting) {
 	if len(values) < 2 || one.why == tooSmall && j.noneAbovePrimary(one.Name) {
 		return
 	}
-	var all []string
-	for _, value := range slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Compare(values[a], values[b]) }) {
-		all = append(all, diagnosis.WhoHas(values[value])+" "+value)
-	}
+	byNodes := slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Compare(values[a], values[b]) })
+	all := diagnosis.WhoHasEach(byNodes, values, "")
 	j.Add(diagnosis.Code("nodes-differ-in-"+one.Name), diagnosis.NodesCheck, "", false, one.level, one.Name+": "+strings.Join(all, ", "), "the same on all nodes: "+one.why, todo)
 }
 

@@ -336,10 +336,7 @@ func (j *checker) synchronous() {
 		}
 	}
 	if len(values) > 1 {
-		var all []string
-		for _, value := range slices.Sorted(maps.Keys(values)) {
-			all = append(all, diagnosis.WhoHas(values[value])+" '"+value+"'")
-		}
+		all := diagnosis.WhoHasEach(slices.Sorted(maps.Keys(values)), values, "'")
 		j.Warn("synchronous-differs", check, "", strings.Join(all, "; "), "the same everywhere: each primary uses its own", "set "+name+" in postgresql.conf on every node, then reload")
 	}
 	for _, value := range slices.Sorted(maps.Keys(values)) {
