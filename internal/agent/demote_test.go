@@ -88,13 +88,13 @@ func TestWhichActionsStartADeferredStandby(t *testing.T) {
 	}
 }
 
-func TestWhichActionsAnnounceAPromotion(t *testing.T) {
-	for name, announces := range map[string]bool{"Promoted": true, "Unpromoted": false, "pre-demote": true} {
+func TestWhichActionsWriteAnUnwrittenPromotion(t *testing.T) {
+	for name, writes := range map[string]bool{"Promoted": true, "Unpromoted": false, "pre-demote": true} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
 			a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
 			a.UseInstance()
-			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now() })
 			run := (*agent).monitor
 			if a.UseRequest(agenttest.MonitorOf(name, "3.16.1")); name == "pre-demote" {
@@ -104,8 +104,8 @@ func TestWhichActionsAnnounceAPromotion(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 			_, _ = run(actionsOn(a.Parts), ctx) // there is no PostgreSQL
-			assert.Equal(t, announces, cluster.Record == next.String())
-			assert.Equal(t, announces, cluster.ScoreOf["a"] < election.ScorePrimary)
+			assert.Equal(t, writes, cluster.Record == next.String())
+			assert.Equal(t, writes, cluster.ScoreOf["a"] < election.ScorePrimary)
 		}))
 	}
 }
@@ -127,7 +127,7 @@ func TestTheFirstMonitorLooksForAStandbyBeforeItWrites(t *testing.T) {
 		a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
 		var records []string // in the CIB, at each connection
 		a.DB = watched{a.Open(a.Conf.Instance()), func() { records = append(records, cluster.Record) }}
-		require.True(t, a.Records.StoreBegun(t.Context(), next))
+		require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 		a.Remember(func(m *assembly.ActionState) { m.Promoted, m.Voters = time.Now(), []string{"b", "c"} })
 		a.UseRequest(agenttest.MonitorOf("Promoted", "3.16.1"))
 		a.Next()

@@ -47,7 +47,7 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	if a.Req.RolePromoted() {
 		a.Primary.AwaitFirstStandby(ctx)
-		a.Primary.AnnouncePromotion(ctx)
+		a.Primary.WriteUnwrittenPromotion(ctx)
 	}
 
 	status, queryErr := a.Server.AwaitStatus(ctx)

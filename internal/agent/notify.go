@@ -93,7 +93,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	noted := peers.NoteStops(a.Req, a.Dir, a.Req.Notify.Demote)
 	a.Cause.FindLater(ctx)
 	a.Demoted.StartIfDeferred(ctx)
-	a.Primary.AnnouncePromotion(ctx)
+	a.Primary.WriteUnwrittenPromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error
 	checkpoint := parallel.Beside(

@@ -173,7 +173,7 @@ func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
 
 // restore replaces an older record in the CIB. A node that is cut off changes its CIB when it elects itself DC, perhaps more
 // often than the nodes that continue without it. When it rejoins, the CIB with the higher version replaces the others (seen on
-// Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates). The record is also older after StoreBegun.
+// Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates). The record is also older after StoreUnwritten.
 //
 // A streaming standby leaves rules without a revision alone: they may be the latest ones of a primary with an older agent.
 func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
@@ -181,7 +181,7 @@ func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
 		return
 	}
 	if rk.HasUnwrittenPromotion() {
-		if err := rk.writeStoredPromotion(ctx, r); err != nil {
+		if err := rk.writeUnwritten(ctx, r); err != nil {
 			rk.Log.Warnf("the CIB does not show this node's promotion yet: %v", err)
 		}
 		return

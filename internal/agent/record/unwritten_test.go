@@ -27,7 +27,7 @@ func TestWhatIsAnUnwrittenPromotion(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a, _, next := agenttest.BeforePromotion(t)
 			c.change(&next)
-			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 			a.Next()
 			assert.Equal(t, c.want, a.Records.HasUnwrittenPromotion())
 		})
@@ -35,7 +35,7 @@ func TestWhatIsAnUnwrittenPromotion(t *testing.T) {
 }
 
 // A primary's monitor does not take the record from its cache then, and does not warn of an older CIB.
-func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
+func TestReconcileWritesAnUnwrittenPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		mode   string
 		quorum bool
@@ -47,7 +47,7 @@ func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
 			var log bytes.Buffer
 			a.Conf.Sync, a.Log = c.mode, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
 			a.Records.CIBChanged() // only a later change counts
-			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 			require.Equal(t, agenttest.RecordOfA, cluster.Record)
 			a.Next()
 			read, err := a.Records.ReconcileIfChanged(t.Context())
@@ -65,7 +65,7 @@ func TestTheNextReadWritesAStoredPromotion(t *testing.T) {
 func TestReadReturnsTheLaterRecordAndWritesNothing(t *testing.T) {
 	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
 	a, cluster, next := agenttest.BeforePromotion(t)
-	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 	stored, seen := a.Records.Stored(), a.Records.LastSeen()
 	for inCIB, serial := range map[string]uint64{agenttest.RecordOfA: next.Serial, later: 5, "": 0} {
 		cluster.Record = inCIB
@@ -85,9 +85,9 @@ func (readOnly) SetProperty(context.Context, string, string) error {
 	return errors.New("the CIB is busy")
 }
 
-func TestAStoredPromotionIsWrittenAfterAFailure(t *testing.T) {
+func TestAnUnwrittenPromotionIsWrittenAfterAFailure(t *testing.T) {
 	a, cluster, next := agenttest.BeforePromotion(t)
-	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 	a.CRM = readOnly{cluster}
 	a.Next()
 	require.NoError(t, a.Records.Refresh(t.Context()))
@@ -98,10 +98,10 @@ func TestAStoredPromotionIsWrittenAfterAFailure(t *testing.T) {
 	assert.Equal(t, next.String(), cluster.Record)
 }
 
-func TestAStoredPromotionReplacesNoLaterRecord(t *testing.T) {
+func TestAnUnwrittenPromotionReplacesNoLaterRecord(t *testing.T) {
 	const later = "serial=5 timeline=3 node=c from=2@0/1F4,1@0/100 sync=c:1:a,b"
 	a, cluster, next := agenttest.BeforePromotion(t)
-	require.True(t, a.Records.StoreBegun(t.Context(), next))
+	require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 	cluster.Record = later
 	require.NoError(t, a.Records.Refresh(t.Context()))
 	assert.Equal(t, later, cluster.Record)

@@ -68,9 +68,9 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	return errors.Join(err, storeErr)
 }
 
-// StoreBegun is WriteBegun without the CIB, and reports whether it has succeeded. The next Reconcile on this node writes it
+// StoreUnwritten is WriteBegun without the CIB, and reports whether it has succeeded. The next Reconcile on this node writes it
 // there; see HasUnwrittenPromotion.
-func (rk *Keeper) StoreBegun(ctx context.Context, next election.Record) bool {
+func (rk *Keeper) StoreUnwritten(ctx context.Context, next election.Record) bool {
 	_, err := rk.Store(ctx, seeing(next))
 	rk.Expire()
 	return err == nil
@@ -83,9 +83,9 @@ func (rk *Keeper) HasUnwrittenPromotion() bool {
 	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.Req.Node())
 }
 
-// writeStoredPromotion writes what StoreBegun has left out. This node may have been cut off since, and the CIB of a minority must not
+// writeUnwritten writes what StoreUnwritten has left out. This node may have been cut off since, and the CIB of a minority must not
 // come to count as the newest.
-func (rk *Keeper) writeStoredPromotion(ctx context.Context, next election.Record) error {
+func (rk *Keeper) writeUnwritten(ctx context.Context, next election.Record) error {
 	raise := rk.KeepsList()
 	if raise {
 		s, err := rk.CRM.State(ctx)

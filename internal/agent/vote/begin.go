@@ -43,7 +43,7 @@ func (v *Voter) skipUsedTimelines(ctx context.Context, a approval, record *elect
 func (v *Voter) recordAndRecheck(
 	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {
-	if !v.storeIfPlanned(ctx, a, record, next, known) {
+	if !v.leaveUnwritten(ctx, a, record, next, known) {
 		defer v.preferSelf(ctx, a.me.Node, record) // also after a refusal: the score of a stopped old primary would hold up the next promotion
 		if record != nil {
 			if err := v.Records.WriteBegun(ctx, next); err != nil {
@@ -60,17 +60,17 @@ func (v *Voter) recordAndRecheck(
 	return v.checkNoNewWAL(ctx, a.me, a.votes, record)
 }
 
-// storeIfPlanned stores next on this node alone, and reports whether it has. A record or a score in the CIB aborts Pacemaker's
+// leaveUnwritten stores next on this node alone, and reports whether it has. A record or a score in the CIB aborts Pacemaker's
 // transition, and the virtual IP has to wait for another one. So both are left to the first monitor if the old primary is down with no
 // more WAL than this node, commits need nothing of that monitor, and the stored votes stand in for the record.
-func (v *Voter) storeIfPlanned(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) bool {
+func (v *Voter) leaveUnwritten(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) bool {
 	if record == nil {
 		return false
 	}
 	failpoint.Hit("promote-record")
 	t := v.Req.Transition()
 	planned := a.hasAllWAL && t.OldPrimary == record.Node && v.Conf.SyncGuard && next.CanCommitWith(t.Voters)
-	return planned && record.Anticipates(next, known, t.Voters...) && v.Records.StoreBegun(ctx, next)
+	return planned && record.MayLeaveUnwritten(next, known, t.Voters...) && v.Records.StoreUnwritten(ctx, next)
 }
 
 // preferSelf writes the scores while PostgreSQL is promoted, unless abandonPromotion has suspended them. That is soon enough: the DC

@@ -18,7 +18,7 @@ import (
 )
 
 // Only a planned promotion leaves the CIB alone. The old primary is a, the candidate b.
-func TestWhichPromotionIsAnnouncedAtOnce(t *testing.T) {
+func TestWhichPromotionIsWrittenAtOnce(t *testing.T) {
 	const moved = "promoted_uname=a,demote_uname=a"
 	const stopped = moved + ",stop_uname=a"
 	failDisk := func(a *agenttest.Agent) { a.Disk.(*agenttest.FakeDisk).Fail(errors.New("no space left")) }

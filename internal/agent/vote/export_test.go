@@ -41,7 +41,7 @@ func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self strin
 	return v.checkConsent(ctx, r, self, nil, known)
 }
 
-// DecideAndRecord is a promotion from its decision to its announcement, by the lists of the request.
+// DecideAndRecord is a promotion from its decision to its record, by the lists of the request.
 func (v *Voter) DecideAndRecord(
 	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
 ) error {

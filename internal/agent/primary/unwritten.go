@@ -32,10 +32,10 @@ func (pm *Monitor) AwaitFirstStandby(ctx context.Context) {
 	})
 }
 
-// AnnouncePromotion writes to the CIB what this node's promotion has left out: the record of its beginning, and the scores. The first
+// WriteUnwrittenPromotion writes to the CIB what this node's promotion has left out: the record of its beginning, and the scores. The first
 // monitor calls it. So does the notification before a demotion, which Pacemaker may plan by the old primary's score if the constraint
 // of a move is cleared early. The new scores abort that transition.
-func (pm *Monitor) AnnouncePromotion(ctx context.Context) {
+func (pm *Monitor) WriteUnwrittenPromotion(ctx context.Context) {
 	promoted := !pm.Server.PromotedAt().IsZero()
 	// Another action may have reconciled the record, and so written it without the scores.
 	unscored := promoted && pm.Req.Action == metadata.Notify && pm.Scores.Last().Verified.IsZero()

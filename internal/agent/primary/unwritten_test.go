@@ -31,7 +31,7 @@ func (c slowCIB) Property(ctx context.Context, resource string) (string, bool, e
 	return c.Cluster.Property(ctx, resource)
 }
 
-func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
+func TestWhatIsWrittenAfterAPromotion(t *testing.T) {
 	for name, c := range map[string]struct {
 		written, failed bool // by the promotion
 		demotion        bool
@@ -48,7 +48,7 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
-			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 			if c.written {
 				require.NoError(t, a.Records.WriteBegun(t.Context(), next))
 			}
@@ -61,7 +61,7 @@ func TestWhatIsAnnouncedAfterAPromotion(t *testing.T) {
 			if c.demotion {
 				agenttest.NextAction(a, "notify", "type=pre", "operation=demote")
 			}
-			a.Primary.AnnouncePromotion(t.Context())
+			a.Primary.WriteUnwrittenPromotion(t.Context())
 			assert.Equal(t, c.record, cluster.Record == next.String(), cluster.Record)
 			if !c.scores {
 				assert.Equal(t, agenttest.ScoresOfA(), cluster.ScoreOf)
@@ -117,7 +117,7 @@ func TestHowLongTheFirstMonitorAwaitsAStandby(t *testing.T) {
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _, next := agenttest.BeforePromotion(t)
-			require.True(t, a.Records.StoreBegun(t.Context(), next))
+			require.True(t, a.Records.StoreUnwritten(t.Context(), next))
 			if c.written {
 				require.NoError(t, a.Records.WriteBegun(t.Context(), next))
 			}

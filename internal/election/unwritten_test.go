@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The primary a hands over to b. Each case changes one thing of a promotion that the record anticipates.
-func TestWhatARecordAnticipates(t *testing.T) {
+// The primary a hands over to b. Each case changes one thing of a promotion that may be left unwritten.
+func TestWhichPromotionMayBeLeftUnwritten(t *testing.T) {
 	type move struct {
 		record, next Record
 		rule         *Rule // the candidate's, in next
@@ -50,11 +50,11 @@ func TestWhatARecordAnticipates(t *testing.T) {
 			next := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
 			m := move{record, next, &next.Next[0].Rule, map[string]Knowledge{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
 			c.change(&m)
-			assert.Equal(t, c.want, m.record.Anticipates(m.next, m.known, "a", "b", "c"))
-			assert.False(t, m.record.Anticipates(m.next, m.known, "a", "b", "c", "e"), "a node that runs, and has no vote")
+			assert.Equal(t, c.want, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c"))
+			assert.False(t, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c", "e"), "a node that runs, and has no vote")
 		})
 	}
-	assert.False(t, (*Record)(nil).Anticipates(Record{Serial: 1, Next: []Attempt{{}}}, nil), "no record")
+	assert.False(t, (*Record)(nil).MayLeaveUnwritten(Record{Serial: 1, Next: []Attempt{{}}}, nil), "no record")
 }
 
 func TestWithWhomANewPrimaryCanCommit(t *testing.T) {
