@@ -77,9 +77,9 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 }
 
 // begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether that was after this
-// node's vote.
+// node's vote. The record is stored, so that the hold outlasts the return of an older CIB.
 func (h *Holder) begunPromotion(ctx context.Context) (node string, afterVote bool) {
-	record, err := h.Records.ReadBriefly(ctx)
+	record, err := h.Records.ReconcileBriefly(ctx)
 	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.Req.Node() {
 		return "", false
 	}
