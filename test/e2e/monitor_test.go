@@ -28,10 +28,15 @@ func TestMonitorOfAHealthyClusterTellsTheRoles(t *testing.T) {
 }
 
 // monitorsRun waits until Pacemaker has monitored a node's instance n times more.
-// Monitors show in the database's count of sessions. The queries here do not count, because they share one session.
 func (c *cluster) monitorsRun(node string, n int) {
 	c.t.Helper()
-	ask := c.session(node)
+	c.monitorsSeen(c.session(node), n)
+}
+
+// monitorsSeen is monitorsRun over a session that is there: monitors are seen in the database's count of sessions, and the
+// asking does not count, for it is one session all the time.
+func (c *cluster) monitorsSeen(ask *pgconn.PgConn, n int) {
+	c.t.Helper()
 	sessions := func() int {
 		// PostgreSQL 13 counts commits only, of which a monitor makes two.
 		results, err := ask.Exec(c.ctx, `begin; select coalesce((to_jsonb(d) ->> 'sessions')::bigint, xact_commit / 2)
