@@ -18,7 +18,8 @@ func TestEachFieldOfTheStateHasItsOwnKey(t *testing.T) {
 	owners := map[string]string{}
 	var check func(section reflect.Type)
 	check = func(section reflect.Type) {
-		for field := range section.Fields() {
+		for n := range section.NumField() {
+			field := section.Field(n)
 			if field.Anonymous {
 				check(field.Type)
 				continue

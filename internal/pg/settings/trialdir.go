@@ -61,7 +61,7 @@ func fillTrialDir(dir, dataDir string, file autoConf) error {
 			errs = append(errs, os.Symlink(filepath.Join(dataDir, name), filepath.Join(dir, name)))
 		}
 	}
-	control, err := safefile.Read(filepath.Join(dataDir, "global", "pg_control"), safefile.MaxSmall)
+	control, err := safefile.Read(filepath.Join(dataDir, datadir.ControlFile), safefile.MaxSmall)
 	return cmp.Or(append(errs, err,
-		os.WriteFile(filepath.Join(dir, "global", "pg_control"), control, 0o600), os.WriteFile(filepath.Join(dir, autoConfName), []byte(file), 0o600))...)
+		os.WriteFile(filepath.Join(dir, datadir.ControlFile), control, 0o600), os.WriteFile(filepath.Join(dir, autoConfName), []byte(file), 0o600))...)
 }

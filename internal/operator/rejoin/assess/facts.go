@@ -171,7 +171,7 @@ func (f *Facts) askSource(ctx context.Context, i survey.Instance, held HeldWAL) 
 		}
 		f.From, f.FromErr, f.Upstream = from, nil, up
 		bounded, cancel = command.WithTimeout(ctx, SourceWait)
-		f.UpstreamSQL, f.SQLErr = survey.QueryAt(bounded, f.Instance, (*pg.Instance).AskRewindSource, from)
+		f.UpstreamSQL, f.SQLErr = Queries{f.Instance}.AskRewindSource(bounded, from)
 		cancel()
 		return
 	}

@@ -12,7 +12,7 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Queries are what a rejoin asks of an instance, guarded against hung storage. They are methods, so that the simulator can replace them.
+// Queries are what a rejoin asks of an instance, guarded against hung storage. The simulator replaces those of a repair.
 type Queries struct{ Instance survey.Instance }
 
 func (q Queries) Processes(ctx context.Context) (pg.Processes, error) {
