@@ -127,9 +127,9 @@ func (c *clients) waitForConfirmation() {
 	_, err := r.Primary(r.ctx)
 	require.ErrorContains(r.t, err, "found: none")
 	require.NoError(r.t, r.run(step{words: []string{other}, script: "pgsqlms status", code: 1}))
-	assert.Contains(r.t, r.said, "stonith_admin --confirm "+old)
+	assert.Contains(r.t, r.said, "pcs stonith confirm "+old)
 
-	r.as(other, "stonith_admin --confirm "+old)
+	r.as(other, "pcs stonith confirm --force "+old)
 	assert.NotEqual(r.t, old, c.write())
 	c.assertAllKept()
 }
