@@ -54,17 +54,11 @@ type sitePlanner struct {
 	plan  sitePlan
 }
 
-// siteBlockers are the conditions under which Pacemaker would not carry out a change of sites, or might lose it.
-var siteBlockers = []diagnosis.Code{
-	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode", "resource-unmanaged",
-	"not-promotable", "instance-unknown", diagnosis.NodeLost, diagnosis.TwoPrimaries,
-}
-
 // planSite makes the plan from the facts.
 func planSite(f siteFacts, o siteOptions) sitePlan {
 	p := sitePlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = sitePlan{Address: siteInQuestion(&f.Survey, o), Checks: diagnosis.Findings{}, Lost: []string{}, Steps: []string{}}
-	p.refuseFor(func(one diagnosis.Case) bool { return slices.Contains(siteBlockers, one.Code) })
+	p.refuseFor(func(one diagnosis.Case) bool { return slices.Contains(procedure.Blockers, one.Code) })
 	switch {
 	case len(p.plan.Checks) > 0:
 	case o.address != "":

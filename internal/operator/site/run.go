@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -117,9 +116,9 @@ var errIncomplete = errors.New("not all standbys stream")
 func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
 	stop := r.Begin()
 	defer stop()
-	steps, again := []siteStep{r.leaveSite, r.nominate, r.awaitPrimary, r.awaitStandbys}, "pgsqlms site promote"
+	steps, again := []procedure.Step{r.leaveSite, r.nominate, r.awaitPrimary, r.awaitStandbys}, "pgsqlms site promote"
 	if r.v.follows {
-		steps, again = []siteStep{r.demote, r.forget, r.leadToSite, r.awaitStandbys}, "pgsqlms site follow "+shell.Word(r.v.Address)
+		steps, again = []procedure.Step{r.demote, r.forget, r.leadToSite, r.awaitStandbys}, "pgsqlms site follow "+shell.Word(r.v.Address)
 	}
 	var err error
 	for _, step := range steps {
@@ -142,46 +141,10 @@ func (r *siteChanger) Execute(ctx context.Context) (cli.ExitCode, error) {
 	return r.End(procedure.OutcomeFailed)
 }
 
-// siteStep is one step of a change of sites.
-type siteStep func(context.Context) error
-
-// change makes changes in Pacemaker, up to the first error. An interrupt does not end them, so that it is known what was done.
-func (r *siteChanger) change(ctx context.Context, changes ...siteStep) error {
-	for _, change := range changes {
-		bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait)
-		err := change(bounded)
-		cancel()
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// awaitCluster waits until check finds nothing missing in a survey. what says what has not happened otherwise.
-func (r *siteChanger) awaitCluster(ctx context.Context, bound time.Duration, what string, check func(context.Context, *diagnosis.Diagnosis) (missing, fatal error)) error {
-	last := procedure.ErrNotYet
-	missing, fatal := r.Await(ctx, bound, func(ctx context.Context) (missing, fatal error) {
-		found, err := r.s.Look(ctx, r.Call.Now())
-		if missing = cmp.Or(err, found.StateErr, found.LiveCIBErr); missing == nil {
-			missing, fatal = check(ctx, diagnosis.Of(found))
-		}
-		if ctx.Err() != nil { // the survey is incomplete
-			return last, nil
-		}
-		last = cmp.Or(missing, last)
-		return missing, fatal
-	})
-	if missing != nil {
-		return fmt.Errorf("%s within %s: %w", what, console.Duration(bound), missing)
-	}
-	return fatal
-}
-
 // demote creates the constraint, and waits until no node is a primary. Raising admin_epoch keeps the CIB of a node that returns from
 // replacing this one; Pacemaker saves it only with the next change.
 func (r *siteChanger) demote(ctx context.Context) error {
-	err := r.change(ctx, r.s.Cluster.RaiseAdminEpoch,
+	err := procedure.Change(ctx, r.s.Cluster.RaiseAdminEpoch,
 		func(ctx context.Context) error {
 			return r.s.Cluster.BanSite(ctx, r.found.CIB, r.v.Resource, r.v.Address)
 		})
@@ -189,7 +152,7 @@ func (r *siteChanger) demote(ctx context.Context) error {
 		return err
 	}
 	r.Say("no node may be promoted any more")
-	return r.awaitCluster(ctx, procedure.SwitchoverBound(r.found.Resource), "the primary was not demoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	return r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "the primary was not demoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
 		if promoted := append(d.State.Promoted(d.Resource.Name), d.Primary); promoted[0] != "" {
 			return errors.New(promoted[0] + " is the primary"), nil
 		}
@@ -206,11 +169,11 @@ func (r *siteChanger) demote(ctx context.Context) error {
 // forget deletes the record and the promotion scores. The other site's timelines are the cluster's from now on.
 func (r *siteChanger) forget(ctx context.Context) error {
 	name := r.found.Resource.Name
-	changes := []siteStep{func(ctx context.Context) error { return r.s.Cluster.DeleteRecord(ctx, name) }}
+	changes := []procedure.Step{func(ctx context.Context) error { return r.s.Cluster.DeleteRecord(ctx, name) }}
 	for _, node := range r.onlineNodes() {
 		changes = append(changes, func(ctx context.Context) error { return r.s.Cluster.DeleteScore(ctx, node, name) })
 	}
-	return r.change(ctx, changes...)
+	return procedure.Change(ctx, changes...)
 }
 
 func (r *siteChanger) onlineNodes() []string {
@@ -232,7 +195,7 @@ func (r *siteChanger) leadToSite(ctx context.Context) error {
 
 // leaveSite removes the parameter. It raises admin_epoch first, or a node that joins before the promotion could bring it back.
 func (r *siteChanger) leaveSite(ctx context.Context) error {
-	if err := r.change(ctx, r.s.Cluster.RaiseAdminEpoch); err != nil {
+	if err := procedure.Change(ctx, r.s.Cluster.RaiseAdminEpoch); err != nil {
 		return err
 	}
 	if err := r.setParameter(ctx, ""); err != nil {
@@ -249,14 +212,14 @@ func (r *siteChanger) leaveSite(ctx context.Context) error {
 }
 
 func (r *siteChanger) setParameter(ctx context.Context, address string) error {
-	return r.change(ctx, func(ctx context.Context) error {
+	return procedure.Change(ctx, func(ctx context.Context) error {
 		return r.s.Cluster.SetParameter(ctx, r.found.Resource.Name, metadata.RemotePrimary, address)
 	})
 }
 
 // awaitConninfos waits until primary_conninfo is as wanted on each node that tells it. The others are left to awaitStandbys.
 func (r *siteChanger) awaitConninfos(ctx context.Context, otherwise string, wanted func(Following) bool) error {
-	return r.awaitCluster(ctx, procedure.ApplyWait, "not all nodes have done so", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "not all nodes have done so", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
 		all := askFollowing(ctx, &d.Survey, r.v.Address)
 		left := slices.DeleteFunc(d.NodeNames(), func(node string) bool {
 			f, err := all[node].Get()
@@ -278,7 +241,7 @@ func (r *siteChanger) nominate(ctx context.Context) error {
 	if err := r.announceTakeover(ctx); err != nil {
 		return err
 	}
-	err := r.change(ctx,
+	err := procedure.Change(ctx,
 		func(ctx context.Context) error {
 			return cluster.SetScore(ctx, r.v.Target, name, election.ScoreFirstStart)
 		},
@@ -296,7 +259,7 @@ func (r *siteChanger) nominate(ctx context.Context) error {
 func (r *siteChanger) announceTakeover(ctx context.Context) error {
 	attribute, nodes := crm.TakeoverAttribute(r.found.Resource.Name), r.onlineNodes()
 	for _, node := range nodes {
-		if err := r.change(ctx, func(ctx context.Context) error { return r.s.Cluster.SetPrivate(ctx, node, attribute, "yes") }); err != nil {
+		if err := procedure.Change(ctx, func(ctx context.Context) error { return r.s.Cluster.SetPrivate(ctx, node, attribute, "yes") }); err != nil {
 			return err
 		}
 	}
@@ -315,7 +278,7 @@ func (r *siteChanger) announceTakeover(ctx context.Context) error {
 
 // awaitPrimary waits until a node is promoted and has written the record. Until then its loss would leave no node to promote.
 func (r *siteChanger) awaitPrimary(ctx context.Context) error {
-	err := r.awaitCluster(ctx, procedure.SwitchoverBound(r.found.Resource), "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	err := r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
 		if d.PromotedNode() != "" && d.CIB.Record(d.Resource.Name) != "" {
 			r.v.Primary = d.PromotedNode()
 			return nil, nil
@@ -333,7 +296,7 @@ func (r *siteChanger) awaitPrimary(ctx context.Context) error {
 	}
 	r.Say("%s is the primary", r.v.Primary)
 	for _, node := range r.onlineNodes() { // one that stays only has timeline numbers skipped
-		_ = r.change(ctx, func(ctx context.Context) error {
+		_ = procedure.Change(ctx, func(ctx context.Context) error {
 			return r.s.Cluster.DeletePrivate(ctx, node, crm.TakeoverAttribute(r.found.Resource.Name))
 		})
 	}
@@ -342,7 +305,7 @@ func (r *siteChanger) awaitPrimary(ctx context.Context) error {
 
 // awaitStandbys waits until each standby streams or has diverged. It does not wait while neither site has a primary.
 func (r *siteChanger) awaitStandbys(ctx context.Context) error {
-	err := r.awaitCluster(ctx, procedure.StreamWait, "they did not connect", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	err := r.AwaitCluster(ctx, r.s, procedure.StreamWait, "they did not connect", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
 		if r.v.note(d); r.v.follows && !d.Site.IsPrimary() && !r.found.Site.IsPrimary() {
 			return nil, nil
 		}
