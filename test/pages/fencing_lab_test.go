@@ -58,10 +58,8 @@ func TestFencingOnHosts(t *testing.T) {
 
 // setUpCorosync leaves a cluster that was never started, and has the agent.
 func (r *reader) setUpCorosync() {
-	require.NoError(r.t, r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: `
-		dpkg --install ` + packageOnPages + `
-		echo hacluster:` + password + ` | chpasswd
-		pcs cluster destroy`}))
+	r.installAgent()
+	require.NoError(r.t, r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: "pcs cluster destroy"}))
 	r.as("n1", "pcs host auth n1 n2 n3 -u hacluster -p "+password+"; pcs cluster setup pg n1 n2 n3 --enable")
 }
 

@@ -26,3 +26,16 @@ func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
 	r.here = strings.NewReplacer(packageOnPages, filepath.Base(packages[0]))
 	return r
 }
+
+// installAgent does what step 1 of the quick start leaves to do on hosts that have Debian's packages.
+func (r *reader) installAgent() {
+	script := "dpkg --install " + packageOnPages + "; echo hacluster:" + password + " | chpasswd"
+	require.NoError(r.t, r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: script}))
+}
+
+// quickStart builds the quick start's cluster on hosts that have Debian's packages, and returns clients that write to it.
+func (r *reader) quickStart() *clients {
+	r.installAgent()
+	r.tryAbout("quickstart.md", func(heading string) bool { return heading != "1. Packages" })
+	return r.startClients()
+}

@@ -69,16 +69,34 @@ func (c *clients) failOver(fault string) string {
 	return old
 }
 
-// assertAllKept wants every commit that was acknowledged so far to be on the primary, and no two nodes to have acknowledged at once.
+// during runs a procedure, and waits for a commit after it. It logs and returns the longest time without a commit, and the
+// acknowledged rows that the primary lacks, including those that an earlier procedure has lost.
+func (c *clients) during(name string, procedure func()) (gap time.Duration, lost []int64) {
+	c.r.t.Helper()
+	began := time.Now()
+	procedure()
+	c.write()
+	history := c.History()
+	gap, lost = writer.WriteGap(history, history.At(began)).Length(), c.lostRows(history)
+	c.r.t.Logf("%s: took %.0f s, write gap %.1f s, %d rows lost", name, time.Since(began).Seconds(), gap.Seconds(), len(lost))
+	return gap, lost
+}
+
+// assertAllKept wants every commit that was acknowledged so far to be on the primary.
 func (c *clients) assertAllKept() {
 	c.r.t.Helper()
-	history := c.History()
+	assert.Empty(c.r.t, c.lostRows(c.History()), "acknowledged commits that are lost")
+}
+
+// lostRows returns the acknowledged rows that the primary lacks. It wants no two nodes to have acknowledged at once.
+func (c *clients) lostRows(history writer.History) []int64 {
+	c.r.t.Helper()
 	patient := c.config
 	patient.ConnectTimeout, patient.StatementTimeout = askBound, askBound
 	stored, err := writer.Stored(c.r.ctx, patient, 0)
 	require.NoError(c.r.t, err)
 	verdict := writer.Judge(history, stored)
 	assert.Positive(c.r.t, verdict.Acknowledged)
-	assert.Empty(c.r.t, verdict.Lost, "acknowledged commits that are lost, of %d", verdict.Acknowledged)
 	assert.Empty(c.r.t, writer.Overlaps(history))
+	return verdict.Lost
 }
