@@ -167,6 +167,9 @@ func (c *Cluster) DeletePrivate(ctx context.Context, node, name string) error {
 // history of its timeline.
 func BallotAttribute(resource string) string { return "ballot-" + resource }
 
+// PermitAttribute returns the name of the private node attribute by which pgsqlms failover allows that node's promotion.
+func PermitAttribute(resource string) string { return "failover-" + resource }
+
 // VersionAttribute returns the name of the private node attribute that holds the version of the node's agent.
 func VersionAttribute(resource string) string { return "version-" + resource }
 

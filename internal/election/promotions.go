@@ -21,6 +21,7 @@ type Promotion struct {
 	Subject  string       // the operation or constraint that Cause refers to; usually empty
 	Command  string       // the command of pgsqlms that has made that constraint; usually empty
 	Lost     Loss
+	Forced   bool // by a Permit; an older agent drops it
 
 	// GivenUp are the unfinished promotions before it that the lineage does not continue. Lost covers what they have acknowledged.
 	GivenUp []GivenUp
@@ -126,6 +127,9 @@ func (p Promotion) text() string {
 	for _, g := range p.GivenUp[max(0, len(p.GivenUp)-maxGivenUp):] {
 		text += ":" + escape(g.Node) + "@" + g.At.String()
 	}
+	if p.Forced {
+		text += ":" + forcedField
+	}
 	if p.Command != "" {
 		text += ":" + commandField + escape(p.Command)
 	}
@@ -176,9 +180,12 @@ func readPromotion(s string) (Promotion, bool) {
 	lost, ok := parseLoss(parts[6])
 	return Promotion{
 		Timeline: wal.Timeline(timeline), Time: at, From: names[0], To: names[1], Cause: Cause(names[2]), Subject: names[3], Lost: lost,
-		GivenUp: readGivenUp(parts[7:]), Command: readCommand(parts[7:]),
+		GivenUp: readGivenUp(parts[7:]), Command: readCommand(parts[7:]), Forced: slices.Contains(parts[7:], forcedField),
 	}, ok && err == nil && err2 == nil
 }
+
+// forcedField is the further field of an entry that is Forced.
+const forcedField = "forced"
 
 // commandField begins the further field of an entry that has its Command.
 const commandField = "by-"

@@ -76,7 +76,7 @@ func riskByPromotion(r election.Record, node string, d past.Divergence, unbroken
 	switch {
 	case !found:
 		return "", false
-	case p.Timeline != 0 && !p.Lost.Settled && r.Synchronous():
+	case p.Timeline != 0 && mayHaveLost(r, p):
 		return unprovedRisk(p), false
 	case d.Left.LSN < fork && p.Lost.Settled && p.GaveUpUnrecorded(node, d.Left.Timeline): // that promotion explains the divergence
 	case fork != d.Left.LSN:
@@ -85,6 +85,12 @@ func riskByPromotion(r election.Record, node string, d past.Divergence, unbroken
 		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
 	return "", p.Lost.Settled && slices.ContainsFunc(unbroken, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+}
+
+// mayHaveLost reports whether a promotion may have given up commits that were meant to be safe. After a forced one, the administrator may
+// have had to turn synchronous replication off.
+func mayHaveLost(r election.Record, p election.Promotion) bool {
+	return p.Forced || !p.Lost.Settled && r.Synchronous()
 }
 
 func unexplainedRisk(d past.Divergence) Risk {
@@ -100,7 +106,7 @@ func unprovedRisk(p election.Promotion) Risk {
 func abandonedWithoutProof(r election.Record, node string, t wal.Timeline) (election.Promotion, bool) {
 	next, _, _ := promotionFrom(r, t)
 	for _, p := range r.Past {
-		if t < p.Timeline && p.Timeline < next.Timeline && !p.Lost.Settled && p.To != node && r.Synchronous() {
+		if t < p.Timeline && p.Timeline < next.Timeline && p.To != node && mayHaveLost(r, p) {
 			return p, true
 		}
 	}

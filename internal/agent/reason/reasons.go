@@ -427,8 +427,7 @@ var (
 	AwaitsVotes = register(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
-		Help: "start that node, the promotion then goes on automatically; if it is lost permanently, and what only it held may be lost: " +
-			"crm_resource -r RESOURCE -p sync_guard -v false, and back to true as soon as there is a primary",
+		Help: "start that node, the promotion then goes on automatically; if it is lost permanently, and what only it held may be lost: pgsqlms failover",
 	})
 	CatchUpFailed = register(ocf.Reason{
 		Name: "catch-up-failed", Code: ocf.ErrGeneric,

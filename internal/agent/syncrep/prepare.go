@@ -89,6 +89,13 @@ func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded
 	return sy.CRM.SetPrivate(ctx, self, sy.Req.Attribute(attrKeepsList), "yes")
 }
 
+// BeginAlone empties the list before a promotion whose record says so.
+func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
+	if err := sy.setList(ctx, election.AloneRule(self)); err != nil {
+		sy.Log.Infof("commits may wait for standbys that are lost: %v", err)
+	}
+}
+
 // PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be is decided afterwards. If the setting
 // cannot be changed, only a primary that was alone before may stay so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {

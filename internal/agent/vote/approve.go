@@ -27,6 +27,7 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	if err != nil {
 		return err
 	}
+	v.usePermit(ctx)
 
 	// 1. Halt the WAL receiver, vote, and read the other nodes' votes.
 	t := v.Req.Transition()

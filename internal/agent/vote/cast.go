@@ -87,6 +87,7 @@ func (v *Voter) checkCandidacy(ctx context.Context, self string, t election.Tran
 	if !v.Nodes.MayBePrimary(ctx, self) {
 		return v.stepBack(ctx, self, ocf.Explain(reason.NeverPrimary.With(self)))
 	}
+	v.usePermit(ctx)
 	return v.yieldToBetterCandidate(ctx, self, t)
 }
 

@@ -114,8 +114,13 @@ func (v *Voter) nominateAmong(
 	var votes []election.Vote
 	var described topology.Topology
 	var unread error
+	var permit election.Permit
 	err = parallel.Beside(
-		func() { described, unread = v.Nodes.ForElection(ctx) },
+		func() {
+			unread = parallel.Beside(
+				func() { permit, _ = v.permit(ctx) }, // the next monitor asks again
+				func() (err error) { described, err = v.Nodes.ForElection(ctx); return err })
+		},
 		func() (err error) {
 			votes, err = v.Ballots.PresentVotes(ctx, action.Without(vacancy.Members, vacancy.Votes[0].Node))
 			return err
@@ -136,6 +141,9 @@ func (v *Voter) nominateAmong(
 	}
 	vacancy.Setup = peers.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
 	vacancy.Setup.Unfetchable = !v.Outsiders.Fetchable()
+	if n, forced := v.forcedNomination(permit, vacancy); forced {
+		return v.giveFirstScore(ctx, vacancy, n, scores)
+	}
 	n := election.Nominate(vacancy)
 	if n.Node == "" && len(n.Awaits) > 0 {
 		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
@@ -156,7 +164,7 @@ func (v *Voter) giveFirstScore(
 	ctx context.Context, vacancy election.Vacancy, n election.Nomination, scores map[string]int,
 ) (result Nomination, err error) {
 	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Without, the best one will do.
-	lagged := v.Conf.MaxLag > 0 && score.Lagged(scores[n.Node])
+	lagged := v.Conf.MaxLag > 0 && score.Lagged(scores[n.Node]) && !v.State.Get().Permitted
 	if lagged && !n.Outcome.Settled && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
 		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
 			n.Node, scores[n.Node])
@@ -202,7 +210,7 @@ func (v *Voter) HasCandidacy() bool {
 // EndCandidacy removes both for a standby that streams: from now on it receives more WAL than its vote says.
 func (v *Voter) EndCandidacy(ctx context.Context) {
 	v.Ballots.EndCandidacy(ctx)
-	v.NoteWasPrimary(false)
+	v.State.Update(func(m *State) { m.WasPrimary, m.Permitted = false, false })
 }
 
 // HasVoted reports whether a node's vote is published.

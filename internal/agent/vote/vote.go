@@ -38,10 +38,13 @@ type Voter struct {
 	CatchUp    *CatchUpRunner
 
 	abandoned bool // this action has left the role to the old primary; see abandonPromotion
+	forced    bool // this action runs without the guard; see usePermit
+	alone     bool // its promotion needs no synchronous standby; see beginsAlone
 }
 
 // State is this package's part of the state file.
 type State struct {
 	WasPrimary bool      `json:"wasPrimary,omitempty"` // the instance was a primary before its start
 	YieldedAt  time.Time `json:"yielded,omitzero"`     // when this node gave up its role after a crash
+	Permitted  bool      `json:"permitted,omitempty"`  // this node has nominated itself by a permit
 }

@@ -9,11 +9,12 @@ import (
 
 // corosync is one run of Corosync on a node.
 type corosync struct {
-	node    *node
-	ring    *ring
-	waits   bool // for all nodes, before it has a quorum
-	outbox  []message
-	sending *machine.Timer
+	node     *node
+	ring     *ring
+	waits    bool // for all nodes, before it has a quorum
+	suffices bool // its own vote is a quorum
+	outbox   []message
+	sending  *machine.Timer
 }
 
 // message is what a broadcast does on each node where Pacemaker runs, the sender included.
@@ -163,15 +164,23 @@ func (s *corosync) wasDropped() bool {
 func (c *Cluster) install(members []*corosync) {
 	r := &ring{members: members}
 	waits := len(members) < len(c.nodes) && !slices.ContainsFunc(members, func(s *corosync) bool { return !s.waits })
-	r.quorate = len(members) >= c.votesNeeded() && !waits
+	r.quorate = len(members) >= c.votesNeeded() && !waits || len(members) == 1 && members[0].suffices
 	for _, s := range members {
 		s.ring, s.waits = r, c.config.WaitForAll && !r.quorate
+		s.suffices = s.suffices && len(members) == 1
 		s.node.Debugf("is in a ring of %d, quorate: %t", len(members), r.quorate)
 	}
 	r.regroup()
 	for _, s := range members {
 		s.sendSoon()
 	}
+}
+
+// ExpectOneVote is pcs quorum expected-votes 1 on a node that is alone. It lasts until another node joins, or Corosync ends.
+func (c *Cluster) ExpectOneVote(on *machine.Node) {
+	s := c.nodes[on.Index].corosync
+	s.suffices = true
+	c.install(s.ring.members)
 }
 
 func (c *Cluster) votesNeeded() int {

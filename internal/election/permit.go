@@ -1,0 +1,45 @@
+package election
+
+import (
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/wal"
+)
+
+// Permit is an administrator's permission to promote one node without the guard. Every promotion raises the record's serial before
+// PostgreSQL is told to promote, so a permit serves one election, even if it is never removed.
+type Permit struct {
+	Serial uint64  // of the record under which the election waits
+	LSN    wal.LSN // the node's end of WAL; if that moves, there has been a primary
+	Until  int64   // in Unix time
+}
+
+// String returns the text in which the permit is published.
+func (p Permit) String() string {
+	return fmt.Sprintf("serial=%d lsn=%s until=%d", p.Serial, p.LSN, p.Until)
+}
+
+// ParsePermit parses the text that String returns. Any other text gives the zero Permit, which never holds.
+func ParsePermit(s string) Permit {
+	l := readLabels(s)
+	p := Permit{Serial: l.number("serial", true), LSN: l.lsn("lsn", true), Until: int64(l.number("until", true))}
+	if l.err != nil {
+		return Permit{}
+	}
+	return p
+}
+
+// Holds reports whether the permit is for the election under record r, and has not expired.
+func (p Permit) Holds(r *Record, now int64) bool {
+	return r != nil && r.Serial == p.Serial && now < p.Until
+}
+
+// Forced returns the outcome without the guard, if candidate has a permit. Its own vote then counts even if its data was replaced.
+func (v Vacancy) Forced(candidate Vote) Outcome {
+	others := slices.DeleteFunc(slices.Clone(v.Votes), func(o Vote) bool { return sameName(o.Node, candidate.Node) })
+	if candidate.LacksWAL {
+		candidate = candidate.Under(v.Record, 0, false)
+	}
+	return Decide(Question{Candidate: candidate, Others: others, Record: v.Record, Waiting: v.Waiting, Setup: v.Setup})
+}
