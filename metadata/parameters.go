@@ -110,7 +110,7 @@ var parameters = []Parameter{
 		Long: `With synchronous replication, a commit is acknowledged when it is on the primary and on as many standbys as ` +
 			`synchronous_standby_names asks for. If the primary is lost, true makes the promotion wait until enough nodes ` +
 			`have voted to prove that no acknowledged commit is missing. The status names the nodes it waits for, and the promotion ` +
-			`continues automatically when they are back. ` +
+			`continues automatically when they are back. The command pgsqlms failover ends one such wait. ` +
 			`With false, the best available standby is promoted at once, and acknowledged commits may be lost. ` +
 			`Without synchronous replication the parameter has no effect.`,
 	},

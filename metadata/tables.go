@@ -20,6 +20,7 @@ var attributes = []Attribute{
 	{"stored-RESOURCE", "private node attribute", "which promotion record the node has on its disk, whom it has voted for, and whether it has run without a break"},
 	{"crashes-RESOURCE", "private node attribute", "the last crashes that were recovered in place, for `pgsqlms history`"},
 	{"alone-RESOURCE", "private node attribute", "the diverged node there ran without a standby"},
+	{"failover-RESOURCE", "private node attribute", "`pgsqlms failover` allows the promotion of that node, in one election"},
 	{"summons-RESOURCE", "private node attribute", "an election wants to know where the WAL of the stopped standby there ends"},
 	{"witness-RESOURCE", "private node attribute", "the answer to that"},
 	{"shutdown_lsn-RESOURCE", "private node attribute", "where the WAL of a demoted primary ended"},

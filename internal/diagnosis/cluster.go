@@ -261,11 +261,20 @@ func (d *Diagnosis) hangingCommits() []Case {
 		todo = "bring standbys back; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 	case metadata.SyncPrefer:
 		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
+		if d.isMinority() {
+			todo = "bring standbys back; or let the primary run without a synchronous standby: " + lostMajority
+		}
 	}
 	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
 		todo = "wait some seconds: the standbys connect to the new primary"
 	}
 	return Report(text, "", todo)
+}
+
+// isMinority reports whether fewer than half of the nodes are online. The agent then does not let a primary go on alone.
+func (d *Diagnosis) isMinority() bool {
+	online := slices.DeleteFunc(slices.Clone(d.State.Nodes), func(n crm.Node) bool { return !n.Online || n.Remote })
+	return 2*len(online) < d.State.Members()
 }
 
 // pastConditions concern Pacemaker's failure history and the cluster's record.

@@ -5,12 +5,11 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
-// or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
-func Nominate(d *Diagnosis) election.Nomination {
+// Vacancy returns the input of an election by the current votes. It has none if they could not be read.
+func (d *Diagnosis) Vacancy() election.Vacancy {
 	ballots, err := d.Votes.Get()
 	if err != nil {
-		return election.Nomination{}
+		return election.Vacancy{}
 	}
 	_, off := d.GuardOff()
 	v := election.Vacancy{Guard: !off, Setup: election.Setup{SyncMode: election.SyncModeOf(survey.Parameters(d.Resource).Sync), Nodes: d.CIB.DatabaseNodes(d.Resource.Name)}}
@@ -27,6 +26,13 @@ func Nominate(d *Diagnosis) election.Nomination {
 	if r, err := election.ParseRecord(d.CIB.Record(d.Resource.Name)); err == nil {
 		v.Record = &r
 	}
+	return v
+}
+
+// Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
+// or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
+func Nominate(d *Diagnosis) election.Nomination {
+	v := d.Vacancy()
 	if len(v.Votes) == 0 {
 		return election.Nomination{}
 	}

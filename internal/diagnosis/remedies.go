@@ -196,8 +196,10 @@ func QuorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
 		return TwoNode + "; then " + QuorumMatters
 	}
-	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all"
+	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all; if they are lost for good: " + lostMajority
 }
+
+const lostMajority = "docs/recovery.md#two-of-three-nodes-are-lost"
 
 const (
 	TwoNodesPage  = ": docs/topologies.md, Two nodes"

@@ -6,11 +6,13 @@ import (
 	"strings"
 
 	"pgsqlms/internal/election"
-	"pgsqlms/metadata"
 )
 
 // RecordOfOtherNodes is the code of a record by which an election waits for nodes that the cluster does not have.
 const RecordOfOtherNodes Code = "record-of-other-nodes"
+
+// OrFailover ends the remedy for an election that waits.
+const OrFailover = "; as a last resort, which may lose commits: pgsqlms failover"
 
 var renamedConditions = []Condition{
 	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: (*Diagnosis).recordOfOtherNodes},
@@ -31,8 +33,7 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 func (d *Diagnosis) recordOfOtherNodes() []Case {
 	names := d.unknownRecordNodes()
 	return ReportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
-		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then "+SetParameter(d.Resource, metadata.SyncGuard, "false")+
-			"; as soon as there is a primary: "+SetParameter(d.Resource, metadata.SyncGuard, "true")+"; or, "+d.DeclareOutsiders(names))
+		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then pgsqlms failover; or, "+d.DeclareOutsiders(names))
 }
 
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
@@ -40,7 +41,7 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if election.IsCatchUpFailure(v.status) {
 		return v.statusOf(election.StatusWaits, "the election ", "let this node connect to the other standbys by their names, as the user of "+
-			"its primary_conninfo; the agent tries again automatically")
+			"its primary_conninfo; the agent tries again automatically"+OrFailover)
 	}
 	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
@@ -54,7 +55,7 @@ func (d *Diagnosis) electionWaits(v *Node) []Case {
 		todo = "start PostgreSQL on any other node that it waits for, or allow the promotion of the standby that accepts no connections: " +
 			"set its recovery_min_apply_delay to 0 and reload, or remove its ban from the promoted role"
 	}
-	found := v.statusOf(election.StatusWaits, "the election ", todo)
+	found := v.statusOf(election.StatusWaits, "the election ", todo+OrFailover)
 	for n := range found {
 		found[n].awaits = awaits
 	}

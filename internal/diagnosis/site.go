@@ -146,5 +146,5 @@ func (d *Diagnosis) noPrimaryToDo() string {
 	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
 		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow HOST"
 	}
-	return "pgsqlms explain; if an election waits, bring back the nodes that it names"
+	return "pgsqlms explain; if an election waits, bring back the nodes that it names, or see pgsqlms failover"
 }

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/config"
 	"pgsqlms/internal/operator/explain"
+	"pgsqlms/internal/operator/failover"
 	"pgsqlms/internal/operator/http"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/rejoin"
@@ -40,6 +41,7 @@ func commands() []cli.Command {
 		explain.HistoryCommand(),
 		explain.Command(),
 		switchover.Command(),
+		failover.Command(),
 		restart.Command(),
 		config.Command(),
 		rejoin.Command(),

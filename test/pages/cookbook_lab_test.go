@@ -120,6 +120,7 @@ func (r *reader) commitsWithoutStandby() {
 }
 
 // The primary's node is lost for good while n2 is stopped. n2's node is in maintenance, so that its files give no vote either.
+// Commits then hang, and the command says how to end that.
 func TestForcedPromotion(t *testing.T) {
 	r := newReader(t, "g", lab.Config{Sync: true})
 	r.firstIsPrimary()
@@ -129,7 +130,8 @@ func TestForcedPromotion(t *testing.T) {
 	require.NoError(t, r.await([]string{"stopped n2", "candidate n3", "idle"}))
 	r.as("n3", "crm_attribute --node n2 --name maintenance --update on")
 	r.suffers("lose", "n1", "fenced n1", "standby n3")
-	r.perform(forcedPromotion)
+	r.asked("n3", 1, "May be lost", "pgsqlms failover")
+	r.expect(step{words: []string{"n3"}, script: "pgsqlms failover --allow-data-loss --yes", code: 1}, "let the primary wait for fewer")
 	r.as("n3", "crm_attribute --node n2 --name maintenance --delete; pcs node unstandby n2")
 	require.NoError(t, r.await([]string{"primary n3", "streams n2"}))
 	require.NoError(t, r.write("n3", "create table forced ()"))

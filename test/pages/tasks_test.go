@@ -18,6 +18,7 @@ var (
 	majorUpgrade     = task{"operations.md", "Major upgrade of PostgreSQL"}
 	rejoinInPlace    = task{"recovery.md", "Rejoin in place"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
+	twoLost          = task{"recovery.md", "Two of three nodes are lost"}
 	getLostRows      = task{"recovery.md", "Get the lost rows back"}
 	reportingStandby = task{"topologies.md", "A reporting standby"}
 	readOnlyIP       = task{"topologies.md", "A read-only virtual IP"}
@@ -46,7 +47,7 @@ var cookbook = []task{
 }
 
 // ownCluster are the tasks that other tests type, because they need another kind of cluster.
-var ownCluster = []task{rotation, removeNode, rejoinInPlace, forcedPromotion, getLostRows, twoNodes, qdevice}
+var ownCluster = []task{rotation, removeNode, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
 
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskIsListed(t *testing.T) {

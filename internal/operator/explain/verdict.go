@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/shell"
-	"pgsqlms/metadata"
 )
 
 // verdicts fills in which node is promoted and why, or why none is, and the verdict on each node.
@@ -145,10 +144,8 @@ func (e *explainer) causes() []cli.Remark {
 		return causes
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
-	case has(diagnosis.NoneWithinLimit):
-		return append(causes, e.lastResort("only if you accept to lose what that node lacks", metadata.MaxLag, "0")...)
-	case has(diagnosis.ElectionWaits):
-		return append(causes, e.lastResort("only if these nodes are lost permanently, and you accept to lose what only they held", metadata.SyncGuard, "false")...)
+	case has(diagnosis.NoneWithinLimit), has(diagnosis.ElectionWaits):
+		return causes
 	}
 	n := diagnosis.Nominate(e.Diagnosis)
 	if n.CatchUp.Node != "" {
@@ -174,23 +171,10 @@ func remarks(found []diagnosis.Case) []cli.Remark {
 	return said
 }
 
-// lastResort returns the advice that may cost data: switch a guard off, and on again before the next failover.
-func (e *explainer) lastResort(when, parameter, off string) []cli.Remark {
-	back := e.Resource.Params[parameter]
-	if back == "" || back == off {
-		back = metadata.Default(parameter)
-	}
-	said := []cli.Remark{{Text: when + ":", ToDo: diagnosis.SetParameter(e.Resource, parameter, off)}}
-	if back != off {
-		said = append(said, cli.Remark{Text: "and as soon as there is a primary:", ToDo: diagnosis.SetParameter(e.Resource, parameter, back)})
-	}
-	return said
-}
-
 // votesToDo returns the remedy for votes that have no winner.
 func (e *explainer) votesToDo(n election.Nomination) string {
 	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.CIB.Record(e.Resource.Name) != "" {
-		return e.BringBack(awaited)
+		return e.BringBack(awaited) + diagnosis.OrFailover
 	}
 	return "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
 		shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"

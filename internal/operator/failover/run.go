@@ -1,0 +1,150 @@
+package failover
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/survey"
+)
+
+// forcer is the procedure of a failover. Its only change is the target's permit, so it can be interrupted and repeated at any time.
+type forcer struct {
+	procedure.Runner
+	s     survey.Surveyor
+	o     options
+	found survey.Survey // of the plan
+	v     View
+}
+
+func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
+	idle := &procedure.IdleWait{Cluster: r.s.Cluster, Say: r.Call.Say}
+	if r.o.DryRun {
+		idle = nil
+	}
+	var err error
+	idle.Retry(ctx, func() (survey.Survey, bool) {
+		r.found, err = r.s.Look(ctx, r.Call.Now())
+		return r.found, err == nil
+	})
+	if err := procedure.SurveyError(ctx, err); err != nil {
+		return procedure.Proceed, err
+	}
+	r.s.AskVotes(ctx, &r.found)
+	plan := makePlan(facts{Survey: r.found, version: r.Call.Version, versions: r.s.AskVersions(ctx, r.found)}, r.o)
+	r.v = View{Taken: r.found.Taken, Resource: r.found.Resource.Clone, failoverPlan: plan, DryRun: r.o.DryRun, Reason: plan.needless}
+	outcome := procedure.Proceed
+	if plan.Refused {
+		outcome = procedure.OutcomeRefused
+	} else if plan.needless != "" {
+		outcome = procedure.OutcomeNothing
+		if hang, found := hangingCommits(diagnosis.Of(r.found)); found { // as after an interrupted run
+			outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeIncomplete, hang.Found, hang.ToDo
+		}
+		r.v.Primary = r.found.PromotedNode()
+	}
+	return outcome, procedure.SurveyError(ctx, nil)
+}
+
+func (r *forcer) PlanText(s console.Style) string { return r.v.planText(s) }
+
+func (r *forcer) Recheck(ctx context.Context) (procedure.Outcome, error) {
+	confirmed := r.v.failoverPlan
+	o, err := r.Plan(ctx)
+	switch {
+	case o == procedure.OutcomeRefused:
+		r.v.Reason = procedure.ErrorsSincePrompt(r.v.Checks)
+	case o == procedure.Proceed && (r.v.Target != confirmed.Target || r.v.permit != confirmed.permit):
+		o, r.v.Reason = procedure.OutcomeRefused, "since you were asked, the election has changed; run it again"
+	}
+	return o, err
+}
+
+func (r *forcer) End(o procedure.Outcome) (cli.ExitCode, error) {
+	r.v.Outcome = o
+	return procedure.PrintOutcome(r.Call, o, &r.v)
+}
+
+func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
+	stop := r.Begin()
+	defer stop()
+	r.v.ToDo = "pgsqlms explain"
+	outcome, err := procedure.OutcomeFailed, r.promote(ctx)
+	if err == nil {
+		outcome, err = procedure.OutcomeIncomplete, r.awaitCommits(ctx, procedure.ApplyWait)
+	}
+	r.v.Seconds = r.Seconds()
+	switch {
+	case err == nil:
+		outcome, r.v.ToDo = procedure.OutcomeDone, ""
+	case ctx.Err() != nil:
+		outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeInterrupted, "interrupted; a promotion that has begun goes on", "run the command again"
+	default:
+		r.v.Reason = err.Error()
+	}
+	return r.End(outcome)
+}
+
+// promote gives the target a permit for as long as it waits for a primary. That may be an awaited node, if it returns in time.
+func (r *forcer) promote(ctx context.Context) error {
+	target, attribute := r.v.Target, crm.PermitAttribute(r.found.Resource.Name)
+	permit, bound := r.v.permit, procedure.SwitchoverBound(r.found.Resource)
+	until := r.Call.Now().Add(bound)
+	permit.Until = until.Unix()
+	defer func() {
+		err := procedure.Change(ctx, func(ctx context.Context) error { return r.s.Cluster.DeletePrivate(ctx, target, attribute) })
+		if err != nil && r.v.Primary == "" {
+			r.Call.Warn(r.Call.Name, "%s may still be promoted until %s: %s", target, console.Time(until), console.FirstLine(err))
+		}
+	}()
+	err := procedure.Change(ctx, func(ctx context.Context) error {
+		return r.s.Cluster.SetPrivate(ctx, target, attribute, permit.String())
+	})
+	if err != nil {
+		return err
+	}
+	r.Say("%s may be promoted", target)
+	return r.AwaitCluster(ctx, r.s, bound, "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+		if node := d.PromotedNode(); node != "" && len(procedure.NotStarted(d.State, node, d.Resource.Name)) == 0 {
+			r.v.Primary = node
+			r.Say("%s is promoted", node)
+			return nil, nil
+		}
+		if f, failed := d.State.NewFailure(r.found.State, target, d.Resource.Name); failed {
+			return nil, fmt.Errorf("%s failed on %s: %s", f.Operation, target, cmp.Or(f.Reason, f.Text))
+		}
+		if node, _ := d.State.Node(target); !node.Online {
+			return nil, errors.New(target + " has left the cluster")
+		}
+		return procedure.ErrNotYet, nil
+	})
+}
+
+// awaitCommits waits until the primary says that it has the standbys that its commits need.
+func (r *forcer) awaitCommits(ctx context.Context, bound time.Duration) error {
+	r.v.ToDo = "pgsqlms status, on " + r.v.Primary
+	return r.AwaitCluster(ctx, r.s, bound, "it was not ready for commits", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+		if hang, found := hangingCommits(d); found && ctx.Err() == nil {
+			r.v.ToDo = hang.ToDo
+			return errors.New(hang.Found), nil
+		}
+		if report := d.ReportOf(r.v.Primary); report == nil || report.InRecovery || report.UnprivilegedRole != "" {
+			return errors.New("its PostgreSQL does not tell this node which standbys stream"), nil
+		}
+		return nil, nil
+	})
+}
+
+func hangingCommits(d *diagnosis.Diagnosis) (hang diagnosis.Case, found bool) {
+	if all := d.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.CommitsHang }); len(all) > 0 {
+		return all[0], true
+	}
+	return hang, false
+}

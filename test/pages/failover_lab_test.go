@@ -1,0 +1,68 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
+
+	"pgsqlms/test/lab"
+)
+
+// The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until the others return.
+func TestFailoverOnHosts(t *testing.T) {
+	r := newHosts(t, "v", lab.HostsInstalled)
+	c := r.quickStart()
+	r.asked("n3", 0, "nothing to do: n1 is the primary", "pgsqlms failover")
+	require.NoError(t, r.SignalPostgres(r.ctx, "n3", "walreceiver", unix.SIGSTOP))
+	c.write()
+
+	_, lost := c.during(twoLost.heading, func() {
+		require.NoError(t, errors.Join(r.PullCord(r.ctx, "n1"), r.PullCord(r.ctx, "n2")))
+		r.awaitRebootByWatchdog("n3")
+		r.asked("n3", 1, "no quorum", "pgsqlms failover --allow-data-loss --yes")
+		r.perform(twoLost)
+		r.perform(forcedPromotion)
+		t.Log(r.said)
+	})
+	assert.NotEmpty(t, lost)
+
+	_, lostSince := c.during("a restart of the last node's PostgreSQL", func() {
+		r.as("n3", "pcs resource disable pgsqld-clone --wait; pcs resource enable pgsqld-clone")
+		r.asked("n3", 1, "two-of-three-nodes-are-lost", "pgsqlms failover")
+		r.as("n3", blockUnder(read(t, "docs/troubleshooting.md"), "Commits hang"))
+	})
+	assert.Equal(t, lost, lostSince)
+
+	_, lostSince = c.during("the return of the lost nodes", func() {
+		for _, node := range []string{"n1", "n2"} {
+			require.NoError(t, r.PlugCord(r.ctx, node))
+			require.NoError(t, r.await([]string{"online " + node, "diverged " + node, "idle"}))
+			r.asked(node, 1, "it may hold acknowledged commits", "pgsqlms status")
+			r.expect(step{words: []string{node}, script: "pgsqlms rejoin --yes --checkpoint"}, "Would be lost")
+		}
+		r.awaitWhole()
+	})
+	assert.Equal(t, lost, lostSince)
+	r.asked("n3", 0, "all is well", "pgsqlms status")
+	assert.Regexp(t, `Expected votes: +3`, r.output("n3", "corosync-quorumtool -s"))
+}
+
+// awaitRebootByWatchdog waits until a node was reset, and runs Pacemaker again.
+func (r *reader) awaitRebootByWatchdog(node string) {
+	r.t.Helper()
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
+		all, err := r.Fencings()
+		if err != nil || !slices.ContainsFunc(all, func(f lab.Fencing) bool { return f.Victim == node }) {
+			return errors.Join(err, errors.New(node+" was not reset"))
+		}
+		_, err = r.Run(ctx, node, "systemctl", "is-active", "pacemaker")
+		return err
+	}))
+}
