@@ -262,7 +262,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	case metadata.SyncPrefer:
 		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
 		if d.isMinority() {
-			todo = "bring standbys back; or let the primary run without a synchronous standby: " + lostMajority
+			todo = "bring standbys back; or see " + LostMajority
 		}
 	}
 	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
@@ -276,6 +276,12 @@ func (d *Diagnosis) isMinority() bool {
 	online := slices.DeleteFunc(slices.Clone(d.State.Nodes), func(n crm.Node) bool { return !n.Online || n.Remote })
 	return 2*len(online) < d.State.Members()
 }
+
+// The last resort for an election that waits.
+const (
+	CanBeForced  = "if the awaited nodes are lost for good, a promotion can be forced; that may lose commits"
+	ForceCommand = "pgsqlms failover"
+)
 
 // pastConditions concern Pacemaker's failure history and the cluster's record.
 var pastConditions = []Condition{
@@ -296,6 +302,10 @@ var pastConditions = []Condition{
 			}
 			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"), strings.Join(all, ", ")),
 				"none", "repair the cause, then "+strings.Join(cleanups, "; "))
+		}},
+	{Code: "can-be-forced", Level: LevelWarning, Shown: InStatus,
+		Find: func(d *Diagnosis) []Case {
+			return ReportIf(d.Has(ElectionWaits) || d.Has(NoneWithinLimit), CanBeForced, "", ForceCommand)
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {

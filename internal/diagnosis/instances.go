@@ -28,7 +28,7 @@ var instanceConditions = []Condition{
 		OfNode: (*Diagnosis).electionWaits},
 	{Code: NoneWithinLimit, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
-			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had"+OrFailover)
+			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had")
 		}},
 	{Code: UnderRepair, Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {

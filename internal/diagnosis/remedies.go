@@ -196,10 +196,11 @@ func QuorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
 		return TwoNode + "; then " + QuorumMatters
 	}
-	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all; if they are lost for good: " + lostMajority
+	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all"
 }
 
-const lostMajority = "docs/recovery.md#two-of-three-nodes-are-lost"
+// LostMajority is the procedure for a cluster that has lost most nodes for good.
+const LostMajority = "docs/recovery.md#two-of-three-nodes-are-lost"
 
 const (
 	TwoNodesPage  = ": docs/topologies.md, Two nodes"

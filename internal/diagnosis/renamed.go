@@ -11,9 +11,6 @@ import (
 // RecordOfOtherNodes is the code of a record by which an election waits for nodes that the cluster does not have.
 const RecordOfOtherNodes Code = "record-of-other-nodes"
 
-// OrFailover ends the remedy for an election that waits.
-const OrFailover = "; as a last resort, which may lose commits: pgsqlms failover"
-
 var renamedConditions = []Condition{
 	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: (*Diagnosis).recordOfOtherNodes},
 }
@@ -41,7 +38,7 @@ func (d *Diagnosis) recordOfOtherNodes() []Case {
 func (d *Diagnosis) electionWaits(v *Node) []Case {
 	if election.IsCatchUpFailure(v.status) {
 		return v.statusOf(election.StatusWaits, "the election ", "let this node connect to the other standbys by their names, as the user of "+
-			"its primary_conninfo; the agent tries again automatically"+OrFailover)
+			"its primary_conninfo; the agent tries again automatically")
 	}
 	if len(d.unknownRecordNodes()) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
@@ -55,7 +52,7 @@ func (d *Diagnosis) electionWaits(v *Node) []Case {
 		todo = "start PostgreSQL on any other node that it waits for, or allow the promotion of the standby that accepts no connections: " +
 			"set its recovery_min_apply_delay to 0 and reload, or remove its ban from the promoted role"
 	}
-	found := v.statusOf(election.StatusWaits, "the election ", todo+OrFailover)
+	found := v.statusOf(election.StatusWaits, "the election ", todo)
 	for n := range found {
 		found[n].awaits = awaits
 	}

@@ -69,6 +69,15 @@ func (w *waiting) expectWait() {
 	require.False(w.t, w.world.RunUntil(time.Minute, w.anyWritable), w.describe())
 }
 
+func (w *waiting) awaitCall(process, name string) {
+	hit := false
+	w.world.OnCall = func(call machine.Call) time.Duration {
+		hit = hit || call.Process.Name == process && call.Name == name
+		return 0
+	}
+	require.True(w.t, w.world.RunUntil(10*time.Second, func() bool { return hit }))
+}
+
 func (w *waiting) commitsOn(n *node, within time.Duration) bool {
 	now := w.world.Elapsed()
 	return w.world.RunUntil(within, func() bool { return w.ledger.last.node == n && w.ledger.last.begun > now })
@@ -131,7 +140,7 @@ func TestAForcedFailover(t *testing.T) {
 	playWaiting(t, "can be taken back after the nomination", func(w *waiting) {
 		w.loseAlone(w.old)
 		w.give(w.permit())
-		require.True(w.t, w.world.RunUntil(10*time.Second, func() bool { return w.pacemaker.HasScore(w.target.Node, w.target.Node) }))
+		w.awaitCall(metadata.Monitor, "SetScore")
 		w.give(election.Permit{})
 		w.expectWait()
 	})
@@ -164,13 +173,8 @@ func TestFaultsDuringAForcedFailover(t *testing.T) {
 		for _, step := range []string{"Private", "SetProperty", "Promote", "exit"} {
 			playWaiting(t, fmt.Sprintf("%s at %s", name, step), func(w *waiting) {
 				w.loseAlone(w.old)
-				hit := false
-				w.world.OnCall = func(call machine.Call) time.Duration {
-					hit = hit || call.Process.Name == metadata.Promote && call.Name == step
-					return 0
-				}
 				w.force()
-				require.True(w.t, w.world.RunUntil(10*time.Second, func() bool { return hit }))
+				w.awaitCall(metadata.Promote, step)
 				fault(w)
 				if w.world.Run(90 * time.Second); w.primary() == nil {
 					w.give(w.permit())

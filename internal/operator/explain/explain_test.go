@@ -296,7 +296,7 @@ func TestRenamedNodesAreNamedAsTheCause(t *testing.T) {
 			return strings.Contains(one.Text, "a, b or c, but the cluster has no such node")
 		})
 		require.GreaterOrEqual(t, n, 0, said)
-		require.Contains(t, said[n].ToDo, "sync_guard --parameter-value false")
+		require.Contains(t, said[n].ToDo, "pgsqlms failover")
 	}
 }
 

@@ -145,7 +145,7 @@ func (e *explainer) causes() []cli.Remark {
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
 	case has(diagnosis.NoneWithinLimit), has(diagnosis.ElectionWaits):
-		return causes
+		return append(causes, lastResort)
 	}
 	n := diagnosis.Nominate(e.Diagnosis)
 	if n.CatchUp.Node != "" {
@@ -153,6 +153,9 @@ func (e *explainer) causes() []cli.Remark {
 	}
 	if n.Reason != "" {
 		causes = append(causes, cli.Remark{Text: "the present votes say: " + n.Reason, ToDo: e.votesToDo(n)})
+	}
+	if len(n.Awaits) > 0 {
+		causes = append(causes, lastResort)
 	}
 	switch {
 	case len(causes) > 0:
@@ -162,6 +165,8 @@ func (e *explainer) causes() []cli.Remark {
 	}
 	return []cli.Remark{noneCanBePromoted}
 }
+
+var lastResort = cli.Remark{Text: diagnosis.CanBeForced, ToDo: diagnosis.ForceCommand}
 
 func remarks(found []diagnosis.Case) []cli.Remark {
 	said := []cli.Remark{}
@@ -174,7 +179,7 @@ func remarks(found []diagnosis.Case) []cli.Remark {
 // votesToDo returns the remedy for votes that have no winner.
 func (e *explainer) votesToDo(n election.Nomination) string {
 	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.CIB.Record(e.Resource.Name) != "" {
-		return e.BringBack(awaited) + diagnosis.OrFailover
+		return e.BringBack(awaited)
 	}
 	return "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
 		shell.Word(crm.ScoreAttribute(e.Resource.Name)) + " -N NODE -U 1"

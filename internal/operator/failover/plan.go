@@ -75,6 +75,9 @@ func (p *planner) refuse(check, found, expected, todo string) {
 
 func (p *planner) refuseFor(check string, is func(diagnosis.Case) bool) {
 	for _, one := range p.Select(is) {
+		if one.Code == "no-quorum" {
+			one.ToDo = "start the other nodes; if they are lost for good: " + diagnosis.LostMajority
+		}
 		p.plan.Checks.Add(check, one.Node, false, diagnosis.LevelError, one.Found, one.Expected, one.ToDo)
 	}
 }
@@ -172,8 +175,13 @@ func (p *planner) describe(v election.Vacancy, o election.Outcome) {
 		p.plan.Lost = append(p.plan.Lost, "what "+v.Record.Node+" has acknowledged without a synchronous standby")
 	}
 	p.plan.Steps = append(p.plan.Steps, o.Winner+" is promoted without the awaited votes; that permission ends with this election")
-	if len(v.Members) == 1 && survey.Parameters(p.Resource).Sync == metadata.SyncPrefer {
+	switch sync := survey.Parameters(p.Resource).Sync; {
+	case len(v.Members) > 1:
+	case sync == metadata.SyncPrefer:
 		p.plan.Steps = append(p.plan.Steps, o.Winner+" runs without a synchronous standby until one has caught up")
+	case sync == metadata.SyncStrict:
+		p.plan.Checks.Add("commits", "", false, diagnosis.LevelWarning, "with sync=strict, they will hang until a standby is back", "",
+			"to avoid that, first: "+diagnosis.SetParameter(p.Resource, metadata.Sync, metadata.SyncPrefer))
 	}
 	p.plan.Steps = append(p.plan.Steps, "a node that returns with the lost commits stays stopped, and is not repaired automatically")
 }

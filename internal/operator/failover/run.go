@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -78,7 +77,7 @@ func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
 	r.v.ToDo = "pgsqlms explain"
 	outcome, err := procedure.OutcomeFailed, r.promote(ctx)
 	if err == nil {
-		outcome, err = procedure.OutcomeIncomplete, r.awaitCommits(ctx, procedure.ApplyWait)
+		outcome, err = procedure.OutcomeIncomplete, r.awaitCommits(ctx)
 	}
 	r.v.Seconds = r.Seconds()
 	switch {
@@ -94,6 +93,9 @@ func (r *forcer) Execute(ctx context.Context) (cli.ExitCode, error) {
 
 // promote gives the target a permit for as long as it waits for a primary. That may be an awaited node, if it returns in time.
 func (r *forcer) promote(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	target, attribute := r.v.Target, crm.PermitAttribute(r.found.Resource.Name)
 	permit, bound := r.v.permit, procedure.SwitchoverBound(r.found.Resource)
 	until := r.Call.Now().Add(bound)
@@ -123,14 +125,14 @@ func (r *forcer) promote(ctx context.Context) error {
 		if node, _ := d.State.Node(target); !node.Online {
 			return nil, errors.New(target + " has left the cluster")
 		}
-		return procedure.ErrNotYet, nil
+		return errors.New("the election still waits, as it does if " + target + " has an older agent, or its clock is ahead"), nil
 	})
 }
 
 // awaitCommits waits until the primary says that it has the standbys that its commits need.
-func (r *forcer) awaitCommits(ctx context.Context, bound time.Duration) error {
+func (r *forcer) awaitCommits(ctx context.Context) error {
 	r.v.ToDo = "pgsqlms status, on " + r.v.Primary
-	return r.AwaitCluster(ctx, r.s, bound, "it was not ready for commits", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "it was not ready for commits", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
 		if hang, found := hangingCommits(d); found && ctx.Err() == nil {
 			r.v.ToDo = hang.ToDo
 			return errors.New(hang.Found), nil

@@ -85,6 +85,7 @@ func TestCommitsAtRisk(t *testing.T) {
 		"another, older fork":        {fork{record: settledRecord, n1: unacknowledged, notes: repaired + "1#24387856#8"}, ""},
 		"alone":                      {fork{record: settledRecord, n1: alone}, "it ran without a standby"},
 		"forced":                     {fork{record: forcedRecord, n1: unacknowledged}, "no votes proved that n3 had them all"},
+		"forced, then asynchronous":  {fork{record: " sync=n3:0 past=3:1795271000:n1:n3:fenced:%:?-:forced", n1: unacknowledged}, "no votes proved"},
 		"most nodes, with a proof":   {fork{record: settledRecord, n1: unacknowledged, n2: true, notes: repaired + unacknowledged.String()}, ""},
 		"most nodes":                 {fork{record: silentRecord, n1: unacknowledged, n2: true}, "2 of the 3 nodes"},
 		"the other was repaired":     {fork{record: silentRecord, n1: unacknowledged, notes: repaired + unacknowledged.String()}, "2 of the 3 nodes"},

@@ -1,0 +1,128 @@
+package failover
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/probe"
+	"pgsqlms/internal/survey"
+)
+
+const history = " timeline=4 from=3@0/1742430,2@0/1742318,1@0/1742110"
+
+func ballot(lsn string) string { return "serial=5 lsn=" + lsn + history }
+
+// waiting is a cluster whose primary n1 is fenced. n2 is in standby mode, and only n3 votes.
+func waiting(t *testing.T) facts {
+	f := facts{Survey: operatortest.Captured(t, "guard", "n3")}
+	f.Local = operatortest.StandbyAt(operatortest.At(4, 0x1774488))
+	f.Local.Report.Receiver = nil
+	f.Votes = probe.Answered(map[string]string{"n3": ballot("0/1774488") + " known=0/1774588"})
+	return f
+}
+
+func says(p failoverPlan) string {
+	return strings.Join(strings.Fields((&View{failoverPlan: p}).planText(console.Style{})), " ")
+}
+
+func TestThePlanNeedsConsentToTheLoss(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		p := makePlan(waiting(t), options{allowLoss: allowed})
+		assert.Equal(t, !allowed, p.Refused, says(p))
+		assert.Equal(t, []string{"n1", "n2"}, p.Awaited)
+		assert.Contains(t, says(p), "all commits after 0/1774488 on timeline 4, where the WAL of n3 ends: at least 256")
+	}
+}
+
+func TestRefusals(t *testing.T) {
+	for text, change := range map[string]func(*facts, *options){
+		"no quorum":                    func(f *facts, _ *options) { f.State.Quorum = false },
+		"goes on all the same":         func(f *facts, _ *options) { f.State.Quorum, f.CIB.Properties[crm.NoQuorumProperty] = false, "ignore" },
+		"not fenced yet":               func(f *facts, _ *options) { f.State.Nodes[0].Unclean = true },
+		"fencing is off":               func(f *facts, _ *options) { f.CIB.Properties["stonith-enabled"] = "false" },
+		"node is in maintenance mode":  func(f *facts, _ *options) { f.State.Nodes[2].Maintenance = true },
+		"which nodes have voted":       func(f *facts, _ *options) { f.Votes = probe.Of(map[string]string{}, errors.New("timeout")) },
+		"no node has voted":            func(f *facts, _ *options) { f.Votes = probe.Answered(map[string]string{}) },
+		"no promotion record":          func(f *facts, _ *options) { delete(f.CIB.Properties, crm.PropertyName("pgsqld")) },
+		"and may be the primary":       func(f *facts, _ *options) { operatortest.BanRole(&f.Survey, "n3") },
+		`has no node "n9"`:             func(_ *facts, o *options) { o.node = "n9" },
+		"n2 has less WAL than n3":      func(_ *facts, o *options) { o.node = "n2" },
+		"to do: pgsqlms switchover n2": func(f *facts, o *options) { f.Survey, o.node = operatortest.HealthyCluster(t), "n2" },
+	} {
+		f, o := waiting(t), options{allowLoss: true}
+		change(&f, &o)
+		p := makePlan(f, o)
+		assert.True(t, p.Refused, text)
+		assert.Contains(t, says(p), text)
+	}
+}
+
+func TestTheTargetHasTheMostWAL(t *testing.T) {
+	for _, c := range []struct{ n3, named, want string }{
+		{ballot("0/1774490"), "", "n3"},
+		{ballot("0/1774490"), "n2", ""},
+		{ballot("0/1774480"), "", "n2"},
+		{ballot("0/1774488"), "n2", "n2"},
+		{ballot("0/1774488"), "n3", "n3"},
+		{"serial=0 lacks=yes lsn=0/1774490" + history, "", "n3"},
+		{"serial=5 timeline=3 from=2@0/1742318,1@0/1742110 lsn=0/2000000", "", "n2"},
+	} {
+		f := waiting(t)
+		f.Votes = probe.Answered(map[string]string{"n2": ballot("0/1774488"), "n3": c.n3})
+		assert.Equal(t, c.want, makePlan(f, options{node: c.named}).Target, "%+v", c)
+	}
+}
+
+// planned returns a procedure that has made its plan for the waiting cluster.
+func planned(t *testing.T) (*operatortest.FakeCluster, *forcer) {
+	w := operatortest.NewFakeCluster(t)
+	w.Write("now.mon", operatortest.Capture(t, "guard.mon.xml"))
+	w.Write("now.cib", operatortest.Capture(t, "guard.cib.xml"))
+	w.Write("ballot", ballot("0/1774488"))
+	w.Tool("attrd_updater", `case "$*" in *ballot-*) echo "name=\"ballot-pgsqld\" host=\"n3\" value=\"$(cat "$d/ballot")\"";; esac`)
+	r := &forcer{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), o: options{allowLoss: true}}
+	o, err := r.Plan(t.Context())
+	require.NoError(t, err)
+	require.Equal(t, procedure.Proceed, o, says(r.v.failoverPlan))
+	require.NotContains(t, w.Calls(), "failover-pgsqld")
+	return w, r
+}
+
+func TestAConfirmationIsForOneElection(t *testing.T) {
+	w, r := planned(t)
+	w.Write("ballot", ballot("0/1774500"))
+	o, err := r.Recheck(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, procedure.OutcomeRefused, o)
+	assert.Contains(t, r.v.Reason, "the election has changed")
+}
+
+func TestThePermitIsRemovedAfterAFailure(t *testing.T) {
+	w, r := planned(t)
+	w.Write("now.mon", strings.Replace(operatortest.Capture(t, "guard.mon.xml"), `id="3" online="true"`, `id="3" online="false"`, 1))
+	code, err := r.Execute(t.Context())
+	require.NoError(t, err)
+	assert.Equal(t, cli.ExitUnknown, code)
+	assert.Contains(t, w.Out.String(), "n3 has left the cluster")
+	assert.Regexp(t, `(?s)failover-pgsqld -N n3 -p --update=serial=5 lsn=0/1774488 until=\d+.*failover-pgsqld -N n3 -p -D`, w.Calls())
+}
+
+func TestAnInterruptedCommandGivesNoPermit(t *testing.T) {
+	w, r := planned(t)
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	_, err := r.Execute(ctx)
+	require.NoError(t, err)
+	assert.Equal(t, procedure.OutcomeInterrupted, r.v.Outcome)
+	assert.NotContains(t, w.Calls(), "--update")
+}
