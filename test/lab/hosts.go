@@ -20,6 +20,8 @@ const (
 	// HostsInstalled are those after "apt-get install pacemaker pcs sbd fence-agents postgresql ipmitool": Debian's example
 	// cluster runs on each, and an instance of PostgreSQL.
 	HostsInstalled Hosts = "installed"
+	// HostsEquipped also have pgBackRest and Barman, with the client as the backup machine, and PostgreSQL 17 in apt's cache.
+	HostsEquipped Hosts = "equipped"
 )
 
 // The addresses of hosts that boot systemd are those of the documentation.
@@ -52,8 +54,8 @@ func (p plan) bootsSystemd(machine string) bool {
 
 func (c Config) validateHosts() error {
 	switch {
-	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled}, c.Systemd):
-		return fmt.Errorf("hosts %q: expected %s or %s", c.Systemd, HostsBare, HostsInstalled)
+	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled, HostsEquipped}, c.Systemd):
+		return fmt.Errorf("hosts %q: expected %s, %s or %s", c.Systemd, HostsBare, HostsInstalled, HostsEquipped)
 	case c.Systemd == "" && len(c.Files) > 0:
 		return errors.New("files are put on hosts that boot systemd only")
 	case c.Systemd != "" && c.Agent != AgentPAF:
@@ -76,6 +78,11 @@ func planHosts(ctx context.Context, cfg Config, progress func(string)) (plan, er
 	p.Facts = facts
 	if cfg.Systemd == HostsBare {
 		p.Tree = serverTree.dir(cfg.Suite)
+	}
+	if err == nil && cfg.Systemd == HostsEquipped {
+		if p.Tree, err = equippedTree.get(ctx, cfg.Suite, progress); err == nil {
+			p.ClientTree, err = vaultTree.get(ctx, cfg.Suite, progress)
+		}
 	}
 	return p, err
 }
@@ -132,7 +139,7 @@ func (l *Lab) equipHosts(ctx context.Context) error {
 		return err
 	}
 	return l.eachNode(func(n Node) error {
-		if l.plan.Config.Systemd == HostsInstalled { // as the package of PostgreSQL does
+		if l.plan.Config.Systemd != HostsBare { // as the package of PostgreSQL does
 			version := fmt.Sprint(l.PGVersion())
 			if _, err := l.Run(ctx, n.Name, "pg_createcluster", "--start", version, "main"); err != nil {
 				return err

@@ -49,6 +49,28 @@ apt-get -q -y --no-download --no-install-recommends install ` + clientPackages +
 systemctl mask openipmi.service ipmievd.service
 `}
 
+// equippedTree adds the backup tools, and has Debian 13's PostgreSQL 17 in apt's cache, in place of the PGDG's. The libraries that
+// this package needs are installed.
+var equippedTree = &hostTree{name: "equipped", base: installedTree, script: `
+apt-get -q update
+apt-get -q -y --no-install-recommends install pgbackrest barman-cli
+awk '$1 == "deb" { print $1, $2, "trixie main"; exit }' /etc/apt/sources.list >/etc/apt/sources.list.d/trixie.list
+apt-get -q update
+apt-get -q -y remove postgresql
+apt-get -q -y --no-install-recommends -o Dpkg::Options::=--force-confold install postgresql-17
+apt-get -q -y purge postgresql-17
+rm -rf /etc/postgresql/17 /var/lib/postgresql/17
+apt-get -q clean
+apt-get -q -y --download-only install postgresql-17
+`}
+
+// vaultTree is that of a client which is also the backup machine.
+var vaultTree = &hostTree{name: "vault", base: clientTree, script: `
+apt-get -q update
+apt-get -q -y --no-install-recommends install pgbackrest barman
+apt-get -q clean
+`}
+
 const clientPackages = "postgresql-client ansible-core ipmitool openipmi gcc libc6-dev"
 
 // hostTreeScript is given the tree and a script to run in it. Afterwards the tree has nothing that tells one machine from another,
