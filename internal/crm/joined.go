@@ -14,9 +14,9 @@ import (
 // joinBan keeps a clone off a node while `pgsqlms join` replaces the data there.
 const joinBan banKind = "pgsqlms-join-"
 
-// HasJoinBan reports whether the CIB has the constraint of BanForJoin.
+// HasJoinBan reports whether the CIB has a constraint of BanForJoin or BanOldData.
 func (c CIB) HasJoinBan(clone, node string) bool {
-	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == joinBan.id(clone, node) })
+	return c.hasBan(joinBan, clone, node) || c.hasBan(rebuildBan, clone, node)
 }
 
 // NeedsJoin reports whether a resource runs only on the nodes that have joined it. It is false if an administrator has written
@@ -81,5 +81,5 @@ func BanForJoin(clone, node string) Change {
 
 // UnbanAfterJoin returns the change that removes the constraint of BanForJoin.
 func UnbanAfterJoin(clone, node string) Change {
-	return changeOf(joinBan.location(clone, node), "--delete", "--scope", "constraints")
+	return joinBan.removal(clone, node)
 }

@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"context"
 	"slices"
 
 	"github.com/beevik/etree"
@@ -60,16 +61,25 @@ func (r Resource) TopLevelName() string {
 	return r.Name
 }
 
-// UnsetCommand returns the command that deletes a meta attribute from where it is set. crm_resource acts on the clone, and only
-// with --force on the primitive inside it.
-func (r Resource) UnsetCommand(name string) string {
+// UnsetCommand returns the command that deletes a meta attribute from where it is set.
+func (r Resource) UnsetCommand(name string) string { return shell.Line(r.unsetWords(name)...) }
+
+// Unset runs that command.
+func (c *Cluster) Unset(ctx context.Context, r Resource, name string) error {
+	words := r.unsetWords(name)
+	_, err := c.run(ctx, words[0], words[1:]...)
+	return err
+}
+
+// unsetWords returns its words. crm_resource acts on the clone, and only with --force on the primitive inside it.
+func (r Resource) unsetWords(name string) []string {
 	switch {
 	case r.Origin[name] == OfDefaults:
-		return "crm_attribute --type rsc_defaults --name " + shell.Word(name) + " --delete"
+		return []string{"crm_attribute", "--type", "rsc_defaults", "--name", name, "--delete"}
 	case r.Origin[name] == OfPrimitive && r.Clone != "":
-		return "crm_resource --resource " + shell.Word(r.Name) + " --meta --delete-parameter " + shell.Word(name) + " --force"
+		return []string{"crm_resource", "--resource", r.Name, "--meta", "--delete-parameter", name, "--force"}
 	}
-	return "crm_resource --resource " + shell.Word(r.TopLevelName()) + " --meta --delete-parameter " + shell.Word(name)
+	return []string{"crm_resource", "--resource", r.TopLevelName(), "--meta", "--delete-parameter", name}
 }
 
 // Stickiness returns the resource's resource-stickiness, or 0 if it is unset or not a score.

@@ -110,6 +110,8 @@ func Removal(l crm.Location, r crm.Resource) string {
 		return "crm_resource --clear -r " + shell.Word(r.TopLevelName())
 	case crm.IsRejoin(l.ID):
 		return "wait for the pgsqlms rejoin there; if none is under way, run it again; if that refuses: cibadmin --delete --xml-text " + shell.Word(`<rsc_location id="`+l.ID+`"/>`)
+	case crm.IsJoinBan(l.ID):
+		return "leave it: pgsqlms join on that node removes it, when the node has the cluster's data"
 	case crm.IsRestartBan(l.ID):
 		return "leave it: it is of a pgsqlms restart, which removes it; if that was killed, it expires within minutes"
 	case crm.IsCrashed(l.ID):

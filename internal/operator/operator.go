@@ -45,6 +45,7 @@ func commands() []cli.Command {
 		restart.Command(),
 		config.Command(),
 		rejoin.Command(),
+		setupcmd.AdoptCommand(),
 		site.Command(),
 		check.Command(),
 		setupcmd.InitCommand(),
@@ -80,7 +81,7 @@ func Mistyped(args, env []string) bool {
 }
 
 func find(name string) (cli.Command, bool) {
-	all := append(commands(), pause.Command(), http.SourceCommand(), rejoin.RepairCommand())
+	all := append(commands(), pause.Command(), http.SourceCommand(), rejoin.RepairCommand(setupcmd.Rebuild))
 	n := slices.IndexFunc(all, func(c cli.Command) bool { return c.Name == name })
 	if n < 0 {
 		return cli.Command{}, false

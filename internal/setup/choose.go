@@ -35,7 +35,7 @@ func (p *planner) systemUser(ctx context.Context, name string) (command.User, bo
 
 // chooseInstance finds the instance that init takes, or the place for a new one. dataDir and binDir are what the
 // administrator has named; either may be empty.
-func (p *initPlanner) chooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
+func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
 	known := p.Instances(ctx, user)
 	matching := slices.DeleteFunc(slices.Clone(known), func(l local.Layout) bool {
 		named := func(dir string) bool { return safefile.Resolve(dir) == safefile.Resolve(dataDir) }
@@ -57,7 +57,7 @@ func (p *initPlanner) chooseInstance(ctx context.Context, user command.User, dat
 }
 
 // chooseUnknown is chooseInstance for a directory that no package knows of, or for a node without an instance.
-func (p *initPlanner) chooseUnknown(ctx context.Context, user command.User, dataDir, binDir string) {
+func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir, binDir string) {
 	major, err := pg.New(pg.Config{User: user, PGData: dataDir}).Version()
 	hasData := dataDir != "" && err == nil
 	if binDir == "" {

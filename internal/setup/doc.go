@@ -1,6 +1,7 @@
-// Package setup brings a node's PostgreSQL under Pacemaker: Init for the first node, and Join for each other one.
+// Package setup brings a node's PostgreSQL under Pacemaker: Init for the first node, Join for each other one, and Adopt for
+// restored or upgraded data.
 //
-// Both only look and return a plan. Its steps are those that are still missing, found from the machine and the CIB, so that
+// They only look and return a plan. Its steps are those that are still missing, found from the machine and the CIB, so that
 // another run continues an interrupted one and then has nothing left to do. The caller shows the plan and runs the steps.
 //
 // The step that lets Pacemaker start the instance comes after all that prepares it. Files of PostgreSQL are read and written

@@ -26,6 +26,7 @@ type JoinOptions struct {
 	Password    string // empty to derive it, or to leave it to .pgpass
 	Clients     []netip.Prefix
 	DiscardData bool // remove what the data directory holds, also user data
+	Rebuild     bool // adopt has ordered it, and no person attends
 }
 
 // joinPlanner plans `pgsqlms join`.
@@ -46,9 +47,9 @@ func Join(ctx context.Context, m local.Machine, o JoinOptions) (plan.Plan, error
 	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
 }
 
-func (p *joinPlanner) chooseResource(context.Context) error {
-	if !p.findResource(p.o.Resource) && !p.Refused() {
-		p.Refuse("resource", strings.TrimSpace("the cluster has no resource "+p.o.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
+func (p *planner) chooseResource(context.Context) error {
+	if !p.findResource(p.Resource) && !p.Refused() {
+		p.Refuse("resource", strings.TrimSpace("the cluster has no resource "+p.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
 	}
 	if id := p.cib.VoterConstraint(p.resource, p.Node); id != "" {
 		p.Refuse("resource", "constraint "+id+" declares that this node only votes", "no such constraint",
@@ -67,12 +68,18 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	}
 	ours := p.data.control.SystemIdentifier == p.source.report.System
 	switch {
+	case p.o.Rebuild:
+		return p.rebuild(ctx)
 	case ours && p.isAdmitted():
 		return p.keepMember(ctx)
-	case ours && p.data.standby && !p.o.DiscardData:
+	case ours && p.data.standby && !p.o.DiscardData && !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
 		p.Pass(checkData, p.Layout.DataDir+" has a standby of this cluster, which is kept")
 		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	}
+	return p.replaceData(ctx)
+}
+
+func (p *joinPlanner) replaceData(ctx context.Context) error {
 	return p.Run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
 }
 
@@ -201,7 +208,13 @@ func (p *joinPlanner) admit(context.Context) error {
 	if p.cib.AwaitsJoin(p.resource, p.Node) {
 		p.AddChange(text, crm.Join(clone, p.Node))
 	}
-	if p.isAdmitted() || p.cib.HasJoinBan(clone, p.Node) {
+	if p.cib.AwaitsRebuild(clone, p.Node) { // that ban must not come back, and have the new data deleted
+		p.addAdminEpoch()
+	}
+	for _, change := range p.cib.LiftJoinBans(clone, p.Node) {
+		p.AddChange(text+" again", change)
+	}
+	if p.isAdmitted() { // keepPacemakerOff has banned it
 		p.AddChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()

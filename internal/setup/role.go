@@ -108,7 +108,7 @@ func (p *initPlanner) completeRole(ctx context.Context, conn *query.Conn) error 
 }
 
 // sqlByHand returns the command that runs SQL on the local instance.
-func (p *initPlanner) sqlByHand(sql string) string {
+func (p *planner) sqlByHand(sql string) string {
 	l := p.Layout
 	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User}
 	return plan.ByHand(psql) + " " + shell.Input(sql)

@@ -74,7 +74,7 @@ func (p *planner) needs(params map[string]string, checksums bool) (needs, error)
 	earlier, _ := conftext.Cluster.Find(text)
 	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums, again: earlier.Exists}
 	if major, name := p.DebianName(p.Layout); major != "" {
-		n.logFile = fmt.Sprintf("/var/log/postgresql/postgresql-%s-%s.log", major, name)
+		n.logFile = "/var/log/postgresql/" + debianLogName(major, name)
 	}
 	if !parametersOf(params).Slots {
 		return n, nil
@@ -83,6 +83,8 @@ func (p *planner) needs(params map[string]string, checksums bool) (needs, error)
 	n.slotLimit = slotLimit(free)
 	return n, err
 }
+
+func debianLogName(major, name string) string { return "postgresql-" + major + "-" + name + ".log" }
 
 // collector returns a function that appends a setting to missing, if the instance knows and lacks it.
 func (v values) collector(missing *[]conftext.Setting) func(lacking bool, name, value, why string) {

@@ -83,7 +83,7 @@ func (p *joinPlanner) addWaitForStop() {
 }
 
 // addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
-func (p *initPlanner) addWaitForPrimary(params map[string]string, followers []string) {
+func (p *planner) addWaitForPrimary(params map[string]string, followers []string) {
 	goesOnAlone := parametersOf(params).Sync == metadata.SyncPrefer
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
@@ -112,7 +112,7 @@ func (p *initPlanner) addWaitForPrimary(params map[string]string, followers []st
 
 // commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
 // nodes, and a later one lets it go on alone.
-func (p *initPlanner) commitsMayWait(ctx context.Context) error {
+func (p *planner) commitsMayWait(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	if err != nil {
 		return err

@@ -65,7 +65,7 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 		j.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err) // the other nodes ask for another probe
 		return
 	}
-	if r, found := cib.Resource(j.Req.Instance); found && cib.HasRejoin(r.Clone, j.Req.Node()) {
+	if r, found := cib.Resource(j.Req.Instance); found && cib.AwaitsRepair(r.Clone, j.Req.Node()) {
 		j.startRepair(ctx)
 	}
 }

@@ -96,7 +96,7 @@ func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
 	return version == "" && cib.HasRejoin(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
 }
 
-// bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin.
+// bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin or a rebuild.
 // It leaves out one on which a person's rejoin runs.
 func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
 	r, _ := cib.Resource(f.Req.Instance)
@@ -106,7 +106,7 @@ func (f *Finder) bannedNodes(cib crm.CIB, s crm.State) (nodes []string) {
 	for _, n := range s.Nodes {
 		byHand := slices.ContainsFunc(cib.CommandNotes(), func(note crm.CommandNote) bool { return note.Constraint == crm.RejoinID(r.Clone, n.Name) })
 		wanted := n.Online && !n.Standby && !n.Maintenance && !n.Shutdown && n.Name != f.Req.Node()
-		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.IsBannedByFailures(r.Name, n.Name) || cib.HasRejoin(r.Clone, n.Name)) {
+		if wanted && !byHand && s.IsStopped(r.Name, n.Name) && (s.IsBannedByFailures(r.Name, n.Name) || cib.AwaitsRepair(r.Clone, n.Name)) {
 			nodes = append(nodes, n.Name)
 		}
 	}

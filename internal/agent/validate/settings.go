@@ -7,11 +7,8 @@ import (
 
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/datadir"
 )
-
-var recoveryTargets = []string{
-	"recovery_target", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
-}
 
 // CheckSettings checks the settings that a standby needs to follow any promotion. They are read as the server will read them,
 // with start_opts.
@@ -25,7 +22,7 @@ func (v *Validator) CheckSettings(ctx context.Context) error {
 func (v *Validator) checkSettings(ctx context.Context) error {
 	names := append([]string{
 		"data_directory", "primary_conninfo", "recovery_target_timeline", "hot_standby", "wal_level", "max_wal_senders",
-	}, recoveryTargets...)
+	}, datadir.RecoveryTargets...)
 	settings, err := v.DB.Settings(ctx, names...)
 	if err != nil {
 		return reason.Settings.Because(err, v.Conf.PGData)
@@ -40,7 +37,7 @@ func (v *Validator) checkSettingValues(ctx context.Context, settings map[string]
 	if value := settings["recovery_target_timeline"]; value != "latest" {
 		return v.withOverride("recovery_target_timeline", reason.RecoveryTargetTimeline.With(value))
 	}
-	for _, name := range recoveryTargets {
+	for _, name := range datadir.RecoveryTargets {
 		if value := settings[name]; value != "" {
 			return v.withOverride(name, reason.RecoveryTarget.With(name, value))
 		}

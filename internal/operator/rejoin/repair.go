@@ -51,16 +51,18 @@ const (
 	repairDelayShown = 15 * time.Second
 )
 
-func RepairCommand() cli.Command {
+func RepairCommand(join Join) cli.Command {
 	return cli.Command{
 		Name:    metadata.RepairProcess,
 		Purpose: "repairs this node's diverged or lost standby; the agent runs it if the parameter repair allows it",
 		Formats: []cli.Output{},
-		Setup:   func(*pflag.FlagSet) cli.Action { return repairStandby },
+		Setup: func(*pflag.FlagSet) cli.Action {
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return repairStandby(ctx, c, join) }
+		},
 	}
 }
 
-func repairStandby(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+func repairStandby(ctx context.Context, c *cli.Call, join Join) (cli.ExitCode, error) {
 	if command.Variable(c.Environ, "OCF_RESOURCE_INSTANCE") == "" {
 		return cli.ExitUsage, cli.Usagef("is run by the agent; to repair a node manually, run pgsqlms rejoin")
 	}
@@ -77,13 +79,14 @@ func repairStandby(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	s := survey.NewSurveyor(c.Environ, resource)
 	s.Certain = true
 	journal := journalFiles{past.Path(journals.Dir, resource), past.RecentPath(journals.Recent, resource)}
-	return runRepair(ctx, c, RepairSystem{System: localSystem(s), Journal: journal, Log: log, Request: request}), nil
+	return runRepair(ctx, c, RepairSystem{System: localSystem(s), Journal: journal, Log: log, Request: request, Join: join}), nil
 }
 
 // RepairSystem is all that the repair process reaches outside itself.
 type RepairSystem struct {
 	System
 	Journal RepairJournal
+	Join    Join
 	Log     *ocf.Logger
 	Request ocf.Request // of the action that has started it
 }
@@ -95,7 +98,7 @@ func RepairOn(ctx context.Context, s RepairSystem) cli.ExitCode {
 
 func runRepair(ctx context.Context, c *cli.Call, s RepairSystem) cli.ExitCode {
 	c.Stdout = logLines{s.Log}
-	r := &repairer{c: c, s: s.System, log: s.Log, journal: s.Journal, resource: s.Request.Instance, node: s.Request.Node(), began: c.Now()}
+	r := &repairer{c: c, s: s.System, join: s.Join, log: s.Log, journal: s.Journal, resource: s.Request.Instance, node: s.Request.Node(), began: c.Now()}
 	r.rejoin = func(found repairSurvey, v View) *rejoiner {
 		return newRejoiner(c, r.s, found.options, found.Facts, v)
 	}
@@ -136,6 +139,7 @@ func (l logLines) Write(text []byte) (int, error) {
 type repairer struct {
 	c              *cli.Call
 	s              System
+	join           Join
 	log            *ocf.Logger
 	journal        RepairJournal
 	resource, node string
@@ -155,10 +159,10 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 		ctx, began := command.WithPatience(ctx, r.patience), r.c.Now()
 		found, now := r.judge(ctx, pause == firstRepairPause)
 		now = r.withoutAttempt(ctx, found, now)
-		longest := min(max(usualRepairPause, pausePerSurvey*r.c.Now().Sub(began)), longestRepairPause)
-		if r.patience > 0 { // the time went into waiting, which is no load
-			longest = usualRepairPause
+		if found.CIB.AwaitsRebuild(found.Resource.Clone, found.Node) {
+			return r.rebuild(ctx, found)
 		}
+		longest := r.longestPause(r.c.Now().Sub(began))
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		}
@@ -184,6 +188,14 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 		}
 		pause = min(2*pause, longest)
 	}
+}
+
+// longestPause returns the limit of the pause after a survey that took this long.
+func (r *repairer) longestPause(took time.Duration) time.Duration {
+	if r.patience > 0 { // the time went into waiting, which is no load
+		return usualRepairPause
+	}
+	return min(max(usualRepairPause, pausePerSurvey*took), longestRepairPause)
 }
 
 // withoutAttempt does what a survey calls for short of a repair, and returns the verdict that holds afterwards.

@@ -1,9 +1,11 @@
 package setupcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -34,17 +36,26 @@ func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlan
 		return cli.ExitUnknown, fmt.Errorf("found the user with uid %d, expected root; to do: run it as root", c.UID())
 	}
 	if !s.DryRun {
-		lock, err := command.TryLock(setupLock)
-		if command.IsLocked(err) {
-			err = errors.New("another pgsqlms init or join runs on this node; to do: wait until it has ended")
-		}
+		lock, err := lockSetup()
 		if err != nil {
 			return cli.ExitUnknown, err
 		}
 		defer lock.Close()
 	}
-	m := local.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
+	m := thisMachine(c)
 	return procedure.Run(ctx, c, s.Consent, newSetupProcedure(c, s.DryRun, func(ctx context.Context) (plan.Plan, error) { return planner(ctx, m) }))
+}
+
+func lockSetup() (io.Closer, error) {
+	lock, err := command.TryLock(setupLock)
+	if command.IsLocked(err) {
+		err = errors.New("another pgsqlms init or join runs on this node; to do: wait until it has ended")
+	}
+	return lock, err
+}
+
+func thisMachine(c *cli.Call) local.Machine {
+	return local.Machine{Cluster: survey.NewSurveyor(c.Environ, c.Resource).Cluster, Environ: c.Environ}
 }
 
 // setupProcedure is the procedure of init and join.
@@ -158,7 +169,8 @@ func (p *setupProcedure) runStep(ctx context.Context, step plan.Step) error {
 // awaitStep waits for a step's condition. It reports the last check that the end of ctx has not cut short.
 func (p *setupProcedure) awaitStep(ctx context.Context, step plan.Step) error {
 	last := procedure.ErrNotYet
-	missing, err := p.Poll(ctx, func(ctx context.Context) (missing, fatal error) {
+	pauses := procedure.Runner{Every: cmp.Or(step.Every, p.Every)}
+	missing, err := pauses.Poll(ctx, func(ctx context.Context) (missing, fatal error) {
 		if missing, fatal = step.Until(ctx); ctx.Err() == nil {
 			last = missing
 		}

@@ -13,6 +13,11 @@ import (
 	"pgsqlms/internal/pg/shellwords"
 )
 
+// RecoveryTargets are the settings that end a recovery before the end of the WAL.
+var RecoveryTargets = []string{
+	"recovery_target", "recovery_target_lsn", "recovery_target_name", "recovery_target_time", "recovery_target_xid",
+}
+
 // Settings asks `postgres -C` for the values a start would use, with pgdata's configuration and start_opts. The server need not
 // run. Each name is a program run of some ten milliseconds; they run concurrently.
 //

@@ -43,6 +43,7 @@ type Step struct {
 	Until func(context.Context) (missing, fatal error)
 
 	Timeout time.Duration
+	Every   time.Duration // between two checks of Until; zero for the usual pause
 
 	// Down means that the step is part of the downtime, which an interruption would make longer.
 	Down bool

@@ -1,0 +1,54 @@
+package crm
+
+import "slices"
+
+// rebuildBan keeps a clone off a node whose data `pgsqlms adopt` has given up. Unlike joinBan, it also has the repair process there
+// replace that data.
+const rebuildBan banKind = "pgsqlms-rebuild-"
+
+// AwaitsRebuild reports whether a node's data is to be replaced automatically. A ban for a join, which leaves that to a person, outranks it.
+func (c CIB) AwaitsRebuild(clone, node string) bool {
+	return c.hasBan(rebuildBan, clone, node) && !c.hasBan(joinBan, clone, node)
+}
+
+func (c CIB) hasBan(kind banKind, clone, node string) bool {
+	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == kind.id(clone, node) })
+}
+
+// IsJoinBan reports whether id is that of a ban which `pgsqlms join` removes.
+func IsJoinBan(id string) bool { return joinBan.matches(id) || rebuildBan.matches(id) }
+
+// BanOldData returns the changes that keep a clone off a node until it joins again: automatically if rebuild is set. A ban of the other
+// kind goes last, so that the node is never without one.
+func (c CIB) BanOldData(clone, node string, rebuild bool) (changes []Change) {
+	wanted, other := joinBan, rebuildBan
+	if rebuild {
+		wanted, other = other, wanted
+	}
+	if !c.hasBan(wanted, clone, node) {
+		changes = append(changes, changeOf(wanted.location(clone, node), "--create", "--scope", "constraints"))
+	}
+	if c.hasBan(other, clone, node) {
+		changes = append(changes, other.removal(clone, node))
+	}
+	return changes
+}
+
+// LiftJoinBans returns the changes that remove the bans of HasJoinBan.
+func (c CIB) LiftJoinBans(clone, node string) (changes []Change) {
+	for _, kind := range []banKind{rebuildBan, joinBan} {
+		if c.hasBan(kind, clone, node) {
+			changes = append(changes, kind.removal(clone, node))
+		}
+	}
+	return changes
+}
+
+func (k banKind) removal(clone, node string) Change {
+	return changeOf(k.location(clone, node), "--delete", "--scope", "constraints")
+}
+
+// AwaitsRepair reports whether a node has a ban that its repair process is to lift.
+func (c CIB) AwaitsRepair(clone, node string) bool {
+	return c.HasRejoin(clone, node) || c.AwaitsRebuild(clone, node)
+}

@@ -1,0 +1,65 @@
+package setupcmd
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
+)
+
+func AdoptCommand() cli.Command {
+	return cli.Command{
+		Name:    "adopt",
+		Purpose: "after a restore or an upgrade: make this node's data the cluster's",
+		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +
+			"pgsqlms adopt --keep n3              # n3 keeps its old data, and stays stopped\n" +
+			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",
+		Setup: func(f *pflag.FlagSet) cli.Action {
+			var s setupFlags
+			var o setup.AdoptOptions
+			s.Flags(f, "print every file and command, and do nothing")
+			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
+			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's", directoryFlag(&o.BinDir))
+			f.Func("keep", "`nodes` that keep their old data until you run join there, as in n2,n3", func(text string) error {
+				o.Keep = append(o.Keep, strings.Split(text, ",")...)
+				return nil
+			})
+			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
+					o.Resource = c.Resource
+					return setup.Adopt(ctx, m, o)
+				})
+			}
+		},
+	}
+}
+
+// Rebuild runs the join that adopt has ordered for this node. The repair process calls it.
+func Rebuild(ctx context.Context, c *cli.Call) error {
+	lock, err := lockSetup()
+	if err != nil {
+		return err
+	}
+	defer lock.Close()
+	p := newSetupProcedure(c, false, func(ctx context.Context) (plan.Plan, error) {
+		return setup.Join(ctx, thisMachine(c), setup.JoinOptions{Resource: c.Resource, Rebuild: true})
+	})
+	p.v.command = "join"
+	if code, err := procedure.Run(ctx, c, procedure.Consent{Yes: true}, p); err != nil || code == cli.ExitWell {
+		return err
+	}
+	for _, found := range p.v.Checks {
+		if found.Level == diagnosis.LevelError {
+			return errors.New(found.Sentence())
+		}
+	}
+	return errors.New(p.v.Reason)
+}

@@ -1,0 +1,200 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+// AdoptOptions are the choices of `pgsqlms adopt`.
+type AdoptOptions struct {
+	Resource        string   // empty for the only one
+	DataDir, BinDir string   // empty for the resource's
+	Keep            []string // the nodes that are not rebuilt
+}
+
+// adoptPlanner plans `pgsqlms adopt`.
+type adoptPlanner struct {
+	planner
+	o AdoptOptions
+
+	changed map[string]string // the parameters that get another value; an empty one is deleted
+}
+
+const targetRole = "target-role"
+
+// Adopt plans what makes this node's data the primary, in place of the data that the cluster has had.
+func Adopt(ctx context.Context, m local.Machine, o AdoptOptions) (plan.Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, planWait)
+	defer cancel()
+	p := &adoptPlanner{o: o}
+	p.Machine, p.Resource = m, o.Resource
+	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.chooseWay))
+}
+
+// chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be repeated.
+func (p *adoptPlanner) chooseWay(ctx context.Context) error {
+	if err := p.Run(ctx, p.checkNodes, p.locate, p.checkPrograms); err != nil || p.Refused() {
+		return err
+	}
+	disabled := strings.EqualFold(p.resource.Meta[targetRole], string(crm.RoleStopped))
+	runs := slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return runsOn(p.state, p.Resource, node) })
+	switch {
+	case disabled && !runs:
+		return p.Run(ctx, p.lookAtData, p.checkNewData, p.checkPort, p.endRecovery, p.prepareInstance, p.handOver)
+	case !disabled && len(p.changed) == 0 && (p.primary() == p.Node || p.isOnlyAdmitted()):
+		p.finish()
+	default:
+		p.Refuse("resource", p.resource.Clone+" is enabled, or has not stopped yet", "PostgreSQL to be stopped on all nodes",
+			shell.Line("pcs", "resource", "disable", p.resource.Clone, "--wait"))
+	}
+	return nil
+}
+
+// standbys returns the other nodes that may have data.
+func (p *adoptPlanner) standbys() []string {
+	return slices.DeleteFunc(p.cib.DatabaseNodes(p.Resource), func(node string) bool { return node == p.Node })
+}
+
+func (p *adoptPlanner) isOnlyAdmitted() bool {
+	return p.isAdmitted() && !slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.cib.HasJoinBan(p.resource.Clone, node) })
+}
+
+// checkNodes checks that Pacemaker knows what runs on each node, and may promote this one.
+func (p *adoptPlanner) checkNodes(context.Context) error {
+	for _, n := range p.state.Nodes {
+		if !n.IsKnown() || n.Maintenance {
+			p.Refuse("nodes", "PostgreSQL may run on "+n.Name+", which is unclean, pending or in maintenance", "each node to be managed or fenced", "pgsqlms status")
+		}
+	}
+	for _, node := range p.o.Keep {
+		if !slices.Contains(p.standbys(), node) {
+			p.Refuse("nodes", fmt.Sprintf("--keep names %q", node), "some of "+strings.Join(p.standbys(), ", "), "correct the name")
+		}
+	}
+	if site := p.cib.FollowedSite(p.resource); site != "" {
+		p.Refuse("resource", "this cluster is the standby of the site at "+site, "the active site", "run the command there")
+	}
+	if p.cib.IsLeftOut(p.resource, p.Node) {
+		p.Refuse("nodes", p.Node+" has not joined", "a node that may be the primary", "use a node that has joined")
+	}
+	p.checkBans()
+	return nil
+}
+
+func (p *adoptPlanner) checkBans() {
+	for _, l := range p.cib.LocationsOf(p.resource) {
+		if l.Node == p.Node && !l.Rule && l.Score <= -crm.Infinity && l.Role != crm.RoleUnpromoted && !crm.IsJoinBan(l.ID) {
+			p.Refuse("nodes", "constraint "+l.ID+" bans "+p.Node, "a node that may be the primary", diagnosis.Deletion(l.ID))
+		}
+	}
+}
+
+// handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
+// admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
+func (p *adoptPlanner) handOver(context.Context) error {
+	p.addAdminEpoch()
+	rebuilt := p.banStandbys(func(string) bool { return parametersOf(p.resource.Params).Repair != metadata.RepairOff })
+	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
+		value := p.changed[name]
+		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value), shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
+			func(ctx context.Context) error { return p.Cluster.SetParameter(ctx, p.Resource, name, value) })
+	}
+	p.Add("reset the promotion record", shell.Line("crm_attribute", "--delete", "--name", crm.PropertyName(p.Resource)),
+		func(ctx context.Context) error { return p.Cluster.DeleteRecord(ctx, p.Resource) })
+	p.addAdminEpoch()
+	for _, change := range p.cib.LiftJoinBans(p.resource.Clone, p.Node) {
+		p.AddChange("lift the ban of "+p.Node, change)
+	}
+	p.addOnlyScore()
+	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
+	p.addWaitForRecord()
+	p.addRebuilds(rebuilt)
+	p.Downtime = "Clients can write once " + p.Node + " is promoted. Until a standby streams, only this node has their commits."
+	if parametersOf(p.resource.Params).Sync != metadata.SyncPrefer {
+		p.Downtime = "Clients can connect once " + p.Node + " is promoted. With synchronous replication, their commits wait until a standby streams."
+	}
+	p.Next = append(p.Next, "take a backup")
+	return nil
+}
+
+// finish plans what may be left once the resource is enabled.
+func (p *adoptPlanner) finish() {
+	rebuilt := p.banStandbys(func(node string) bool { return p.cib.AwaitsRebuild(p.resource.Clone, node) })
+	if p.primary() == "" {
+		if p.cib.Record(p.Resource) == "" { // a reboot has removed the score
+			p.addOnlyScore()
+		}
+		p.addWaitForRecord()
+	}
+	p.addRebuilds(rebuilt)
+}
+
+// addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.
+func (p *adoptPlanner) addWaitForRecord() {
+	p.addWaitForPrimary(p.resource.Params, p.cib.MandatoryFollowers(p.resource))
+	until := func(ctx context.Context) (missing, fatal error) {
+		_, written, err := p.Cluster.Property(ctx, p.Resource)
+		if err == nil && !written {
+			err = errors.New("the primary has not written it")
+		}
+		return err, nil
+	}
+	p.Steps = append(p.Steps, plan.Step{Text: "wait for the new promotion record", ByHand: "pgsqlms history", Until: until, Timeout: startWait})
+}
+
+// banStandbys appends the steps that ban the nodes with old data, and returns those that are to be rebuilt.
+func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt []string) {
+	for _, node := range p.standbys() {
+		if p.primary() != "" && !p.cib.HasJoinBan(p.resource.Clone, node) { // it has the new data
+			continue
+		}
+		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node)
+		for _, change := range p.cib.BanOldData(p.resource.Clone, node, rebuild) {
+			p.AddChange("keep PostgreSQL off "+node+" until it has the new data", change)
+		}
+		if rebuild {
+			rebuilt = append(rebuilt, node)
+		} else {
+			p.Next = append(p.Next, "pgsqlms join --discard-data, on "+node+", once you do not need its data")
+		}
+	}
+	if len(rebuilt) > 0 {
+		p.Warn("standbys", "on "+strings.Join(rebuilt, " and ")+", any data in "+p.Layout.DataDir+" is deleted, with all commits that "+p.Node+" lacks",
+			"that you do not need that data", "to keep a node's data, add --keep NODE")
+	}
+	return rebuilt
+}
+
+// addOnlyScore appends the step that makes this node the candidate. It also clears all failures, which could prevent its start, or the
+// probes that it needs to run without a standby.
+func (p *adoptPlanner) addOnlyScore() {
+	byHand := shell.Line("crm_resource", "--cleanup", "-r", p.Resource) + "\n" +
+		shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart)) +
+		"\n# on each other node, delete that attribute"
+	p.Add("clear the failures, and give "+p.Node+" the only promotion score", byHand, func(ctx context.Context) (err error) {
+		for _, node := range p.online(p.cib.DatabaseNodes(p.Resource)) {
+			if p.cib.FailCount(node, p.Resource) > 0 {
+				err = errors.Join(err, p.Cluster.Cleanup(ctx, p.Resource, node))
+			}
+			err = errors.Join(err, p.Cluster.DeleteScore(ctx, node, p.Resource))
+		}
+		return errors.Join(err, p.Cluster.SetScore(ctx, p.Node, p.Resource, election.ScoreFirstStart))
+	})
+}
+
+func (p *adoptPlanner) online(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { n, _ := p.state.Node(name); return !n.Online })
+}

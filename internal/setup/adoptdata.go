@@ -1,0 +1,164 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+// locate finds the instance that the options name, and the parameters that have to change for it.
+func (p *adoptPlanner) locate(ctx context.Context) error {
+	old := p.Layout
+	p.changed = map[string]string{}
+	if p.o.BinDir != "" {
+		p.Layout.BinDir, p.changed[metadata.BinDir] = p.o.BinDir, p.o.BinDir
+	}
+	if p.o.DataDir != "" {
+		if !local.Exists(old.User, filepath.Join(p.o.DataDir, "PG_VERSION")) {
+			p.Refuse(checkData, p.o.DataDir+" has no PG_VERSION", "a data directory", "correct --pgdata, or run the command on the node with the new data")
+			return nil
+		}
+		p.chooseInstance(ctx, old.User, p.o.DataDir, p.o.BinDir)
+		l := &p.Layout
+		others, err := withoutConfigFile(old.StartOpts)
+		if err != nil {
+			return err
+		}
+		l.Host, l.Port, l.StartOpts = old.Host, old.Port, strings.TrimSpace(l.StartOpts+" "+others)
+		p.changed = map[string]string{metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.DataDir: "", metadata.StartOpts: l.StartOpts}
+	}
+	maps.DeleteFunc(p.changed, func(name, value string) bool { return p.resource.Params[name] == value })
+	if len(p.changed) > 0 && p.resource.ByRule {
+		p.Refuse("resource", "a rule sets parameters of "+p.Resource, "the same on all nodes", "change the paths yourself, and leave out --pgdata and --bindir")
+	}
+	return nil
+}
+
+// withoutConfigFile returns start_opts without the option that names postgresql.conf.
+func withoutConfigFile(startOpts string) (string, error) {
+	words, err := datadir.SplitOptions(startOpts)
+	var kept []string
+	for n, word := range words {
+		name, _, _ := strings.Cut(strings.ReplaceAll(word, "-", "_"), "=")
+		if !slices.Contains([]string{"config_file", "_cconfig_file", "__config_file"}, name) {
+			kept = append(kept, word)
+		} else if n > 0 && words[n-1] == "-c" {
+			kept = kept[:len(kept)-1]
+		}
+	}
+	return shell.Exact(kept...), err
+}
+
+// checkNewData checks that the data can be the primary's. It also looks for signs of the wrong node or directory.
+func (p *adoptPlanner) checkNewData(ctx context.Context) error {
+	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an upgrade, add --pgdata DIRECTORY"
+	dir := p.Layout.DataDir
+	switch d := p.data; {
+	case d.isVacant() || d.contents == foreign:
+		p.Refuse(checkData, dir+" has no usable data: "+cmp.Or(d.why, "it is empty, or an unfinished copy"), expected, todo)
+	case d.contents == unused:
+		p.Refuse(checkData, dir+" has an instance without user data", expected, todo)
+	case d.standby:
+		p.Warn(checkData, dir+" has a standby, which may lack commits, and replays all WAL that it finds", expected, "make sure that this is the right node")
+	default:
+		p.Pass(checkData, dir+" becomes the primary's data")
+	}
+	if p.Refused() || !p.readPlaces(ctx) {
+		return nil
+	}
+	s, err := p.db.Settings(ctx, "port", "archive_command")
+	if err == nil && s["port"] != p.Layout.PortText() {
+		p.Refuse("port", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has", "correct it in "+p.Layout.ConfigFile)
+	}
+	if s["archive_command"] == "false" {
+		p.Warn("archive", "archive_command is \"false\", as Barman leaves it", "your own command", "set it again first: the standbys get this configuration")
+	}
+	return err
+}
+
+// endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
+// start it as a standby, which replays past the target.
+func (p *adoptPlanner) endRecovery(ctx context.Context) error {
+	targets, err := p.db.Settings(ctx, datadir.RecoveryTargets...)
+	hasTarget := cmp.Or(slices.Collect(maps.Values(targets))...) != ""
+	has := func(name string) bool { return local.Exists(p.Layout.User, p.db.Path(name)) }
+	recovers := has("recovery.signal") || has("backup_label") || p.data.control.BackupStart != 0 || p.data.standby && hasTarget
+	if err != nil || !recovers {
+		return err
+	}
+	var paused bool
+	err = p.withConn(ctx, func(conn *query.Conn) (err error) { paused, err = conn.IsReplayPaused(ctx); return err })
+	if err != nil || !paused || !hasTarget {
+		p.Refuse("recovery", "the recovery in "+p.Layout.DataDir+" is not finished", "one that has ended, or pauses at its target",
+			"start PostgreSQL here if it does not run, and wait; its log says how far it is")
+		return nil
+	}
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "end the recovery at its target", ByHand: p.sqlByHand(query.ResumeReplaySQL), Timeout: plan.ShutdownWait,
+		Do: plan.WithoutProgress(func(ctx context.Context) error {
+			return p.withConn(ctx, func(conn *query.Conn) error { _, err := conn.Query(ctx, query.ResumeReplaySQL); return err })
+		}),
+		Until: func(ctx context.Context) (missing, fatal error) { return p.withStatus(ctx, isInRecovery), nil },
+	})
+	return nil
+}
+
+func isInRecovery(s query.Status) error {
+	if s.InRecovery {
+		return errors.New("PostgreSQL is still in recovery")
+	}
+	return nil
+}
+
+// prepareInstance appends the steps that stop the instance, and make it one that the agent can start.
+func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
+	if err := p.host().TakeFromService(ctx); err != nil {
+		return err
+	}
+	p.addTargetRemoval()
+	if major, name := p.DebianName(p.Layout); major != "" {
+		p.addLogName(major, name)
+	}
+	params := map[string]string{}
+	maps.Copy(params, p.resource.Params)
+	maps.Copy(params, p.changed)
+	maps.DeleteFunc(params, func(_, value string) bool { return value == "" })
+	err := p.refresh(ctx, "", nil, false)
+	p.addValidation(params)
+	return err
+}
+
+// addTargetRemoval appends the step that removes what a backup tool has written for a recovery to a target. Barman's restore_command
+// delivers partial segments, which would replace a standby's own WAL.
+func (p *adoptPlanner) addTargetRemoval() {
+	text, _ := p.Read(p.resetEdit()) // the validation reports that error
+	set := func(names ...string) []string {
+		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
+	}
+	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
+	if len(names) > 0 {
+		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
+	}
+}
+
+// addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster deletes that one.
+func (p *adoptPlanner) addLogName(major, name string) {
+	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
+	found, _ := conftext.Cluster.Find(text)
+	old, wanted := valueIn(found.Lines, "log_filename"), debianLogName(major, name)
+	if isInits, _ := filepath.Match(debianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
+		p.AddEdit(p.settingsEdit([]conftext.Setting{{Name: "log_filename", Value: wanted}}))
+	}
+}

@@ -1,0 +1,98 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
+)
+
+// adopt cannot run anything on the other nodes. So it bans them, and has them probed. The probe starts the repair process, which
+// runs join. A node that was absent is probed when it returns.
+
+// rebuildWait is how long adopt waits for the clones, which go on without it.
+const rebuildWait = 24 * time.Hour
+
+// addRebuilds appends the steps that have these nodes rebuilt, as far as they can run PostgreSQL now.
+func (p *adoptPlanner) addRebuilds(all []string) {
+	var nodes []string
+	for _, node := range all {
+		if n, _ := p.state.Node(node); !n.Online || n.Standby {
+			p.Next = append(p.Next, "bring "+node+" back, which is then rebuilt automatically")
+			continue
+		}
+		nodes = append(nodes, node)
+		p.Add("have "+node+" replace its data by a clone", shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error {
+			return errors.Join(p.Cluster.SetStatus(ctx, node, p.Resource, ""), p.Cluster.Probe(ctx, p.Resource, node))
+		})
+	}
+	if len(nodes) == 0 {
+		return
+	}
+	var began time.Time
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "wait for streaming on " + strings.Join(nodes, " and ") + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
+		Timeout: rebuildWait, Every: 2 * time.Second,
+		Do:    plan.WithoutProgress(func(context.Context) error { began = time.Now(); return nil }),
+		Until: func(ctx context.Context) (missing, fatal error) { return p.notRebuilt(ctx, nodes, &began) },
+	})
+}
+
+// notRebuilt is the condition that the nodes have joined and stream. It gives up if none has been under repair for startWait. That time
+// counts from active, which it updates.
+func (p *adoptPlanner) notRebuilt(ctx context.Context, nodes []string, active *time.Time) (missing, fatal error) {
+	cib, err := p.Cluster.CIB(ctx)
+	if err != nil {
+		return err, nil
+	}
+	for _, node := range nodes {
+		status := cib.Status(node, p.Resource)
+		switch {
+		case !cib.HasJoinBan(p.resource.Clone, node):
+			missing = errors.Join(missing, p.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) }))
+			continue
+		case election.StatusCodeOf(status) == election.StatusRepair:
+			*active = time.Now()
+		case election.IsNotRebuilt(status) && time.Since(*active) > connectWait: // attrd takes a moment to clear an earlier one
+			return nil, fmt.Errorf("%s is %s", node, status)
+		}
+		missing = errors.Join(missing, errors.New(node+" has not joined again"))
+	}
+	if time.Since(*active) > startWait {
+		return nil, missing
+	}
+	return missing, nil
+}
+
+func lacksStandby(s query.Status, node string) error {
+	if !slices.ContainsFunc(s.Standbys, func(s query.Standby) bool { return s.ApplicationName == node }) {
+		return errors.New(node + " does not stream from this node")
+	}
+	return nil
+}
+
+// rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance without user data.
+func (p *joinPlanner) rebuild(ctx context.Context) error {
+	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	switch {
+	case !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
+		p.Refuse(checkData, "pgsqlms adopt has not given up this node's data", "its constraint", "pgsqlms status")
+	case record.Node != p.source.node:
+		p.Refuse(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
+	}
+	p.o.DiscardData = p.data.control.SystemIdentifier == p.source.report.System
+	return p.Run(ctx, p.replaceData)
+}
+
+// addAdminEpoch appends the step that keeps the CIB of an absent node from replacing this one. Pacemaker saves it with the next change.
+func (p *planner) addAdminEpoch() {
+	p.Add("raise admin_epoch, so that no absent node brings an older CIB back", `cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'`,
+		p.Cluster.RaiseAdminEpoch)
+}
