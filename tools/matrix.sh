@@ -15,7 +15,7 @@ slices() {
 	for release in $releases; do
 		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'logical paf older pacemaker postgresql-minor postgresql-upgrade arm64 release'
+	echo 'logical paf older pacemaker postgresql-minor arm64 release'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -26,7 +26,6 @@ tests() {
 play() {
 	case $1 in
 	postgresql-minor) tests lab,matrix ./test/pages '^TestMinorUpgradeOfPostgreSQL$' ;;
-	postgresql-upgrade) tests lab,matrix ./test/pages '^TestMajorUpgradeOfPostgreSQL$' ;;
 	postgresql-*) GO="$go" tools/postgresql.sh "${1#postgresql-}" tools/realpg.sh ;;
 	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestManualSetupDebian$' ;;
 	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;

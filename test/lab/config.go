@@ -62,8 +62,6 @@ type Config struct {
 	Name  string // "lab"; part of the names of all that is made
 	Nodes int    // 3
 	Suite string // Debian release: "bookworm"
-	// UpgradedTo is a later release to which the nodes were upgraded, see UpgradedTree.
-	UpgradedTo string
 	// Packages are Debian's, on the nodes beside what every lab has. With some the lab is in a tree of its own.
 	Packages []string
 

@@ -59,9 +59,6 @@ func planFor(ctx context.Context, cfg Config, progress func(string)) (plan, erro
 }
 
 func treeFor(ctx context.Context, cfg Config, progress func(string)) (string, error) {
-	if cfg.UpgradedTo != "" {
-		return UpgradedTree(ctx, cfg.Suite, cfg.UpgradedTo, progress)
-	}
 	return Tree(ctx, cfg.Suite, progress, slices.Concat(systemOf(cfg.Agent).packages(), cfg.Packages)...)
 }
 

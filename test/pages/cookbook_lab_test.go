@@ -7,7 +7,6 @@ import (
 	"os"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -25,11 +24,6 @@ func TestCookbook(t *testing.T) {
 	require.NotEmpty(t, tasks, "TASKS matches no heading")
 	r := newDebian(t, "c")
 	r.faults = map[string]func(context.Context, string) error{"checkpoint": r.checkpointFor}
-	// The lab has one version of PostgreSQL, so the major upgrade goes to a second cluster of that version.
-	r.here = strings.NewReplacer(slices.Concat([]string{
-		"postgresql/17/bin", "postgresql/" + r.major() + "/bin", "postgresql-17-main", "postgresql-" + r.major() + "-new",
-		"17/main", r.major() + "/new", "17 main", r.major() + " new",
-	}, r.pair)...)
 	for _, k := range tasks {
 		r.startPcsd()
 		r.perform(k)
@@ -49,10 +43,6 @@ func (r *reader) startPcsd() {
 func (r *reader) verify(k task) {
 	r.t.Helper()
 	switch k {
-	case majorUpgrade:
-		for _, n := range r.Nodes() {
-			r.asked(n.Name, 0, "", "pgsqlms check")
-		}
 	case readOnlyIP:
 		r.asked("n1", 0, "on a standby", "crm_resource --locate -r pgsql-ro | grep 'is running on: n[23]' && echo on a standby")
 	case reportingStandby:

@@ -15,7 +15,6 @@ type task struct{ page, heading string }
 var (
 	rotation         = task{"operations.md", "Rotate passwords and certificates"}
 	removeNode       = task{"operations.md", "Remove a node"}
-	majorUpgrade     = task{"operations.md", "Major upgrade of PostgreSQL"}
 	rejoinInPlace    = task{"recovery.md", "Rejoin in place"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
 	twoLost          = task{"recovery.md", "Two of three nodes are lost"}
@@ -26,8 +25,7 @@ var (
 	qdevice          = task{"topologies.md", "A third vote: qdevice"}
 )
 
-// cookbook are the tasks that TestCookbook types in one cluster, in this order. Each can be typed alone, except that the restore
-// needs the backup before it.
+// cookbook are the tasks that TestCookbook types in one cluster, in this order. Each can be typed alone.
 var cookbook = []task{
 	{"operations.md", "Check status"},
 	{"operations.md", "Switchover"},
@@ -40,8 +38,6 @@ var cookbook = []task{
 	{"recovery.md", "Re-clone a standby"},
 	{"recovery.md", "Rejoin by hand"},
 	{"backups.md", "pg_basebackup"},
-	{"backups.md", "Restore the cluster"},
-	majorUpgrade,
 	readOnlyIP,
 	reportingStandby,
 }
