@@ -16,7 +16,7 @@ const joinBan banKind = "pgsqlms-join-"
 
 // HasJoinBan reports whether the CIB has a constraint of BanForJoin or BanOldData.
 func (c CIB) HasJoinBan(clone, node string) bool {
-	return c.hasBan(joinBan, clone, node) || c.hasBan(rebuildBan, clone, node)
+	return c.hasBan(joinBan, clone, node) || c.HasOldData(clone, node)
 }
 
 // NeedsJoin reports whether a resource runs only on the nodes that have joined it. It is false if an administrator has written

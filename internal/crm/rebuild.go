@@ -2,13 +2,20 @@ package crm
 
 import "slices"
 
-// rebuildBan keeps a clone off a node whose data `pgsqlms adopt` has given up. Unlike joinBan, it also has the repair process there
-// replace that data.
-const rebuildBan banKind = "pgsqlms-rebuild-"
+// These keep a clone off a node whose data `pgsqlms adopt` has given up.
+const (
+	rebuildBan banKind = "pgsqlms-rebuild-" // the repair process there replaces the data
+	keptBan    banKind = "pgsqlms-kept-"    // only a person does; it outranks rebuildBan
+)
 
-// AwaitsRebuild reports whether a node's data is to be replaced automatically. A ban for a join, which leaves that to a person, outranks it.
+// HasOldData reports whether a node has either ban.
+func (c CIB) HasOldData(clone, node string) bool {
+	return c.hasBan(rebuildBan, clone, node) || c.hasBan(keptBan, clone, node)
+}
+
+// AwaitsRebuild reports whether a node's data is to be replaced automatically.
 func (c CIB) AwaitsRebuild(clone, node string) bool {
-	return c.hasBan(rebuildBan, clone, node) && !c.hasBan(joinBan, clone, node)
+	return c.hasBan(rebuildBan, clone, node) && !c.hasBan(keptBan, clone, node)
 }
 
 func (c CIB) hasBan(kind banKind, clone, node string) bool {
@@ -16,12 +23,14 @@ func (c CIB) hasBan(kind banKind, clone, node string) bool {
 }
 
 // IsJoinBan reports whether id is that of a ban which `pgsqlms join` removes.
-func IsJoinBan(id string) bool { return joinBan.matches(id) || rebuildBan.matches(id) }
+func IsJoinBan(id string) bool {
+	return joinBan.matches(id) || rebuildBan.matches(id) || keptBan.matches(id)
+}
 
 // BanOldData returns the changes that keep a clone off a node until it joins again: automatically if rebuild is set. A ban of the other
 // kind goes last, so that the node is never without one.
 func (c CIB) BanOldData(clone, node string, rebuild bool) (changes []Change) {
-	wanted, other := joinBan, rebuildBan
+	wanted, other := keptBan, rebuildBan
 	if rebuild {
 		wanted, other = other, wanted
 	}
@@ -36,7 +45,7 @@ func (c CIB) BanOldData(clone, node string, rebuild bool) (changes []Change) {
 
 // LiftJoinBans returns the changes that remove the bans of HasJoinBan.
 func (c CIB) LiftJoinBans(clone, node string) (changes []Change) {
-	for _, kind := range []banKind{rebuildBan, joinBan} {
+	for _, kind := range []banKind{rebuildBan, keptBan, joinBan} {
 		if c.hasBan(kind, clone, node) {
 			changes = append(changes, kind.removal(clone, node))
 		}

@@ -41,8 +41,12 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
-				return ReportIf(true, "it lacks the data that the cluster has adopted, and is rebuilt automatically", "", "wait; or pgsqlms join --discard-data, on "+v.Name)
+			if d.CIB.HasOldData(d.Resource.Clone, v.Name) {
+				todo := "pgsqlms join --discard-data, on " + v.Name
+				if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
+					todo = "wait: it is rebuilt automatically"
+				}
+				return ReportIf(true, "it lacks the data that the cluster has adopted", "", todo)
 			}
 			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
 			return ReportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))

@@ -37,12 +37,6 @@ func CatchUpFailed(why string) string { return catchUpStatus + why }
 // IsCatchUpFailure reports whether a status is from CatchUpFailed.
 func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, catchUpStatus) }
 
-// NotRebuilt begins the status of a node on which the join that `pgsqlms adopt` has ordered has failed. Its code is StatusOther.
-const NotRebuilt = "not rebuilt: "
-
-// IsNotRebuilt reports whether a status is such a node's.
-func IsNotRebuilt(status string) bool { return strings.HasPrefix(status, NotRebuilt) }
-
 // noStreaming begins the status of a standby that has not streamed for some time.
 const noStreaming = "does not stream"
 

@@ -69,7 +69,7 @@ func (p *adoptPlanner) standbys() []string {
 }
 
 func (p *adoptPlanner) isOnlyAdmitted() bool {
-	return p.isAdmitted() && !slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.cib.HasJoinBan(p.resource.Clone, node) })
+	return p.isAdmitted() && !slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.cib.HasOldData(p.resource.Clone, node) })
 }
 
 // checkNodes checks that Pacemaker knows what runs on each node, and may promote this one.
@@ -90,16 +90,20 @@ func (p *adoptPlanner) checkNodes(context.Context) error {
 	if p.cib.IsLeftOut(p.resource, p.Node) {
 		p.Refuse("nodes", p.Node+" has not joined", "a node that may be the primary", "use a node that has joined")
 	}
-	p.checkBans()
+	if id := p.otherBan(p.Node, crm.RolePromoted); id != "" {
+		p.Refuse("nodes", "constraint "+id+" bans "+p.Node, "a node that may be the primary", diagnosis.Deletion(id))
+	}
 	return nil
 }
 
-func (p *adoptPlanner) checkBans() {
+// otherBan returns a constraint that keeps a role off a node, and that join does not remove; empty if there is none.
+func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 	for _, l := range p.cib.LocationsOf(p.resource) {
-		if l.Node == p.Node && !l.Rule && l.Score <= -crm.Infinity && l.Role != crm.RoleUnpromoted && !crm.IsJoinBan(l.ID) {
-			p.Refuse("nodes", "constraint "+l.ID+" bans "+p.Node, "a node that may be the primary", diagnosis.Deletion(l.ID))
+		if l.Node == node && !l.Rule && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
+			return l.ID
 		}
 	}
+	return ""
 }
 
 // handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
@@ -132,6 +136,11 @@ func (p *adoptPlanner) handOver(context.Context) error {
 
 // finish plans what may be left once the resource is enabled.
 func (p *adoptPlanner) finish() {
+	for _, node := range p.o.Keep {
+		if !p.cib.HasOldData(p.resource.Clone, node) || election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusRepair {
+			p.Warn("standbys", "the old data on "+node+" may be deleted already", "--keep in the first run", "")
+		}
+	}
 	rebuilt := p.banStandbys(func(node string) bool { return p.cib.AwaitsRebuild(p.resource.Clone, node) })
 	if p.primary() == "" {
 		if p.cib.Record(p.Resource) == "" { // a reboot has removed the score
@@ -158,10 +167,10 @@ func (p *adoptPlanner) addWaitForRecord() {
 // banStandbys appends the steps that ban the nodes with old data, and returns those that are to be rebuilt.
 func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt []string) {
 	for _, node := range p.standbys() {
-		if p.primary() != "" && !p.cib.HasJoinBan(p.resource.Clone, node) { // it has the new data
+		if p.primary() != "" && !p.cib.HasOldData(p.resource.Clone, node) { // it has the new data
 			continue
 		}
-		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node)
+		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node) && p.otherBan(node, crm.RoleUnpromoted) == ""
 		for _, change := range p.cib.BanOldData(p.resource.Clone, node, rebuild) {
 			p.AddChange("keep PostgreSQL off "+node+" until it has the new data", change)
 		}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -78,14 +79,24 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	if p.Refused() || !p.readPlaces(ctx) {
 		return nil
 	}
-	s, err := p.db.Settings(ctx, "port", "archive_command")
+	s, err := p.db.Settings(ctx, "port", "archive_command", "restore_command")
 	if err == nil && s["port"] != p.Layout.PortText() {
 		p.Refuse("port", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has", "correct it in "+p.Layout.ConfigFile)
+	}
+	p.warnOfArchive(s)
+	return err
+}
+
+func (p *adoptPlanner) warnOfArchive(s values) {
+	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	archives := !slices.Contains([]string{"", "(disabled)"}, s["archive_command"]) // see show_archive_command in xlog.c
+	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {
+		p.Warn("archive", "the data has another system identifier than before, and uses a WAL archive", "an archive without the other system's WAL",
+			"check archive_command and restore_command first")
 	}
 	if s["archive_command"] == "false" {
 		p.Warn("archive", "archive_command is \"false\", as Barman leaves it", "your own command", "set it again first: the standbys get this configuration")
 	}
-	return err
 }
 
 // endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
@@ -140,7 +151,7 @@ func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
 	return err
 }
 
-// addTargetRemoval appends the step that removes what a backup tool has written for a recovery to a target. Barman's restore_command
+// addTargetRemoval appends the step that removes what a backup tool has written for the recovery. Barman's restore_command
 // delivers partial segments, which would replace a standby's own WAL.
 func (p *adoptPlanner) addTargetRemoval() {
 	text, _ := p.Read(p.resetEdit()) // the validation reports that error
@@ -148,7 +159,7 @@ func (p *adoptPlanner) addTargetRemoval() {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
 	}
 	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
-	if len(names) > 0 {
+	if len(names) > 0 || strings.Contains(text, "'barman-wal-restore -P -U ") { // as barman recover writes it
 		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
 	}
 }

@@ -112,7 +112,11 @@ func (p *joinPlanner) checkVolumes() error {
 		return nil
 	})
 	if walDir != "" {
-		p.Warn(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "disk space for the WAL there",
+		report := p.Warn
+		if p.o.Rebuild { // no person reads a warning
+			report = p.Refuse
+		}
+		report(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "disk space for the WAL there",
 			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
 	}
 	mounts, err := volumes.Mounted("/proc")
@@ -193,7 +197,7 @@ func (p *joinPlanner) addBaseBackup() {
 			if err := p.checkStillDisposable(ctx); err != nil {
 				return err
 			}
-			if err := p.verifySource(ctx); err != nil {
+			if err := errors.Join(p.verifySource(ctx), p.checkStillOrdered(ctx)); err != nil {
 				return err
 			}
 			return p.refill(f, func() error {

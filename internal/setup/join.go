@@ -68,13 +68,13 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	}
 	ours := p.data.control.SystemIdentifier == p.source.report.System
 	switch {
-	case p.o.Rebuild:
-		return p.rebuild(ctx)
 	case ours && p.isAdmitted():
 		return p.keepMember(ctx)
-	case ours && p.data.standby && !p.o.DiscardData && !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
+	case ours && p.data.standby && !p.o.DiscardData && !p.hasOldData():
 		p.Pass(checkData, p.Layout.DataDir+" has a standby of this cluster, which is kept")
 		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
+	case p.o.Rebuild:
+		return p.rebuild(ctx)
 	}
 	return p.replaceData(ctx)
 }
@@ -208,7 +208,7 @@ func (p *joinPlanner) admit(context.Context) error {
 	if p.cib.AwaitsJoin(p.resource, p.Node) {
 		p.AddChange(text, crm.Join(clone, p.Node))
 	}
-	if p.cib.AwaitsRebuild(clone, p.Node) { // that ban must not come back, and have the new data deleted
+	if p.cib.HasOldData(clone, p.Node) { // that ban must not come back, and have the new data deleted
 		p.addAdminEpoch()
 	}
 	for _, change := range p.cib.LiftJoinBans(clone, p.Node) {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,7 @@ func (p *adoptPlanner) addRebuilds(all []string) {
 		}
 		nodes = append(nodes, node)
 		p.Add("have "+node+" replace its data by a clone", shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error {
-			return errors.Join(p.Cluster.SetStatus(ctx, node, p.Resource, ""), p.Cluster.Probe(ctx, p.Resource, node))
+			return p.Cluster.Probe(ctx, p.Resource, node)
 		})
 	}
 	if len(nodes) == 0 {
@@ -54,16 +55,14 @@ func (p *adoptPlanner) notRebuilt(ctx context.Context, nodes []string, active *t
 	}
 	for _, node := range nodes {
 		status := cib.Status(node, p.Resource)
-		switch {
-		case !cib.HasJoinBan(p.resource.Clone, node):
-			missing = errors.Join(missing, p.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) }))
-			continue
-		case election.StatusCodeOf(status) == election.StatusRepair:
+		if election.StatusCodeOf(status) == election.StatusRepair {
 			*active = time.Now()
-		case election.IsNotRebuilt(status) && time.Since(*active) > connectWait: // attrd takes a moment to clear an earlier one
-			return nil, fmt.Errorf("%s is %s", node, status)
 		}
-		missing = errors.Join(missing, errors.New(node+" has not joined again"))
+		if cib.HasJoinBan(p.resource.Clone, node) {
+			missing = fmt.Errorf("on %s: %s", node, cmp.Or(status, "no repair process runs"))
+		} else if missing == nil {
+			missing = p.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
+		}
 	}
 	if time.Since(*active) > startWait {
 		return nil, missing
@@ -76,6 +75,25 @@ func lacksStandby(s query.Status, node string) error {
 		return errors.New(node + " does not stream from this node")
 	}
 	return nil
+}
+
+// hasOldData reports whether adopt has given up this node's data, and no join has cloned it since.
+func (p *joinPlanner) hasOldData() bool {
+	return p.cib.HasOldData(p.resource.Clone, p.Node) && !p.isUncomparedClone()
+}
+
+// checkStillOrdered reads the ban again just before a rebuild deletes the data, since another adopt may keep this node.
+func (p *joinPlanner) checkStillOrdered(ctx context.Context) error {
+	if !p.o.Rebuild {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
+	defer cancel()
+	cib, err := p.Cluster.CIB(ctx)
+	if err == nil && !cib.AwaitsRebuild(p.resource.Clone, p.Node) {
+		err = errors.New("the rebuild was called off, and the data is kept")
+	}
+	return err
 }
 
 // rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance without user data.

@@ -93,7 +93,7 @@ func (f *Finder) probe(ctx context.Context, cib crm.CIB, node string, seen Banne
 // the version again. An older agent may not have published one either, but its repair shows a status.
 func (f *Finder) hasLostAttributes(cib crm.CIB, node, version string) bool {
 	r, _ := cib.Resource(f.Req.Instance)
-	return version == "" && cib.HasRejoin(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
+	return version == "" && cib.AwaitsRepair(r.Clone, node) && cib.Status(node, f.Req.Instance) == ""
 }
 
 // bannedNodes returns the other nodes that Pacemaker would run PostgreSQL on, but for their failures or the constraint of a rejoin or a rebuild.

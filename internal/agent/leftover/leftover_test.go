@@ -156,6 +156,9 @@ func TestABannedNodeWithoutARepairProcessIsProbed(t *testing.T) {
 		"repair is off":    {func(w *world) { w.agent.Conf.Repair = metadata.RepairOff }, 0},
 		"standby mode":     {func(w *world) { w.cluster.ClusterState.Nodes[0].Standby = true }, 0},
 		"maintenance mode": {func(w *world) { w.cluster.ClusterState.Maintenance = true }, 0},
+		"a rebuild": {func(w *world) {
+			w.cluster.ClusterState.Counts, w.cluster.Configuration.Locations = nil, []crm.Location{{ID: "pgsqlms-rebuild-db-on-a", Node: "a"}}
+		}, 1},
 		"a person's rejoin": {func(w *world) {
 			note := crm.CommandNote{Constraint: crm.RejoinID("db", "a"), Node: "a", On: "a"}
 			w.cluster.Attributes["a "+note.Name()], w.cluster.Configuration.Properties[note.Name()] = note.String(), note.String()

@@ -457,7 +457,7 @@ var (
 	ForeignHistory = register(ocf.Reason{
 		Name: "no-lineage", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
-		Help: "if the data was restored on purpose, forget the old timelines: crm_attribute --type crm_config --name pgsqlms-RESOURCE --delete",
+		Help: "if the data was restored on purpose: disable the resource, then pgsqlms adopt on that node",
 	})
 	Diverged = register(ocf.Reason{
 		Name: "diverged", Code: ocf.ErrGeneric,

@@ -18,7 +18,7 @@ func (r *repairer) rebuild(ctx context.Context, found repairSurvey) cli.ExitCode
 	r.setStatus(ctx, found, election.StatusRepair.Text(" since "+console.Time(r.c.Now())+" (clone)"))
 	r.c.Resource = r.resource
 	if err := r.join(ctx, r.c); err != nil {
-		r.setStatus(ctx, found, election.NotRebuilt+console.FirstLine(err)+ocf.HelpMark+"pgsqlms join --discard-data on this node")
+		r.setStatus(ctx, found, "not rebuilt: "+console.FirstLine(err)+ocf.HelpMark+"pgsqlms join --discard-data on this node")
 		return cli.ExitWrong
 	}
 	r.setStatus(ctx, found, "")

@@ -1,0 +1,140 @@
+//go:build realpg
+
+package setup
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/plan"
+)
+
+// withTable returns the stopped instance of node a, with user data.
+func withTable(t *testing.T) *instance {
+	i := newInstance(t)
+	i.ctl("start")
+	i.sql("postgres", "create table t ()")
+	i.ctl("stop")
+	cib, err := crm.ParseCIB("<cib/>")
+	require.NoError(t, err)
+	i.Node, i.cib = "a", cib
+	return i
+}
+
+// adoption returns the plan for a disabled resource, with c offline.
+func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
+	p := &adoptPlanner{planner: i.planner}
+	p.resource = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"}, Meta: map[string]string{targetRole: "Stopped"}}
+	p.cib.NodeNames, p.cib.Resources = []string{"a", "b", "c"}, []crm.Resource{p.resource}
+	p.state = crm.State{Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c"}}}
+	if change != nil {
+		change(p)
+	}
+	made, err := p.Result(p.chooseWay(i.t.Context()))
+	require.NoError(i.t, err)
+	return made
+}
+
+func refusalsIn(p plan.Plan) (text string) {
+	for _, found := range p.Checks {
+		if found.Level == diagnosis.LevelError {
+			text += found.Found + "\n"
+		}
+	}
+	return text
+}
+
+func commandsIn(p plan.Plan) (text string) {
+	for _, s := range p.Steps {
+		text += s.ByHand + "\n"
+	}
+	return text
+}
+
+func banOf(kind, node string) crm.Location {
+	return crm.Location{ID: "pgsqlms-" + kind + "-db-on-" + node, Resource: "db", Node: node, Score: -crm.Infinity}
+}
+
+func TestRealAdoptRefuses(t *testing.T) {
+	i := withTable(t)
+	for found, change := range map[string]func(*adoptPlanner){
+		"is enabled": func(p *adoptPlanner) { clear(p.resource.Meta) },
+		"has not stopped": func(p *adoptPlanner) {
+			p.state.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
+		},
+		"may run on c":      func(p *adoptPlanner) { p.state.Nodes[2].Unclean = true },
+		`--keep names "a"`:  func(p *adoptPlanner) { p.o.Keep = []string{"a"} },
+		"bans a":            func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("rejoin", "a")} },
+		"has no PG_VERSION": func(p *adoptPlanner) { p.o.DataDir = p.Root },
+		"has port":          func(p *adoptPlanner) { p.Layout.Port++ },
+		"without user data": func(p *adoptPlanner) { p.Layout = newInstance(t).Layout },
+	} {
+		assert.Contains(t, refusalsIn(i.adoption(change)), found)
+	}
+	require.NoError(t, os.Remove(i.db.Path("global/pg_control"))) // as after pg_upgrade --link
+	assert.Contains(t, refusalsIn(i.adoption(nil)), "no usable data")
+}
+
+func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
+	i := withTable(t)
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*target-role.*--refresh -r pgsqld -N b`,
+		commandsIn(i.adoption(nil)))
+	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`, commandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
+	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { clear(p.resource.Params) })), "rebuild-db")
+}
+
+func TestRealAdoptContinues(t *testing.T) {
+	i := withTable(t)
+	enabled := func(role crm.Role, bans ...crm.Location) string {
+		made := i.adoption(func(p *adoptPlanner) {
+			clear(p.resource.Meta)
+			p.cib.Locations, p.state.Instances = bans, []crm.Instance{{Resource: "pgsqld", Node: "a", Role: role}}
+		})
+		require.Empty(t, refusalsIn(made))
+		assert.NotContains(t, commandsIn(made), "--delete")
+		return commandsIn(made)
+	}
+	assert.Contains(t, enabled(crm.RoleUnpromoted, banOf("rebuild", "b"), banOf("kept", "c")), "attrd_updater")
+	assert.Contains(t, enabled(crm.RolePromoted, banOf("rebuild", "b")), "--refresh")
+	assert.Empty(t, enabled(crm.RolePromoted, banOf("kept", "b")))
+}
+
+func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
+	i := withTable(t)
+	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))
+	assert.Contains(t, commandsIn(i.adoption(nil)), "recovery_target_name or restore_command", "the recovery has ended")
+	require.NoError(t, i.db.SetStandby(t.Context()))
+	assert.Contains(t, refusalsIn(i.adoption(nil)), "is not finished")
+	i.ctl("start")
+	assert.Contains(t, refusalsIn(i.adoption(nil)), "is not finished")
+}
+
+func TestRealARebuildDeletesOnlyWhatAdoptHasGivenUp(t *testing.T) {
+	i := withTable(t)
+	require.NoError(t, i.lookAtData(t.Context()))
+	for found, change := range map[string]func(*joinPlanner){
+		"has not given up":  func(p *joinPlanner) { p.cib.Locations = nil },
+		"has not given up ": func(p *joinPlanner) { p.cib.Locations = append(p.cib.Locations, banOf("kept", "a")) },
+		"does not name b":   func(p *joinPlanner) { p.cib.Properties = nil },
+		"with user data":    func(p *joinPlanner) { p.source.report.System = "1" },
+	} {
+		p := i.joinPlanner
+		p.resource.Clone, p.source = "db", source{node: "b", report: query.Report{System: p.data.control.SystemIdentifier}}
+		p.cib = crm.CIB{Locations: []crm.Location{banOf("rebuild", "a")}, Properties: map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=1 node=b"}}
+		change(&p)
+		require.NoError(t, p.rebuild(t.Context()))
+		assert.Contains(t, refusalsIn(p.Plan), found)
+	}
+	i.resource.Clone, i.cib.Locations = "db", []crm.Location{banOf("rebuild", "a")}
+	assert.True(t, i.hasOldData())
+	i.o.Rebuild, i.Cluster = true, clusterOfOne(t, "pg", "a")
+	require.ErrorContains(t, i.checkStillOrdered(t.Context()), "called off")
+	require.NoError(t, i.admit(t.Context()))
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*--delete.*rebuild-db-on-a`, commandsIn(i.Plan))
+}
