@@ -19,6 +19,9 @@ func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
 	r.shareRootsKey()
+	for _, n := range r.Nodes() {
+		r.as(n.Name, "echo \"archive_command = 'true'\" >>"+r.PGConf()+"/postgresql.conf")
+	}
 	r.as("n1", "pgsqlms config set archive_mode=on --yes; pgsqlms restart --pending --yes")
 	r.giveRole("n1")
 
