@@ -58,7 +58,7 @@ func (p *adoptPlanner) chooseWay(ctx context.Context) error {
 		p.finish()
 	default:
 		p.Refuse("resource", p.resource.Clone+" is enabled, or has not stopped yet", "PostgreSQL to be stopped on all nodes",
-			shell.Line("pcs", "resource", "disable", p.resource.Clone, "--wait"))
+			shell.Line("pcs", "resource", "disable", p.resource.Clone)+"; crm_resource --wait")
 	}
 	return nil
 }
@@ -122,6 +122,7 @@ func (p *adoptPlanner) handOver(context.Context) error {
 	for _, change := range p.cib.LiftJoinBans(p.resource.Clone, p.Node) {
 		p.AddChange("lift the ban of "+p.Node, change)
 	}
+	p.addOwnProbe()
 	p.addOnlyScore()
 	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
 	p.addWaitForRecord()

@@ -83,7 +83,7 @@ func TestRealAdoptRefuses(t *testing.T) {
 
 func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 	i := withTable(t)
-	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*target-role.*--refresh -r pgsqld -N b`,
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
 		commandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`, commandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
 	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { clear(p.resource.Params) })), "rebuild-db")
@@ -136,5 +136,5 @@ func TestRealARebuildDeletesOnlyWhatAdoptHasGivenUp(t *testing.T) {
 	i.o.Rebuild, i.Cluster = true, clusterOfOne(t, "pg", "a")
 	require.ErrorContains(t, i.checkStillOrdered(t.Context()), "called off")
 	require.NoError(t, i.admit(t.Context()))
-	assert.Regexp(t, `(?s)admin_epoch\+\+.*--delete.*rebuild-db-on-a`, commandsIn(i.Plan))
+	assert.Regexp(t, `(?s)admin_epoch\+\+.*--delete.*rebuild-db-on-a.*--refresh`, commandsIn(i.Plan))
 }

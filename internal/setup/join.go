@@ -214,6 +214,9 @@ func (p *joinPlanner) admit(context.Context) error {
 	for _, change := range p.cib.LiftJoinBans(clone, p.Node) {
 		p.AddChange(text+" again", change)
 	}
+	if p.cib.HasOldData(clone, p.Node) { // under the ban, a probe would start another rebuild
+		p.addOwnProbe()
+	}
 	if p.isAdmitted() { // keepPacemakerOff has banned it
 		p.AddChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}

@@ -30,9 +30,7 @@ func (p *adoptPlanner) addRebuilds(all []string) {
 			continue
 		}
 		nodes = append(nodes, node)
-		p.Add("have "+node+" replace its data by a clone", shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error {
-			return p.Cluster.Probe(ctx, p.Resource, node)
-		})
+		p.addProbe(node, "have "+node+" replace its data by a clone")
 	}
 	if len(nodes) == 0 {
 		return
@@ -114,3 +112,11 @@ func (p *planner) addAdminEpoch() {
 	p.Add("raise admin_epoch, so that no absent node brings an older CIB back", `cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'`,
 		p.Cluster.RaiseAdminEpoch)
 }
+
+func (p *planner) addProbe(node, text string) {
+	p.Add(text, shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error { return p.Cluster.Probe(ctx, p.Resource, node) })
+}
+
+// addOwnProbe appends the step that replaces a probe of the old data. If that has failed, it bans the node without a fail count
+// (pcmk_xe_mask_probe_failure).
+func (p *planner) addOwnProbe() { p.addProbe(p.Node, "have Pacemaker probe the new data") }
