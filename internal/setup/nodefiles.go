@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/pg/safefile"
 )
 
 // texts are files in memory, by path. Every directory exists.
@@ -35,7 +35,7 @@ func (t texts) paths() []string { return slices.Sorted(maps.Keys(t)) }
 // cloned are this node's files as they will be after a clone: the primary's, and the node's others outside the data directory.
 type cloned struct {
 	primarys texts
-	own      plan.Disk
+	own      safefile.Disk
 	dataDir  string
 }
 

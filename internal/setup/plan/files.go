@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"syscall"
 
 	"pgsqlms/internal/command"
@@ -117,33 +116,7 @@ func (b *Builder) Apply(e Edit) error {
 
 func (b *Builder) AsUser(do func() error) error { return command.AsUser(b.Layout.User, do) }
 
-// Disk is this node's files, as a user finds them.
-type Disk struct{ user command.User }
-
-func (b *Builder) Disk() Disk { return Disk{b.Layout.User} }
-
-func (d Disk) Read(path string) (string, error) {
-	content, err := safefile.ReadAs(d.user, d.Resolve(path), safefile.MaxLarge)
-	return string(content), err
-}
-
-func (d Disk) List(dir string) (names []string, err error) {
-	err = command.AsUser(d.user, func() error {
-		names, err = safefile.ListNames(dir)
-		names = slices.DeleteFunc(names, func(name string) bool {
-			info, err := os.Stat(filepath.Join(dir, name))
-			return err == nil && info.IsDir()
-		})
-		return err
-	})
-	return names, err
-}
-
-// Resolve returns where a path leads.
-func (d Disk) Resolve(path string) string {
-	_ = command.AsUser(d.user, func() error { path = safefile.Resolve(path); return nil })
-	return path
-}
+func (b *Builder) Disk() safefile.Disk { return safefile.Disk{User: b.Layout.User} }
 
 // Edited are files as they will be after some edits.
 type Edited struct {
