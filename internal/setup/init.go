@@ -33,6 +33,7 @@ type InitOptions struct {
 	RepairInPlace   bool
 	Slots           bool
 	Checksums       bool
+	RequireTLS      bool
 }
 
 // DefaultResource is the name of a new resource.
@@ -52,14 +53,21 @@ func Init(ctx context.Context, m local.Machine, o InitOptions) (plan.Plan, error
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &initPlanner{o: o}
-	p.Machine, p.Resource = m, cmp.Or(o.Resource, DefaultResource)
+	p.Machine, p.Resource, p.requireTLS = m, cmp.Or(o.Resource, DefaultResource), o.RequireTLS
 	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
 		if p.findResource(o.Resource) {
-			return p.Run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish)
+			return p.Run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish, p.checkTLS)
 		}
-		return p.Run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkPort, p.describeResource,
+		return p.Run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkTLS, p.checkPort, p.describeResource,
 			p.prepareInstance, p.handOver)
 	}))
+}
+
+func (p *initPlanner) checkTLS(context.Context) error {
+	if p.requireTLS {
+		p.hba().CheckTLS()
+	}
+	return nil
 }
 
 // chosenParameters returns the parameters that the options decide. One that is turned off is empty.

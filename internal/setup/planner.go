@@ -38,11 +38,13 @@ type planner struct {
 	login    login
 	network  network.Addresses
 	ssl      string // the instance's value of that setting
+
+	requireTLS bool
 }
 
 // hba returns the editor of pg_hba.conf, with what is known by now.
 func (p *planner) hba() hba.Editor {
-	return hba.Editor{Builder: &p.Builder, CIB: p.cib, Primitive: p.resource, Others: p.others(), Network: p.network, SSL: p.ssl}
+	return hba.Editor{Builder: &p.Builder, CIB: p.cib, Primitive: p.resource, Others: p.others(), Network: p.network, SSL: p.ssl, RequireTLS: p.requireTLS}
 }
 
 // host returns the editor of the operating system, with what is known by now.

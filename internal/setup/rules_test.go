@@ -54,3 +54,31 @@ func TestALineThatComesBeforeOurRulesIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestRequireTLS(t *testing.T) {
+	for _, c := range []struct {
+		ssl, rules string
+		want       diagnosis.Level
+	}{
+		{"on", "host all all 127.0.0.1/32 md5\n", ""},
+		{"off", "", refusal},
+		{"on", "host all all all md5\n", warning},
+		{"on", "# BEGIN pgsqlms\nhost replication all all md5\n# END pgsqlms\n", refusal},
+	} {
+		p := plannerIn(t, "10.0.0.3")
+		p.ssl, p.requireTLS = c.ssl, true
+		write(t, p.Layout.HBAFile, c.rules)
+		if c.want == "" { // the rules of a first run pass the check of the next
+			for _, e := range p.hba().AccessEdits(hba.Occasion{First: true}, []netip.Prefix{netip.MustParsePrefix("10.0.0.0/24")}) {
+				assert.Contains(t, e.Shown, "hostssl")
+				assert.NoError(t, p.Apply(e))
+			}
+		}
+		p.hba().CheckTLS()
+		var level diagnosis.Level
+		for _, found := range p.Checks {
+			level = found.Level
+		}
+		assert.Equal(t, c.want, level, c.rules)
+	}
+}

@@ -147,7 +147,11 @@ func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 // conninfo returns this node's primary_conninfo. address leads to the primary; without one, the standby tries the other nodes. All
 // else that an earlier one demands of a connection is kept.
 func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
-	return p.conninfoWith(address, earlier.Shared())
+	more := earlier.Shared()
+	if p.requireTLS {
+		more["sslmode"] = cmp.Or(more["sslmode"], "require")
+	}
+	return p.conninfoWith(address, more)
 }
 
 // conninfoWith returns this node's primary_conninfo with more values, which override the usual ones.

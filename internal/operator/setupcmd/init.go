@@ -40,6 +40,7 @@ func InitCommand() cli.Command {
 			f.Func("sync", "synchronous replication `mode`: prefer (the default), strict or off", choiceFlag(&o.Sync, metadata.SyncPrefer, metadata.SyncStrict, off))
 			f.Func("repair", "`way` to repair a standby automatically: rewind (the default), copy (also re-clone) or off",
 				choiceFlag(&o.Repair, metadata.RepairRewind, metadata.RepairCopy, metadata.RepairOff))
+			f.BoolVar(&o.RequireTLS, "require-tls", false, "admit the nodes and --clients only with TLS (hostssl); needs ssl=on")
 			noSlots := f.Bool("no-slots", false, "keep no replication slots for standbys that are away")
 			noInPlace := f.Bool("no-repair-in-place", false, "have an automatic repair work on a copy, and keep the old data")
 			noChecksums := f.Bool("no-checksums", false, "do not turn on data checksums in an instance without user data")

@@ -9,12 +9,12 @@ import (
 )
 
 // admitClients returns the block that lets the clients in these networks log in, and no others. A network that has a rule keeps it.
-func admitClients(f hbaFile, networks []netip.Prefix, first bool) (admission, error) {
+func admitClients(f hbaFile, networks []netip.Prefix, first bool, usual []conftext.Rule) (admission, error) {
 	model, err := modelOf(f.inside, clientRules)
 	if model == nil && first {
-		model = clientRules
+		model = usual
 	} else if model == nil {
-		model = usualIn(f, clientRules)
+		model = usualIn(f, usual)
 	}
 	var removed []string
 	for _, r := range f.inside {

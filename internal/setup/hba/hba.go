@@ -19,11 +19,12 @@ const checkAccess = "access"
 // Editor returns edits of an instance's pg_hba.conf, and adds its findings to the plan.
 type Editor struct {
 	*plan.Builder
-	CIB       crm.CIB
-	Primitive crm.Resource // zero until it is created
-	Others    []string     // the other nodes
-	Network   network.Addresses
-	SSL       string // the instance's value of that setting
+	CIB        crm.CIB
+	Primitive  crm.Resource // zero until it is created
+	Others     []string     // the other nodes
+	Network    network.Addresses
+	SSL        string // the instance's value of that setting
+	RequireTLS bool   // the usual rules are hostssl
 }
 
 // Occasion is what is known of a pg_hba.conf before it is edited.
@@ -55,7 +56,7 @@ func (h Editor) ClientEdits(on Occasion, clients []netip.Prefix) []plan.Edit {
 		if len(clients) == 0 {
 			return admission{rules: f.inside}, nil
 		}
-		return admitClients(f, clients, on.First)
+		return admitClients(f, clients, on.First, withTLS(clientRules, h.RequireTLS))
 	}
 	return []plan.Edit{h.rulesEdit("let clients log in", conftext.Clients, conftext.Bottom, on, admit)}
 }

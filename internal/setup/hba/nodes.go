@@ -50,7 +50,7 @@ func (h Editor) admitFurtherNodes(f hbaFile, on Occasion) (admission, error) {
 }
 
 func (h Editor) usualNodeRules(model []conftext.Rule) admission {
-	return admission{rules: append([]conftext.Rule{notFromItself}, rulesAt(model, h.Network.NodeAddresses()...)...)}
+	return admission{rules: append([]conftext.Rule{notFromItself}, rulesAt(withTLS(model, h.RequireTLS), h.Network.NodeAddresses()...)...)}
 }
 
 // isForNodes reports whether a rule decides on replication by the role of the nodes.

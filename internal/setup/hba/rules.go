@@ -117,13 +117,7 @@ func atLeastUsual(r conftext.Rule) conftext.Rule {
 
 // usualIn returns the usual rules for a file that has no model for them: with TLS, if any of its rules demands that.
 func usualIn(f hbaFile, usual []conftext.Rule) []conftext.Rule {
-	usual = slices.Clone(usual)
-	if slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Allows() && r.Type == "hostssl" }) {
-		for n := range usual {
-			usual[n].Type = "hostssl"
-		}
-	}
-	return usual
+	return withTLS(usual, slices.ContainsFunc(f.all(), func(r conftext.Rule) bool { return r.Allows() && r.Type == "hostssl" }))
 }
 
 func isLoopback(r conftext.Rule) bool {
