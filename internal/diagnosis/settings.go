@@ -1,8 +1,6 @@
 package diagnosis
 
 import (
-	"strings"
-
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
@@ -23,7 +21,10 @@ var settingConditions = []Condition{
 	{Code: "setting-refused", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			refused, _ := d.missingSettings(v)
-			for _, name := range settings.Names(refused) {
+			if why, is := refused[settings.Access]; is {
+				found = Report("the cluster's rules for pg_hba.conf are not applied: "+why, "the same rules on all nodes", RulesRefusedToDo(v.Name))
+			}
+			for _, name := range settings.Names(refused.With(nil, settings.Access)) {
 				found = append(found, Report("the cluster's setting "+name+" is not applied: "+refused[name], "the same value on all nodes",
 					"repair that on "+v.Name+", where each monitor tries again; or pgsqlms config unset "+shell.Word(name))...)
 			}
@@ -32,9 +33,14 @@ var settingConditions = []Condition{
 	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			_, waiting := d.missingSettings(v)
-			return ReportIf(len(waiting) > 0, "the cluster's change of "+strings.Join(waiting, ", ")+" is not applied", "within seconds of the change",
+			return ReportIf(len(waiting) > 0, "the cluster's change of "+settings.Described(waiting...)+" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
+}
+
+// RulesRefusedToDo is the remedy for a node that has refused the rules of pg_hba.conf.
+func RulesRefusedToDo(node string) string {
+	return "repair that on " + node + ", where the agent tries again every minute; or take the change back with pgsqlms config hba"
 }
 
 // NotAppliedToDo is the remedy for a running node that neither has nor refuses a setting.

@@ -2,11 +2,13 @@ package server
 
 import (
 	"context"
+	"hash/crc32"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/metadata"
 )
@@ -14,17 +16,26 @@ import (
 // settingsShare is the part of an action's remaining time that applying the settings may take.
 const settingsShare = 3
 
+// rulesPause is how long monitors leave pg_hba.conf alone while the parameter stays the same, since each check starts postgres.
+const rulesPause = time.Minute
+
 // SettingsKeeper keeps the settings of the resource's parameter settings in this node's configuration. No failure here fails an
 // action: PostgreSQL goes on with the values that it has, and `pgsqlms status` shows what is missing.
 type SettingsKeeper struct {
 	action.Env
 	State state.Section[SettingsState]
+
+	rulesChecked bool // by this action; a start applies the settings three times
 }
 
 // SettingsState is the SettingsKeeper's part of the state file. It survives a start and a change of role.
 type SettingsState struct {
 	// The configuration has settings of the cluster. So a monitor knows without reading it whether there is anything to remove.
 	HasSettings bool `json:"hasSettings,omitempty"`
+
+	// When the rules of pg_hba.conf were last applied or refused, and a checksum of the parameter at that time.
+	RulesCheckedAt  time.Time `json:"rulesChecked,omitzero"`
+	RulesCheckedSum uint32    `json:"rulesCheckedSum,omitempty"`
 }
 
 // BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
@@ -38,7 +49,7 @@ func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
 
 // Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. And
 // Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while nothing is set, and reads
-// one file if all is applied.
+// one file if all is applied; for pg_hba.conf, see rulesPause.
 func (k *SettingsKeeper) Monitor(ctx context.Context) {
 	if k.Conf.Settings != "" || k.State.Get().HasSettings {
 		k.applyAndReload(ctx)
@@ -80,6 +91,37 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 	}
 	for _, name := range settings.Names(change.Refused) {
 		k.Log.Warnf("setting %s is left as it is here: %s", name, change.Refused[name])
+	}
+	if _, set := wanted[settings.Access]; set || change.HasRules {
+		return k.applyAccess(ctx, wanted) || change.Written
+	}
+	return change.Written
+}
+
+// applyAccess writes the rules of pg_hba.conf, and reports whether a file has changed.
+func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) bool {
+	sum := crc32.ChecksumIEEE([]byte(k.Conf.Settings))
+	if last := k.State.Get(); (k.Req.Interval > 0 || k.rulesChecked) && last.RulesCheckedSum == sum && system.Within(k.Host, last.RulesCheckedAt, rulesPause) {
+		return false
+	}
+	change, err := k.DB.ApplyAccess(ctx, wanted, func() ([]string, error) {
+		cib, err := k.CRM.CIB(ctx)
+		return cib.NodeNames, err
+	})
+	k.rulesChecked = true
+	why, refused := change.Refused[settings.Access]
+	k.State.Update(func(s *SettingsState) {
+		if s.RulesCheckedAt, s.RulesCheckedSum = (time.Time{}), 0; err == nil {
+			s.RulesCheckedAt, s.RulesCheckedSum = k.Host.Now(), sum
+		}
+	})
+	switch {
+	case err != nil:
+		k.Log.Warnf("the cluster's settings are not applied here: pg_hba.conf: %v", err)
+	case refused && change.Written: // the reason is new
+		k.Log.Warnf("the cluster's settings are not applied here: pg_hba.conf: %s", why)
+	case len(change.Changed) > 0:
+		k.Log.Infof("the rules for all nodes are written to pg_hba.conf")
 	}
 	return change.Written
 }

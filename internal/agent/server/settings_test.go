@@ -19,6 +19,7 @@ import (
 type fakePostgres struct {
 	system.Postgres
 	change settings.Change
+	rules  settings.Change
 	err    error
 	calls  []string
 	bound  time.Time
@@ -56,11 +57,15 @@ func TestAMonitorAppliesSettings(t *testing.T) {
 	}
 }
 
+type wallClock struct{ system.Host }
+
+func (wallClock) Now() time.Time { return time.Now() }
+
 func monitor(t *testing.T, wanted string, db system.Postgres, s *SettingsState, deadline time.Time) {
 	log := ocf.NewLogger("pgsqlms", "pgsqld", nil, io.Discard, true)
 	defer log.Close()
 	section := state.Section[SettingsState]{Update: func(change func(*SettingsState)) { change(s) }}
-	env := action.Env{Req: action.New(ocf.Request{Deadline: deadline}, nil), Conf: &action.Config{}, Log: log, DB: db}
+	env := action.Env{Req: action.New(ocf.Request{Deadline: deadline, Interval: time.Second}, nil), Conf: &action.Config{}, Log: log, DB: db, Host: wallClock{}}
 	env.Conf.Settings = wanted
 	(&SettingsKeeper{Env: env, State: section}).Monitor(t.Context())
 }
@@ -75,4 +80,24 @@ func TestAMonitorRemovesTheLastSetting(t *testing.T) {
 	assert.Equal(t, 1, calls("", fakePostgres{err: errors.New("no space left")}))
 	assert.Equal(t, 2, calls("", fakePostgres{change: settings.Change{Written: true}}))
 	assert.Equal(t, 0, calls("", fakePostgres{}))
+}
+
+func (f *fakePostgres) ApplyAccess(context.Context, settings.List, settings.Nodes) (settings.Change, error) {
+	f.calls = append(f.calls, "rules")
+	return f.rules, nil
+}
+
+func TestMonitorsPauseAfterRefusedRules(t *testing.T) {
+	var s SettingsState
+	calls := func(wanted string, db fakePostgres) []string {
+		monitor(t, wanted, &db, &s, time.Now().Add(time.Hour))
+		return db.calls
+	}
+	refusing := fakePostgres{rules: settings.Change{Refused: settings.List{settings.Access: "no"}}}
+	assert.Contains(t, calls("pgsqlms.hba=a", refusing), "rules")
+	assert.NotContains(t, calls("pgsqlms.hba=a", refusing), "rules")
+	assert.Contains(t, calls("pgsqlms.hba=b", refusing), "rules")
+	s.RulesCheckedAt = s.RulesCheckedAt.Add(-rulesPause)
+	assert.Equal(t, []string{"apply", "rules", "reload"}, calls("pgsqlms.hba=b", fakePostgres{rules: settings.Change{Written: true}}))
+	assert.Contains(t, calls("", fakePostgres{change: settings.Change{HasRules: true}}), "rules", "the last rule is removed")
 }

@@ -34,6 +34,10 @@ func (l localPostgres) ApplySettings(ctx context.Context, wanted settings.List, 
 	return command.Within(ctx, time.Second, func() (settings.Change, error) { return apply(ctx, l.Config(), wanted) })
 }
 
+func (l localPostgres) ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error) {
+	return command.Within(ctx, time.Second, func() (settings.Change, error) { return settings.ApplyAccess(ctx, l.Config(), wanted, nodes) })
+}
+
 func (l localPostgres) ChangeSetting(ctx context.Context, name, value string) error {
 	_, err := command.Within(ctx, time.Second, func() (struct{}, error) { return struct{}{}, settings.Alter(ctx, l.Instance, name, value) })
 	return err

@@ -28,6 +28,8 @@ type Postgres interface {
 
 	// ApplySettings is settings.Apply, or settings.ApplyBeforeStart. It returns soon after ctx has ended, even if the storage hangs.
 	ApplySettings(ctx context.Context, wanted settings.List, beforeStart bool) (settings.Change, error)
+	// ApplyAccess is settings.ApplyAccess, and returns as soon.
+	ApplyAccess(ctx context.Context, wanted settings.List, nodes settings.Nodes) (settings.Change, error)
 
 	// ChangeSetting is settings.Alter. It, too, returns soon after ctx has ended.
 	ChangeSetting(ctx context.Context, name, value string) error

@@ -13,6 +13,7 @@ import (
 type Change struct {
 	Written  bool     // the file has changed, so a running server has to reload it
 	Managed  bool     // the file has notes, so a later Apply may have something to remove
+	HasRules bool     // the notes mention rules of pg_hba.conf, so ApplyAccess may have some to remove
 	Changed  []string // the settings that were set or removed
 	Restored []string // those of them that somebody else had changed on this node
 	Refused  List     // the reasons, by name; only if they are new
@@ -65,6 +66,7 @@ type trial func(file autoConf, names []string) error
 
 // revise returns the file with as many of the wanted changes as the rules and the trial allow, and with its notes.
 func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
+	wanted = wanted.With(nil, Access) // left to ApplyAccess
 	old, differing := file.notes(), wanted.Differing(file.values())
 	var open []string
 	reasons := List{}
@@ -81,13 +83,14 @@ func revise(file autoConf, wanted List, try trial) (autoConf, Change, error) {
 		return file, Change{}, err
 	}
 	notes := old.after(wanted, reasons)
+	notes.Applied, notes.refused = notes.Applied.withAccessOf(old.Applied), notes.refused.withAccessOf(old.refused)
 	change := Change{Changed: slices.DeleteFunc(open, func(name string) bool { return reasons[name] != "" })}
 	requested := wanted.Differing(old.Applied)
 	change.Restored = slices.DeleteFunc(slices.Clone(change.Changed), func(name string) bool { return slices.Contains(requested, name) })
 	if !maps.Equal(notes.refused, old.refused) {
 		change.Refused = reasons
 	}
-	change.Managed = len(notes.list()) > 0
+	change.Managed, change.HasRules = len(notes.list()) > 0, slices.Contains(Names(notes.Applied, notes.refused), Access)
 	change.Written = len(change.Changed) > 0 || !maps.Equal(notes.list(), old.list())
 	return file.withNotes(notes), change, nil
 }

@@ -4,4 +4,6 @@
 // The wanted settings are a parameter of the resource. Each node writes them into its postgresql.auto.conf, as ALTER SYSTEM would,
 // after a trial start. Custom settings in the same file list what the node has written, refused and removed. They change
 // together with the settings, survive ALTER SYSTEM, and other nodes can read them with SQL.
+//
+// The same parameter and notes carry the rules of pg_hba.conf for all nodes; see Access.
 package settings

@@ -67,7 +67,7 @@ func (n Notes) after(wanted, reasons List) Notes {
 // request identifies what is wanted of a setting, so that the refusal of one value is not taken for that of the next. A value that
 // the rules refuse may be a secret, and is left out.
 func request(wanted List, name string) string {
-	if value, set := wanted[name]; set && Refuse(name, value) == nil {
+	if value, set := wanted[name]; set && (name == Access || Refuse(name, value) == nil) {
 		return shell.Exact(value) + ": "
 	}
 	return ": "
@@ -76,7 +76,7 @@ func request(wanted List, name string) string {
 // Missing returns the wanted changes that the node has not made: those that it has refused, with their reasons, and the names of
 // the others.
 func (n Notes) Missing(wanted List) (refused List, waiting []string) {
-	refused = List{}
+	refused, wanted = List{}, wanted.asNoted()
 	for _, name := range Names(wanted, n.Applied) {
 		if why, found := strings.CutPrefix(n.refused[name], request(wanted, name)); found {
 			refused[name] = why

@@ -47,6 +47,8 @@ func Refuse(name, value string) *Refusal {
 	switch {
 	case ofAgent[name] != "":
 		return &Refusal{"the agent manages " + name + ", or relies on it", other, ofAgent[name]}
+	case name == Access:
+		return &Refusal{name + " holds the rules of pg_hba.conf", "a setting", "pgsqlms config hba add RULE"}
 	case strings.HasPrefix(name, "recovery_target"), strings.HasPrefix(name, notePrefix):
 		return &Refusal{"the agent manages " + name + ", or relies on it", other, "leave it as it is"}
 	case slices.Contains(ofNode, name):

@@ -56,19 +56,27 @@ type trialServer struct {
 // try finds out whether the instance would start with that postgresql.auto.conf, in which the named settings have changed. It
 // returns a RejectedError if not. postgres -C would not do: it loads no library, and checks no setting against another.
 func try(ctx context.Context, c pg.Config, place trialPlace, file autoConf, changed []string) error {
-	s := trialServer{Config: c, changed: changed}
-	var top string
+	return withTrialDir(c, place, file, func(dir string) error { return trialServer{Config: c, dir: dir, changed: changed}.check(ctx) })
+}
+
+// withTrialDir calls use with a temporary data directory that has this postgresql.auto.conf.
+func withTrialDir(c pg.Config, place trialPlace, file autoConf, use func(dir string) error) error {
+	var top, dir string
 	defer command.AsUser(c.User, func() error { return os.RemoveAll(top) }) //nolint:errcheck // a temporary directory
 	err := command.AsUser(c.User, func() (err error) {
 		if top, err = place(c.DataDir); err != nil {
 			return err
 		}
-		s.dir = filepath.Join(top, tempPrefix)
-		return fillTrialDir(s.dir, c.DataDir, file)
+		dir = filepath.Join(top, tempPrefix)
+		return fillTrialDir(dir, c.DataDir, file)
 	})
 	if err != nil {
 		return fmt.Errorf("cannot prepare a trial start: %w", err)
 	}
+	return use(dir)
+}
+
+func (s trialServer) check(ctx context.Context) (err error) {
 	if s.memory, err = s.start(ctx, command.Run, untilMemory); err != nil {
 		return err
 	}

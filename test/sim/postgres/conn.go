@@ -95,6 +95,11 @@ func sizes(s settings) map[string]int {
 	return map[string]int{maxConnections: n}
 }
 
+// ApplyAccess changes nothing: no simulated cluster has rules for all nodes.
+func (*instance) ApplyAccess(context.Context, pgsettings.List, pgsettings.Nodes) (pgsettings.Change, error) {
+	return pgsettings.Change{}, nil
+}
+
 // ApplySettings changes nothing: no simulated cluster has the parameter settings.
 func (*instance) ApplySettings(context.Context, pgsettings.List, bool) (pgsettings.Change, error) {
 	return pgsettings.Change{}, nil

@@ -1,0 +1,179 @@
+package settings
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/safefile"
+)
+
+// Access is the name under which a List has the rules of pg_hba.conf for all nodes. Older agents refuse a name with its prefix, and
+// apply the others.
+const Access = notePrefix + "hba"
+
+// Described returns names for a message.
+func Described(names ...string) string {
+	return strings.Replace(strings.Join(names, ", "), Access, "pg_hba.conf", 1)
+}
+
+// AccessRules returns those rules, in their order.
+func (l List) AccessRules() ([]string, error) {
+	return ParseRules(strings.FieldsFunc(l[Access], func(r rune) bool { return r == ';' }))
+}
+
+// ParseRules returns rules as they are stored. Its errors quote none.
+func ParseRules(texts []string) ([]string, error) {
+	rules := []string{}
+	for n, text := range texts {
+		rule, err := conftext.ManagedRule(text)
+		if err != nil {
+			return nil, fmt.Errorf("rule %d: %w", n+1, err)
+		}
+		rules = append(rules, rule)
+	}
+	return rules, nil
+}
+
+// WithAccessRules returns a copy of the list with other rules.
+func (l List) WithAccessRules(rules []string) List {
+	if len(rules) == 0 {
+		return l.With(nil, Access)
+	}
+	return l.With(List{Access: strings.Join(rules, "; ")})
+}
+
+// asNoted returns the list with a digest in place of the rules, because every role can read the notes.
+func (l List) asNoted() List {
+	if rules, set := l[Access]; set {
+		return l.With(List{Access: fmt.Sprintf("%.8x", sha256.Sum256([]byte(rules)))})
+	}
+	return l
+}
+
+// withAccessOf returns a copy of the list that has what other has under the name Access.
+func (l List) withAccessOf(other List) List {
+	if value, set := other[Access]; set {
+		return l.With(List{Access: value})
+	}
+	return l.With(nil, Access)
+}
+
+// Nodes returns the names of the cluster's nodes. It is called only if pg_hba.conf has to change.
+type Nodes func() ([]string, error)
+
+// ApplyAccess makes the managed block of pg_hba.conf have the wanted rules, or notes why not. Like Apply, it needs no running server,
+// and reloads none.
+func ApplyAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) (change Change, err error) {
+	note := func(edit func(*Notes)) error {
+		file, err := readAutoConf(c)
+		notes := file.notes()
+		if edit(&notes); err != nil || maps.Equal(notes.list(), file.notes().list()) {
+			return err
+		}
+		change.Written = true
+		return replaceAutoConf(ctx, c, file, file.withNotes(notes))
+	}
+	// A note precedes the block, so that no crash leaves rules behind which the agent does not know of.
+	err = editAccess(ctx, c, wanted, nodes, inDataDir, func() error {
+		change.Changed = []string{Access}
+		return note(func(n *Notes) { n.Applied = n.Applied.With(List{Access: "changing"}) })
+	})
+	switch {
+	case err == nil:
+		err = note(func(n *Notes) {
+			n.Applied, n.refused = n.Applied.withAccessOf(wanted.asNoted()), n.refused.With(nil, Access)
+		})
+	case ctx.Err() != nil:
+		change.Changed = nil
+	default:
+		why := rejected([]string{err.Error()}).Error()
+		change.Changed, change.Refused = nil, List{Access: why}
+		err = note(func(n *Notes) { n.refused = n.refused.With(List{Access: request(wanted.asNoted(), Access) + why}) })
+	}
+	return change, err
+}
+
+// ValidateAccess returns why ApplyAccess would not apply the wanted rules on this node. It changes nothing.
+func ValidateAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) error {
+	passed := errors.New("passed")
+	if err := editAccess(ctx, c, wanted, nodes, inTempDir, func() error { return passed }); !errors.Is(err, passed) {
+		return err
+	}
+	return nil
+}
+
+// editAccess replaces pg_hba.conf if its block differs and the new text passes all checks. An error of last, which is called just
+// before that, leaves the file as it is.
+func editAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes, place trialPlace, last func() error) error {
+	rules, err := wanted.AccessRules()
+	if err != nil {
+		return err
+	}
+	e := accessEdit{Config: c, disk: safefile.Disk{User: c.User}, rules: rules}
+	if e.path, err = pg.New(c).Setting(ctx, "hba_file"); err != nil {
+		return err
+	}
+	if e.before, err = e.disk.Read(e.path); err != nil {
+		return err
+	}
+	if e.after, err = conftext.WithManagedRules(e.before, rules); err != nil || e.after == e.before {
+		return err
+	}
+	if err := e.check(ctx, nodes, place); err != nil {
+		return err
+	}
+	if err := last(); err != nil {
+		return err
+	}
+	return e.replace(ctx)
+}
+
+// accessEdit is a change of an instance's pg_hba.conf.
+type accessEdit struct {
+	pg.Config
+	disk                safefile.Disk
+	rules               []string // of the block, afterwards
+	path, before, after string
+}
+
+// check writes the new text to a file of its own, and tries it. That file is beside pg_hba.conf, which may name others by relative paths.
+func (e accessEdit) check(ctx context.Context, nodes Nodes, place trialPlace) error {
+	candidate := filepath.Join(filepath.Dir(e.path), fmt.Sprintf("%s.pgsqlms-hba-%d", tempPrefix, os.Getpid()))
+	defer command.AsUser(e.User, func() error { return os.Remove(candidate) }) //nolint:errcheck // a temporary file
+	err := command.AsUser(e.User, func() error {
+		f, err := safefile.Open(safefile.Resolve(e.path), os.O_WRONLY, 0) // a rename would also replace a protected file
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Close(), safefile.ReplaceWithMode(candidate, e.after, 0o600))
+	})
+	if err != nil {
+		return fmt.Errorf("%s cannot write pg_hba.conf: %w", e.User.Name, err)
+	}
+	if err := e.parse(ctx, place, candidate); err != nil {
+		return err
+	}
+	return e.checkLogins(ctx, nodes, candidate)
+}
+
+// replace replaces the file atomically and durably, unless it has changed since it was read.
+func (e accessEdit) replace(ctx context.Context) error {
+	path := e.disk.Resolve(e.path)
+	return command.AsUser(e.User, func() error {
+		return safefile.ReplaceIf(path, filepath.Join(filepath.Dir(path), tempPrefix+".pgsqlms-hba"), e.after, 0o666, func() error {
+			if now, err := safefile.Read(path, safefile.MaxLarge); err != nil || string(now) != e.before {
+				return errors.New(path + " was changed meanwhile")
+			}
+			return ctx.Err() // the caller may have gone on
+		})
+	})
+}
