@@ -234,7 +234,8 @@ var parameters = []Parameter{
 		Short: "PostgreSQL settings for all nodes",
 		Long: `Change it with "pgsqlms config set" and "pgsqlms config unset", which validate first. It has words of the form ` +
 			`name=value, quoted as for a shell. The agent keeps them in postgresql.auto.conf on every node, and reloads. ` +
-			`It leaves out a setting with which PostgreSQL would not start; "pgsqlms status" shows that.`,
+			`It leaves out a setting with which PostgreSQL would not start; "pgsqlms status" shows that. ` +
+			`The word pgsqlms.hba holds the rules of "pgsqlms config hba".`,
 	},
 	{
 		Name: RemotePrimary, Type: TypeString,

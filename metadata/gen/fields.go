@@ -23,6 +23,8 @@ func viewOf(command string) string {
 		return "setupcmd.View"
 	case "history":
 		return "explain.HistoryView"
+	case "config hba show":
+		return "config.rulesView"
 	case "config show":
 		return "config.showView"
 	}

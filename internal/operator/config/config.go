@@ -14,7 +14,7 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "config",
-		Purpose: "show and change PostgreSQL's settings on all nodes",
+		Purpose: "show and change PostgreSQL's settings and pg_hba.conf on all nodes",
 		Example: "pgsqlms config show                # what is set for all nodes, and what differs between them\n" +
 			"pgsqlms config set work_mem=64MB   # also on a node that is down, when it returns\n" +
 			"pgsqlms config unset work_mem      # back to each node's postgresql.conf\n",
@@ -31,7 +31,7 @@ func Command() cli.Command {
 			Args:    " NAME=VALUE...",
 			Example: "pgsqlms config set work_mem=64MB 'log_line_prefix=%m [%p] '\n" +
 				"pgsqlms config set max_connections=200 --dry-run   # validate, and show each node's value\n",
-			Setup: configSetup(func(o *configOptions, args []string) (err error) {
+			Setup: configSetup("setting", func(o *configOptions, args []string) (err error) {
 				o.set, err = settings.FromWords(args)
 				return err
 			}),
@@ -40,29 +40,32 @@ func Command() cli.Command {
 			Purpose: "leave settings to each node's postgresql.conf again",
 			Args:    " NAME...",
 			Example: "pgsqlms config unset work_mem\n",
-			Setup: configSetup(func(o *configOptions, args []string) (err error) {
+			Setup: configSetup("setting", func(o *configOptions, args []string) (err error) {
 				o.unset, err = settingNames(args)
 				return err
 			}),
-		}},
+		}, hbaCommand()},
 	}
 }
 
-// configOptions are the options of config set and config unset.
+// configOptions are the options of the commands that change settings or rules.
 type configOptions struct {
 	procedure.Consent
 	set   settings.List
 	unset []string
+
+	add, remove []string // rules of pg_hba.conf
+	before      int      // the number that the first new rule gets; 0 for the last
 }
 
-// configSetup returns the setup of a command that changes settings. read takes the changes from the arguments.
-func configSetup(read func(*configOptions, []string) error) func(*pflag.FlagSet) cli.Action {
+// configSetup returns the setup of a command that changes settings or rules. read takes the changes from the arguments.
+func configSetup(what string, read func(*configOptions, []string) error) func(*pflag.FlagSet) cli.Action {
 	return func(f *pflag.FlagSet) cli.Action {
 		var o configOptions
 		o.Flags(f, "validate, say what would be done, and do nothing")
 		return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 			if len(c.Operands) == 0 {
-				return cli.ExitUsage, cli.Usagef("found no setting, expected one or more")
+				return cli.ExitUsage, cli.Usagef("found no %s, expected one or more", what)
 			}
 			if err := read(&o, c.Operands); err != nil {
 				return cli.ExitUsage, cli.Usagef("%w", err)

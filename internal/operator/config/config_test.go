@@ -111,3 +111,33 @@ func TestConfigShowHidesSecrets(t *testing.T) {
 	require.NoError(t, err)
 	assert.NotContains(t, v.text(console.Style{})+string(document), "hunter")
 }
+
+func TestRulesPlan(t *testing.T) {
+	const a, b, c = "local a a peer", "local b b peer", "local c c peer"
+	f := configurable(t)
+	f.Resource.Params[metadata.Settings] = settings.List{"jit": "off"}.WithAccessRules([]string{a, b}).String()
+	f.validateAccess = func(settings.List) error { return nil }
+	assert.Equal(t, []string{a, b, c}, planConfig(f, configOptions{add: []string{c, a, c}}).Rules)
+	assert.Equal(t, []string{a, c, b}, planConfig(f, configOptions{add: []string{c}, before: 2}).Rules)
+	assert.True(t, planConfig(f, configOptions{add: []string{c}, before: 4}).Refused)
+	assert.False(t, planConfig(f, configOptions{add: []string{a}}).Done, "a repeated command waits for the nodes")
+	assert.Equal(t, "jit=off", planConfig(f, configOptions{remove: []string{a, b, c}}).wanted.String())
+	assert.True(t, planConfig(f, configOptions{set: settings.List{settings.Access: c}}).Refused)
+
+	f.validateAccess = func(settings.List) error { return operatortest.ErrProbe }
+	for _, o := range []configOptions{{add: []string{c}}, {remove: []string{a}}, {unset: []string{settings.Access}}} {
+		assert.True(t, planConfig(f, o).Refused, o)
+	}
+}
+
+func TestSSLStaysOnWhileARuleNeedsIt(t *testing.T) {
+	for kind, refused := range map[string]bool{"host": false, "hostssl": true} {
+		f := configurable(t)
+		f.Configurations["n3"] = probe.Answered(settings.Snapshot{
+			Settings: map[string]settings.Setting{"ssl": {Value: "on"}}, Rules: probe.Answered([]settings.Rule{{Type: kind}}),
+		})
+		assert.Equal(t, refused, planConfig(f, configOptions{set: settings.List{"ssl": "off"}}).Refused, kind)
+		f.Resource.Params[metadata.Settings] = "ssl=on"
+		assert.Equal(t, refused, planConfig(f, configOptions{unset: []string{"ssl"}}).Refused, kind)
+	}
+}

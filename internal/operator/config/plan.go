@@ -21,7 +21,8 @@ type configPlan struct {
 	Checks   diagnosis.Findings `json:"checks"`
 	Refused  bool               `json:"refused"`
 	Done     bool               `json:"nothing_to_do"`
-	Settings []settingView      `json:"settings"` // as they were before
+	Settings []settingView      `json:"settings"`       // as they were before
+	Rules    []string           `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
 	Steps    []string           `json:"steps"`
 
 	before, wanted settings.List
@@ -34,6 +35,8 @@ type configFacts struct {
 	version  string
 	versions probe.Result[map[string]string]
 	validate func(wanted settings.List) (settings.List, error) // on this node
+
+	validateAccess func(wanted settings.List) error
 }
 
 type configPlanner struct {
@@ -50,7 +53,15 @@ func planConfig(f configFacts, o configOptions) configPlan {
 	p.checkRules()
 	if p.Checks.Count(diagnosis.LevelError) == 0 {
 		p.wanted = p.before.With(o.set, o.unset...)
-		p.checkValues()
+		if o.editsRules() {
+			p.planRules()
+		} else {
+			p.checkValues()
+			p.checkTLS()
+		}
+		if slices.Contains(o.names(), settings.Access) && p.Checks.Count(diagnosis.LevelError) == 0 {
+			p.checkAccess()
+		}
 		p.checkNodes()
 		p.Settings = viewSettings(&f.Survey, p.wanted, o.names())
 	}
@@ -65,6 +76,9 @@ func planConfig(f configFacts, o configOptions) configPlan {
 
 // names returns the sorted names of the settings to change.
 func (o configOptions) names() []string {
+	if o.editsRules() {
+		return []string{settings.Access}
+	}
 	return slices.Compact(slices.Sorted(slices.Values(append(settings.Names(o.set), o.unset...))))
 }
 
@@ -129,7 +143,7 @@ func (p *configPlanner) checkValues() {
 	before := len(p.Checks)
 	all := p.Snapshots()
 	for _, name := range p.o.names() {
-		if why, found := refused[name]; found {
+		if why, found := refused[name]; found && name != settings.Access {
 			p.fail("value", p.Node, "PostgreSQL would not start with this change of "+name+": "+why, "a value that it accepts",
 				"correct the value; if it names a library or a directory, provide that on all nodes first")
 			continue
@@ -162,12 +176,12 @@ func (p *configPlanner) checkNodes() {
 		switch {
 		case report == nil:
 			p.warn("nodes", node, "PostgreSQL has not answered, so the change cannot be confirmed there", "an answer", "pgsqlms check")
-		case report.SettingsApplied != "":
+		case report.SettingsApplied != "" && !p.o.editsRules():
 		case err != nil:
 			p.warn("nodes", node, "it is not known whether the agent there applies settings: "+console.FirstLine(err), "an answer", "run the command again")
 		case versions[node] != p.version:
-			p.warn("nodes", node, "the agent there is of version "+console.OrUnknown(versions[node], true)+", and an older one applies no settings",
-				"this version, "+p.version, "upgrade the agent on "+node+"; its next monitor applies them")
+			p.warn("nodes", node, "the agent there is of version "+console.OrUnknown(versions[node], true)+", and an older one may not apply the change",
+				"this version, "+p.version, "upgrade the agent on "+node+"; its next monitor applies the change")
 		}
 	}
 }
@@ -175,8 +189,12 @@ func (p *configPlanner) checkNodes() {
 // steps lists the steps of the plan.
 func (p *configPlanner) steps() {
 	p.Steps = append(p.Steps, fmt.Sprintf("the parameter %s of %s is changed in the CIB; nothing is restarted", metadata.Settings, p.Resource.Name))
+	file := "postgresql.auto.conf"
+	if p.o.editsRules() {
+		file = "its block in pg_hba.conf, above the clients' other rules"
+	}
 	if len(p.running) > 0 {
-		p.Steps = append(p.Steps, strings.Join(p.running, ", ")+": the agent tries the change, writes it into postgresql.auto.conf, and reloads PostgreSQL")
+		p.Steps = append(p.Steps, strings.Join(p.running, ", ")+": the agent tries the change, writes it into "+file+", and reloads PostgreSQL")
 	}
 	down := slices.DeleteFunc(p.NodeNames(), func(node string) bool { return slices.Contains(p.running, node) || p.KeptOffBy(node) != "" })
 	if len(down) > 0 {

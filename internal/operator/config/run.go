@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
@@ -18,7 +17,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// configurer is the procedure of config set and config unset.
+// configurer is the procedure of the commands that change settings or rules.
 type configurer struct {
 	procedure.Runner
 	s survey.Surveyor
@@ -40,6 +39,7 @@ func (r *configurer) surveyAndPlan(ctx context.Context) (survey.Survey, configPl
 			}
 			return validateSettings(ctx, found.Instance, wanted)
 		},
+		validateAccess: func(wanted settings.List) error { return validateAccess(ctx, &found, wanted) },
 	}, r.o)
 	return found, plan, procedure.SurveyError(ctx, nil)
 }
@@ -67,7 +67,7 @@ func (r *configurer) Recheck(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.Proceed, err
 	}
 	if r.v.Reason = procedure.ErrorsSincePrompt(now.Checks); r.v.Reason == "" && !maps.Equal(now.before, r.v.before) {
-		r.v.Reason = "since you were asked, somebody else has changed " + strings.Join(now.before.Differing(r.v.before), ", ")
+		r.v.Reason = "since you were asked, somebody else has changed " + settings.Described(now.before.Differing(r.v.before)...)
 	}
 	if r.v.Reason != "" {
 		return procedure.OutcomeRefused, nil
@@ -156,13 +156,15 @@ func configProgressOf(f *survey.Survey, running []string, wanted settings.List, 
 func progressByNotes(node string, notes settings.Notes, wanted settings.List, names []string) configProgress {
 	refused, waiting := notes.Missing(wanted)
 	for _, name := range names {
-		if why, found := refused[name]; found {
+		if why, found := refused[name]; found && name == settings.Access {
+			return configProgress{node, configRefused, why, diagnosis.RulesRefusedToDo(node)}
+		} else if found {
 			return configProgress{node, configRefused, name + ": " + why,
 				"repair that on " + node + ", where each monitor tries again; or take the change back"}
 		}
 	}
 	if slices.ContainsFunc(names, func(name string) bool { return slices.Contains(waiting, name) }) {
-		return configProgress{node, configWaiting, "an older agent applies no settings, nor does an unmanaged instance", diagnosis.NotAppliedToDo(node)}
+		return configProgress{node, configWaiting, "an older agent does not apply it, nor does an unmanaged instance", diagnosis.NotAppliedToDo(node)}
 	}
 	return configProgress{Node: node, State: configApplied}
 }

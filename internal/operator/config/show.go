@@ -46,6 +46,14 @@ func showConfig(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	if err != nil {
 		return cli.ExitUsage, err
 	}
+	return show(ctx, c, func(f survey.Survey) (diagnosis.Findings, error) {
+		v := viewConfig(f, names)
+		return v.Findings, c.Print(v, v.text)
+	})
+}
+
+// show surveys the configurations, has view print them, and returns the exit code for its findings.
+func show(ctx context.Context, c *cli.Call, view func(survey.Survey) (diagnosis.Findings, error)) (cli.ExitCode, error) {
 	s := survey.NewSurveyor(c.Environ, c.Resource)
 	found, err := s.Look(ctx, c.Now())
 	if err == nil {
@@ -57,13 +65,12 @@ func showConfig(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 	if err != nil {
 		return cli.ExitUnknown, err
 	}
-	v := viewConfig(found, names)
-	switch err := c.Print(v, v.text); {
+	switch findings, err := view(found); {
 	case err != nil:
 		return cli.ExitUnknown, err
-	case v.Findings.Count(diagnosis.LevelError) > 0:
+	case findings.Count(diagnosis.LevelError) > 0:
 		return cli.ExitWrong, nil
-	case v.Findings.Count(diagnosis.LevelUnknown) > 0:
+	case findings.Count(diagnosis.LevelUnknown) > 0:
 		return cli.ExitUnknown, nil
 	}
 	return cli.ExitWell, nil
@@ -92,6 +99,9 @@ func viewSettings(f *survey.Survey, wanted settings.List, names []string) []sett
 	differing := all.Differing()
 	views := []settingView{}
 	for _, name := range names {
+		if name == settings.Access {
+			continue
+		}
 		v := settingView{Name: name, Differs: slices.Contains(differing, name), Nodes: []settingHere{}}
 		if value, set := wanted[name]; set {
 			if settings.Refuse(name, value) != nil { // somebody has put it into the CIB by hand
@@ -131,7 +141,7 @@ func (v showView) text(s console.Style) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s, %s\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Time(v.Taken))
 	if len(v.Settings) == 0 {
-		b.WriteString("nothing is set for all nodes, and no difference between the nodes was found\n")
+		b.WriteString("no setting is set for all nodes, and no difference between the nodes was found\n")
 	}
 	writeSettings(s, &b, v.Settings, "For all nodes", "-")
 	if len(v.Findings) > 0 {

@@ -8,10 +8,11 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 )
 
-// View is the result of `pgsqlms config set` and `pgsqlms config unset`, and its JSON.
+// View is the result of `pgsqlms config set`, `unset`, `hba add` and `hba remove`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"`
@@ -79,10 +80,13 @@ func (v *View) nodesIn(states ...configState) (names []string) {
 // planText returns the plan as it is shown before the confirmation prompt.
 func (v *View) planText(s console.Style, o configOptions) string {
 	var b strings.Builder
-	cli.WritePlanHead(s, &b, v.Resource, "change of "+strings.Join(o.names(), ", ")+" on all nodes", v.Checks)
+	cli.WritePlanHead(s, &b, v.Resource, "change of "+settings.Described(o.names()...)+" on all nodes", v.Checks)
 	if !v.Refused {
 		b.WriteString("\n")
 		writeSettings(s, &b, v.Settings, "New value", "by postgresql.conf")
+		if o.editsRules() {
+			writeRules(&b, "rules for all nodes, afterwards", v.Rules)
+		}
 	}
 	if len(v.Steps) > 0 {
 		s.Steps(&b, v.Steps)

@@ -23,7 +23,7 @@ type RulesCopy struct {
 // RulesOutsideBlocks returns the administrator's own rules.
 func (h Editor) RulesOutsideBlocks() ([]conftext.Entry, error) {
 	emptied := plan.Edit{Path: h.Layout.HBAFile, Change: func(text string) (string, error) {
-		for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients} {
+		for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients, conftext.Managed} {
 			if found, _ := block.Find(text); found.Exists {
 				text = found.Replace(nil, conftext.Top)
 			}

@@ -1,0 +1,165 @@
+package config
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/survey"
+)
+
+func hbaCommand() cli.Command {
+	const add = "pgsqlms config hba add 'host shop shop 198.51.100.0/24 scram-sha-256'\n"
+	return cli.Command{
+		Name:    "hba",
+		Purpose: "show, add and remove rules of pg_hba.conf on all nodes",
+		Example: add,
+		Nested: []cli.Command{{
+			Name:    "show",
+			Purpose: "the rules of pg_hba.conf that are set for all nodes",
+			Example: "pgsqlms config hba show\n",
+			Setup:   func(*pflag.FlagSet) cli.Action { return showRules },
+		}, {
+			Name:    "add",
+			Purpose: "add rules to pg_hba.conf on all nodes, also on those that are down",
+			Args:    " RULE...",
+			Example: add + "pgsqlms config hba add --before 1 'host all all 198.51.100.7/32 reject'\n",
+			Setup: func(f *pflag.FlagSet) cli.Action {
+				before := f.Int("before", 0, "put them before the rule with this `number` in config hba show, instead of last")
+				return configSetup("rule", func(o *configOptions, args []string) (err error) {
+					if o.before = *before; f.Changed("before") && o.before < 1 {
+						return fmt.Errorf("found --before %d, expected a rule's number, from 1", o.before)
+					}
+					o.add, err = settings.ParseRules(args)
+					return err
+				})(f)
+			},
+		}, {
+			Name:    "remove",
+			Purpose: "remove rules that config hba add has added",
+			Args:    " RULE...",
+			Example: strings.Replace(add, "add", "remove", 1),
+			Setup: configSetup("rule", func(o *configOptions, args []string) (err error) {
+				o.remove, err = settings.ParseRules(args)
+				return err
+			}),
+		}},
+	}
+}
+
+func (o configOptions) editsRules() bool { return len(o.add)+len(o.remove) > 0 }
+
+// planRules works out the new rules. A rule that is there already keeps its place, so a repeated command changes nothing.
+func (p *configPlanner) planRules() {
+	rules, err := p.before.AccessRules()
+	if err != nil {
+		p.fail("rule", "", "in the CIB, "+err.Error(), "what pgsqlms config hba add writes", "pgsqlms config unset "+settings.Access+", which removes all rules")
+		return
+	}
+	at := len(rules)
+	if p.o.before > len(rules)+1 {
+		p.fail("rule", "", fmt.Sprintf("there is no rule %d", p.o.before), "the number of a rule", "pgsqlms config hba show")
+	} else if p.o.before > 0 {
+		at = p.o.before - 1
+	}
+	for _, rule := range p.o.add {
+		if n := slices.Index(rules, rule); n < 0 {
+			rules, at = slices.Insert(rules, at, rule), at+1
+		} else if p.o.before > 0 {
+			p.warn("rule", "", fmt.Sprintf("%q is rule %d already, and stays there", rule, n+1), "", "to move it, remove it first")
+		}
+	}
+	for _, rule := range p.o.remove {
+		if !slices.Contains(rules, rule) {
+			p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes; a line outside the block stays in effect", rule), "", "pgsqlms config hba show")
+		}
+	}
+	p.Rules = slices.DeleteFunc(rules, func(rule string) bool { return slices.Contains(p.o.remove, rule) })
+	p.wanted = p.before.WithAccessRules(p.Rules)
+}
+
+// checkAccess tries the new rules with this node's pg_hba.conf.
+func (p *configPlanner) checkAccess() {
+	if err := p.validateAccess(p.wanted); err != nil {
+		p.fail("rule", p.Node, console.FirstLine(err), "a valid pg_hba.conf that admits the agent and the other nodes as before",
+			"correct that; if a rule covers too much, name its databases, roles or addresses")
+		return
+	}
+	p.Checks.Add("rule", p.Node, true, "", "PostgreSQL accepts the rules, and they lock out neither the agent nor replication", "", "")
+}
+
+// checkTLS refuses to turn TLS off, or to leave it to each node, while a rule demands it.
+func (p *configPlanner) checkTLS() {
+	for _, node := range p.NodeNames() {
+		snapshot := p.Snapshots(node)[node]
+		rules, _ := snapshot.Rules.Get() // check reports rules that cannot be read
+		value, set := p.o.set["ssl"]
+		unset := p.before["ssl"] != "" && slices.Contains(p.o.unset, "ssl")
+		if ssl := snapshot.Settings["ssl"]; (set || unset) && ssl.Is("on") && !ssl.Is(value) &&
+			slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
+			p.fail("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
+				"first change those rules, and sslmode in primary_conninfo")
+		}
+	}
+}
+
+// rulesView is the result of `pgsqlms config hba show`, and its JSON.
+type rulesView struct {
+	Taken    time.Time          `json:"time"`
+	Resource string             `json:"resource"`
+	Rules    []string           `json:"rules"` // for all nodes, in their order
+	Nodes    []configProgress   `json:"nodes"`
+	Findings diagnosis.Findings `json:"findings"` // what a node has not applied, and what could not be read
+}
+
+func showRules(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
+	return show(ctx, c, func(f survey.Survey) (diagnosis.Findings, error) {
+		wanted, _ := f.Wanted() // a finding has the error
+		rules, err := wanted.AccessRules()
+		if err != nil {
+			return nil, fmt.Errorf("in the CIB, %w", err)
+		}
+		v := rulesView{
+			Taken: f.Taken, Resource: f.Resource.Name, Rules: rules, Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...),
+			Nodes: configProgressOf(&f, procedure.RunningNodes(&f), wanted, []string{settings.Access}),
+		}
+		return v.Findings, c.Print(v, v.text)
+	})
+}
+
+func (v rulesView) text(s console.Style) string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s, %s\n\n", s.Paint(console.Clean(v.Resource), console.Bold), console.Time(v.Taken))
+	writeRules(&b, "rules for all nodes", v.Rules)
+	if len(v.Rules) > 0 {
+		b.WriteString("\n")
+		for _, n := range v.Nodes {
+			fmt.Fprintf(&b, "%s: %s\n", console.Clean(n.Node), n.State)
+		}
+	}
+	if len(v.Findings) > 0 {
+		b.WriteString("\n")
+		cli.WriteFindings(s, &b, v.Findings)
+	}
+	return b.String()
+}
+
+// writeRules writes the rules with their numbers. No line is wrapped, so that a rule can be copied.
+func writeRules(b *strings.Builder, heading string, rules []string) {
+	b.WriteString(heading + ":\n")
+	if len(rules) == 0 {
+		b.WriteString("  none\n")
+	}
+	for n, rule := range rules {
+		fmt.Fprintf(b, "%3d  %s\n", n+1, rule)
+	}
+}
