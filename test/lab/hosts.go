@@ -138,15 +138,40 @@ func (l *Lab) equipHosts(ctx context.Context) error {
 	if err := errors.Join(l.shareSSHKey(ctx), l.PutFiles(l.plan.Config.Files...)); err != nil {
 		return err
 	}
-	return l.eachNode(func(n Node) error {
-		if l.plan.Config.Systemd != HostsBare { // as the package of PostgreSQL does
-			version := fmt.Sprint(l.PGVersion())
-			if _, err := l.Run(ctx, n.Name, "pg_createcluster", "--start", version, "main"); err != nil {
-				return err
-			}
+	return l.eachNode(func(n Node) error { return errors.Join(l.createInstance(ctx, n.Name), l.awaitBMC(ctx, n)) })
+}
+
+// createInstance does what the package of PostgreSQL does, on a host that has it.
+func (l *Lab) createInstance(ctx context.Context, node string) error {
+	if l.plan.Config.Systemd == HostsBare {
+		return nil
+	}
+	_, err := l.Run(ctx, node, "pg_createcluster", "--start", fmt.Sprint(l.PGVersion()), "main")
+	return err
+}
+
+// Reinstall boots a host whose cord is pulled with a new disk. It keeps only its name and its watchdog, and has no ssh key.
+func (l *Lab) Reinstall(ctx context.Context, node string) error {
+	disk := filepath.Join(nodeDir(l.dir, node), "upper")
+	old := disk + ".old"
+	if err := os.Rename(disk, old); err != nil {
+		return err
+	}
+	for _, path := range []string{"/etc/hosts", "/etc/hostname", "/etc/ld.so.preload", watchdogLibrary} {
+		text, err := os.ReadFile(old + path)
+		if err = errors.Join(err, l.writeToDisk(Node{Name: node}, path, text)); err != nil {
+			return err
 		}
-		return l.awaitBMC(ctx, n)
-	})
+	}
+	if err := errors.Join(os.RemoveAll(old), l.PlugCord(ctx, node), l.AwaitBoot(ctx, node)); err != nil {
+		return err
+	}
+	for _, file := range l.plan.Config.Files {
+		if err := l.putFile(node, file); err != nil {
+			return err
+		}
+	}
+	return l.createInstance(ctx, node)
 }
 
 // shareSSHKey lets root log in from each host to each other one. All have the tree's host key.
