@@ -106,7 +106,7 @@ func (ss *session) dropInactive(ctx context.Context, names []string, why string)
 	return nil
 }
 
-// dropLeft drops the slots of nodes that have left the cluster. It reads the CIB only if an inactive slot has no known position.
+// dropLeft drops the slots of nodes that have left the cluster, or have no data. It reads the CIB only if an inactive slot has no known position.
 func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error {
 	var unknown []string
 	for _, name := range slices.Sorted(maps.Keys(ss.slots.ByName)) {
@@ -122,7 +122,7 @@ func (ss *session) dropLeft(ctx context.Context, known map[string]wal.LSN) error
 	if err != nil || len(cib.NodeNames) == 0 {
 		return err
 	}
-	for _, node := range action.Without(cib.NodeNames, ss.self) {
+	for _, node := range action.Without(cib.DatabaseNodes(ss.sl.Req.Instance), ss.self) {
 		unknown = action.Without(unknown, query.MemberSlot(node))
 	}
 	return ss.dropInactive(ctx, unknown, "its node has left the cluster")
