@@ -52,6 +52,16 @@ func (c *Cluster) unban(ctx context.Context, kind banKind, clone, node string) e
 	return c.DeleteLocation(ctx, kind.id(clone, node))
 }
 
+// OwnBans returns the ids of the bans of any kind that this program has made for a clone on a node.
+func (c CIB) OwnBans(clone, node string) (ids []string) {
+	for _, l := range c.Locations {
+		if l.Resource == clone && l.Node == node && strings.HasPrefix(l.ID, "pgsqlms-") && strings.HasSuffix(l.ID, "-"+clone+"-on-"+node) {
+			ids = append(ids, l.ID)
+		}
+	}
+	return ids
+}
+
 // writeConstraint passes a constraint to cibadmin with the given command. It returns once the CIB has the constraint.
 func (c *Cluster) writeConstraint(ctx context.Context, doc *etree.Document, command ...string) error {
 	text, err := doc.WriteToString()

@@ -11,8 +11,11 @@ import (
 // with resource-discovery=exclusive. Pacemaker neither starts nor probes the resource on any other node
 // (apply_exclusive_discovery in pcmk_scheduler.c), so it never takes a new node's own PostgreSQL for a second primary.
 
-// joinBan keeps a clone off a node while `pgsqlms join` replaces the data there.
+// joinBan keeps a clone off a node while `pgsqlms join` replaces the data there, or `pgsqlms remove` takes the node out.
 const joinBan banKind = "pgsqlms-join-"
+
+// JoinBanID returns the id of the constraint of BanForJoin.
+func JoinBanID(clone, node string) string { return joinBan.id(clone, node) }
 
 // HasJoinBan reports whether the CIB has a constraint of BanForJoin or BanOldData.
 func (c CIB) HasJoinBan(clone, node string) bool {
@@ -28,7 +31,7 @@ func (c CIB) NeedsJoin(r Resource) bool {
 
 // isJoin reports whether init or join has made the constraint.
 func (l Location) isJoin() bool {
-	return l.exclusive && l.Score == 0 && l.ID == joinedID(l.Resource, l.Node)
+	return l.exclusive && l.Score == 0 && l.ID == JoinedID(l.Resource, l.Node)
 }
 
 // AwaitsJoin reports whether a node has yet to join a resource that needs it.
@@ -61,12 +64,12 @@ func changeOf(e *etree.Element, args ...string) Change {
 	return Change{Args: args, XML: text}
 }
 
-// joinedID returns the id of the constraint that lets a clone run on a node.
-func joinedID(clone, node string) string { return clone + "-joined-by-" + node }
+// JoinedID returns the id of the constraint that lets a clone run on a node.
+func JoinedID(clone, node string) string { return clone + "-joined-by-" + node }
 
 func joinedLocation(clone, node string) *etree.Element {
 	return addElement(&etree.Element{}, "rsc_location",
-		"id", joinedID(clone, node), "rsc", clone, "node", node, "score", "0", "resource-discovery", "exclusive")
+		"id", JoinedID(clone, node), "rsc", clone, "node", node, "score", "0", "resource-discovery", "exclusive")
 }
 
 // Join returns the change that lets a clone run on a node.

@@ -2,6 +2,14 @@ package election
 
 import "slices"
 
+// Names reports whether a node is the rule's primary, or one of its standbys.
+func (r Rule) Names(node string) bool { return sameName(r.Primary, node) || containsName(r.Of, node) }
+
+// Names reports whether any rule of the record names a node, so that an election may need its vote.
+func (r *Record) Names(node string) bool {
+	return slices.ContainsFunc(r.rules(), func(rule Rule) bool { return rule.Names(node) })
+}
+
 // UnknownNodes returns the names in the record that are not cluster nodes, if the guard cannot be met without them. An
 // election would then wait even though all nodes vote. This happens after nodes were renamed or removed.
 func (r *Record) UnknownNodes(nodes []string) (names []string) {

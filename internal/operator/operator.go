@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/operator/http"
 	"pgsqlms/internal/operator/pause"
 	"pgsqlms/internal/operator/rejoin"
+	"pgsqlms/internal/operator/remove"
 	"pgsqlms/internal/operator/restart"
 	"pgsqlms/internal/operator/setupcmd"
 	"pgsqlms/internal/operator/site"
@@ -50,6 +51,7 @@ func commands() []cli.Command {
 		check.Command(),
 		setupcmd.InitCommand(),
 		setupcmd.JoinCommand(),
+		remove.Command(),
 		http.Command(),
 		alert.Command(),
 	}

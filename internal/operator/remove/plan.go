@@ -1,0 +1,218 @@
+package remove
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
+)
+
+const nodesPage = "docs/nodes.md (/usr/share/doc/pgsqlms)"
+
+// removalPlan says how a node is removed, and whether the checks allow it.
+type removalPlan struct {
+	Checks  diagnosis.Findings `json:"checks"`
+	Refused bool               `json:"refused"`
+	Steps   []string           `json:"steps"`
+	Next    []string           `json:"next"` // the commands that then take the node out of Corosync and Pacemaker, in order
+}
+
+// removal is the state of the cluster with regard to the node that is removed.
+type removal struct {
+	*diagnosis.Diagnosis
+	node string
+}
+
+type planner struct {
+	removal
+	plan removalPlan
+}
+
+// planRemoval makes the plan, which has no steps if the node is removed already. qdevice says whether Corosync has one.
+func planRemoval(f survey.Survey, node string, qdevice bool) removalPlan {
+	p := planner{removal{diagnosis.Of(f), node}, removalPlan{Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{}}}
+	for _, check := range []func(){p.checkCluster, p.checkNode, p.checkOwnLists, p.checkStandbys} {
+		if check(); p.plan.Refused {
+			return p.plan
+		}
+	}
+	p.planSteps()
+	p.planPcs(qdevice)
+	return p.plan
+}
+
+func (p *planner) refuse(check, node, found, expected, todo string) {
+	p.plan.Checks.Add(check, node, false, diagnosis.LevelError, found, expected, todo)
+	p.plan.Refused = true
+}
+
+func (p *planner) checkCluster() {
+	for _, one := range p.Select(func(one diagnosis.Case) bool { return slices.Contains(procedure.Blockers, one.Code) }) {
+		p.refuse("cluster", one.Node, one.Found, one.Expected, one.ToDo)
+	}
+}
+
+func (p *planner) checkNode() {
+	const check = "node"
+	switch n, _ := p.State.Node(p.node); {
+	case !slices.Contains(p.CIB.NodeNames, p.node):
+		p.refuse(check, "", fmt.Sprintf("the cluster has no node %q", p.node), "one of "+console.OrNone(p.CIB.NodeNames), "pgsqlms status")
+	case p.node == p.Primary:
+		p.refuse(check, p.node, "it has the primary", "a standby", "pgsqlms switchover")
+	case p.node == p.Node:
+		p.refuse(check, p.node, "the command runs on the node that it is to remove", "a node that stays", "run it on "+console.OrNone(p.others()))
+	case n.Maintenance:
+		p.refuse(check, p.node, "it is in maintenance mode", "a node on which Pacemaker can stop PostgreSQL", "pcs node unmaintenance "+shell.Word(p.node))
+	case n.Online && p.CIB.HasRejoin(p.Resource.Clone, p.node):
+		p.refuse(check, p.node, "a rejoin has not finished there", "none", "finish pgsqlms rejoin there, or pcs cluster stop "+shell.Word(p.node))
+	}
+}
+
+// checkOwnLists refuses if the administrator's synchronous_standby_names includes the node. A standby's setting takes effect with its promotion.
+func (p *planner) checkOwnLists() {
+	if survey.Parameters(p.Resource).Sync != "" {
+		return
+	}
+	for _, node := range p.others() {
+		if rule, err := p.ruleOn(node); err == nil && rule.Names(p.node) {
+			p.refuse("synchronous", node, fmt.Sprintf("synchronous_standby_names is %q", p.ReportOf(node).SynchronousStandbyNames),
+				"a list of names without "+p.node, "change it on every node, and reload PostgreSQL")
+		}
+	}
+}
+
+// checkStandbys refuses if commits would hang without the node, or be on fewer nodes than they are.
+func (p *planner) checkStandbys() {
+	const check = "standbys"
+	rule, _, err := p.rules()
+	if err != nil {
+		p.refuse("primary", "", err.Error(), "a primary that answers, and its promotion record", "pgsqlms status")
+		return
+	}
+	if p.stillNeeded() == nil {
+		p.plan.Checks.Add(check, "", true, "", "no commit depends on "+p.node, "", "")
+		return
+	}
+	left := rule.Listed()
+	if len(left) == 0 {
+		left = p.others()
+	}
+	left = slices.DeleteFunc(slices.Clone(left), func(name string) bool {
+		row := survey.RowOf(p.ReportOf(p.Primary), name)
+		return name == p.node || row == nil || row.State != "streaming"
+	})
+	found, need := "streaming, and able to take the place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
+	if len(left) < need {
+		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"), "start or add a standby, or change the parameter sync_standbys")
+		return
+	}
+	p.plan.Checks.Add(check, "", true, "", found, "", "")
+}
+
+func (p *planner) planSteps() {
+	step := func(format string, args ...any) { p.plan.Steps = append(p.plan.Steps, fmt.Sprintf(format, args...)) }
+	if p.needsBan() {
+		step("constraint %s keeps PostgreSQL stopped on %s; its data stays", crm.JoinBanID(p.Resource.Clone, p.node), p.node)
+	}
+	if p.stillNeeded() != nil {
+		step("the primary takes %s out of the synchronous standbys and the promotion record", p.node)
+	}
+	for _, id := range p.obsoleteConstraints() {
+		step("constraint %s is deleted", id)
+	}
+	if nodes := p.nodesWithSlot(); len(nodes) > 0 {
+		step("replication slot %s is dropped on %s", query.MemberSlot(p.node), console.OrNone(nodes))
+	}
+}
+
+// others returns the nodes that stay.
+func (r removal) others() []string {
+	return slices.DeleteFunc(slices.Clone(r.CIB.NodeNames), func(node string) bool { return node == r.node })
+}
+
+func (r removal) isOffline(node string) bool {
+	n, _ := r.State.Node(node)
+	return !n.Online
+}
+
+// ruleOn returns the rule of an instance's synchronous_standby_names.
+func (r removal) ruleOn(node string) (election.Rule, error) {
+	report := r.ReportOf(node)
+	if report == nil {
+		return election.Rule{}, errors.New("PostgreSQL on " + node + " does not answer")
+	}
+	return election.RuleFor(report.SynchronousStandbyNames, node, slices.DeleteFunc(r.NodeNames(), r.isOffline), nil)
+}
+
+// rules returns the primary's rule, and the record, which has those of earlier commits.
+func (r removal) rules() (election.Rule, election.Record, error) {
+	record, err := election.ParseRecord(r.CIB.Record(r.Resource.Name))
+	switch {
+	case r.Primary == "":
+		err = errors.New("no node is promoted")
+	case err != nil:
+		err = fmt.Errorf("the promotion record cannot be read: %w", err)
+	case record.Node != r.Primary:
+		err = errors.New("the promotion record does not show the promotion of " + r.Primary + " yet")
+	}
+	rule, ruleErr := r.ruleOn(r.Primary)
+	return rule, record, cmp.Or(err, ruleErr)
+}
+
+// stillNeeded returns why an election must not yet take the node for one without data, or nil. The primary drops a rule from the record
+// only when other standbys have flushed the commits that it has acknowledged.
+func (r removal) stillNeeded() error {
+	rule, record, err := r.rules()
+	switch n, _ := r.State.Node(r.node); {
+	case err != nil:
+		return err
+	case !r.State.Settled():
+		return errors.New("the cluster has no quorum, or a node has yet to be fenced")
+	case !n.IsKnown() || !r.State.IsStopped(r.Resource.Name, r.node):
+		return errors.New("PostgreSQL is not known to be stopped on " + r.node)
+	case rule.Names(r.node):
+		return errors.New("the primary's synchronous_standby_names includes " + r.node)
+	case record.Names(r.node):
+		return errors.New("by the promotion record, " + r.node + " may have commits that the other standbys lack")
+	}
+	return nil
+}
+
+// needsBan reports whether Pacemaker may start PostgreSQL on the node.
+func (r removal) needsBan() bool {
+	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasJoinBan(r.Resource.Clone, r.node)
+}
+
+// obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if Pacemaker would otherwise
+// start the node again, as after a manual setup.
+func (r removal) obsoleteConstraints() (ids []string) {
+	clone := r.Resource.Clone
+	ban, joined := crm.JoinBanID(clone, r.node), crm.JoinedID(clone, r.node)
+	if r.CIB.HasID(joined) {
+		ids = append(ids, joined)
+	}
+	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool { return id == ban })...)
+	after := r.CIB
+	after.Locations = slices.DeleteFunc(slices.Clone(after.Locations), func(l crm.Location) bool { return l.ID == joined })
+	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasJoinBan(clone, r.node)) {
+		ids = append(ids, ban)
+	}
+	return ids
+}
+
+// nodesWithSlot returns the other nodes that are known to keep WAL for the node.
+func (r removal) nodesWithSlot() []string {
+	return slices.DeleteFunc(r.others(), func(node string) bool {
+		report := r.ReportOf(node)
+		return report == nil || !slices.ContainsFunc(report.Slots, func(s query.Slot) bool { return s.Name == query.MemberSlot(r.node) })
+	})
+}
