@@ -14,7 +14,6 @@ type task struct{ page, heading string }
 // Tasks that tests refer to.
 var (
 	rotation         = task{"operations.md", "Rotate passwords and certificates"}
-	removeNode       = task{"operations.md", "Remove a node"}
 	rejoinInPlace    = task{"recovery.md", "Rejoin in place"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
 	twoLost          = task{"recovery.md", "Two of three nodes are lost"}
@@ -43,7 +42,7 @@ var cookbook = []task{
 }
 
 // ownCluster are the tasks that other tests type, because they need another kind of cluster.
-var ownCluster = []task{rotation, removeNode, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
+var ownCluster = []task{rotation, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
 
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskIsListed(t *testing.T) {

@@ -1,0 +1,97 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+const (
+	outageLength = 30 * time.Second // twice what a watchdog needs to reset a node without quorum
+	briefGap     = 5 * time.Second  // a loaded machine may hold up a commit for so long
+)
+
+// nodes.md in the quick start's cluster. Each part goes on with the cluster of the one before.
+func TestNodesOnHosts(t *testing.T) {
+	r := newHosts(t, "n", lab.HostsInstalled)
+	r.faults = map[string]func(context.Context, string) error{"outage": r.outage}
+	c := r.quickStart()
+	c.keepsPrimary("Network work")
+
+	r.loseForGood("n2")
+	require.NoError(t, r.Reinstall(r.ctx, "n2"))
+	r.as("n2", "dpkg --install "+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+	assert.Less(t, c.keepsPrimary("Replace a node"), briefGap)
+	r.as("n2", "pgrep -f 'sbd: inquisito[r]'; grep -e '-n n2' /etc/default/sbd")
+	r.asked("n2", 0, "all is well", "pgsqlms status")
+
+	assert.Less(t, c.keepsPrimary("Remove a node"), briefGap)
+	r.assertRemoved("n3")
+
+	t.Log("the way back, to the quick start's quorum options")
+	r.as("n1", `pcs property set maintenance-mode=true; pcs cluster stop --all
+		pcs cluster node add n3 --enable --force; pcs quorum update auto_tie_breaker= wait_for_all=
+		pcs cluster start --all --wait; crm_resource --wait; pcs property set maintenance-mode=false`)
+	r.as("n3", "pgsqlms join --yes")
+
+	r.loseForGood("n3")
+	assert.Less(t, c.keepsPrimary("Remove a dead node"), briefGap)
+	r.assertRemoved("n3")
+
+	_, lost := c.during("the loss of the last standby", func() { r.loseForGood("n2") })
+	assert.Empty(t, lost)
+}
+
+// keepsPrimary types a task of nodes.md, and returns its write gap. No node may be reset, no row lost, and n1's primary not restarted.
+func (c *clients) keepsPrimary(task string) time.Duration {
+	r := c.r
+	state := func() []any {
+		started, err := r.SQL(r.ctx, "n1", "select pg_postmaster_start_time()")
+		resets, resetsErr := r.Fencings()
+		require.NoError(r.t, errors.Join(err, resetsErr))
+		return []any{started, len(resets), c.write()}
+	}
+	before := state()
+	gap, lost := c.during(task, func() { r.tryTask("nodes.md", task) })
+	assert.Empty(r.t, lost, task)
+	assert.Equal(r.t, before, state(), task)
+	return gap
+}
+
+// outage takes the switch away for a while.
+func (r *reader) outage(ctx context.Context, _ string) (err error) {
+	for _, n := range r.Nodes() {
+		err = errors.Join(err, r.SilentCut(ctx, n.Name))
+	}
+	err = errors.Join(err, lab.Pause(ctx, outageLength))
+	for _, n := range r.Nodes() {
+		err = errors.Join(err, r.Heal(ctx, n.Name))
+	}
+	return err
+}
+
+// loseForGood pulls the cord of a standby's node, and waits until it is fenced.
+func (r *reader) loseForGood(node string) {
+	require.NoError(r.t, r.PullCord(r.ctx, node))
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
+		_, err := r.Run(ctx, "n1", "sh", "-c", `crm_mon --output-as=xml | grep 'node name="`+node+`".* online="false".* unclean="false"'`)
+		return err
+	}))
+}
+
+// assertRemoved wants n1 and n2 to keep nothing for a node.
+func (r *reader) assertRemoved(node string) {
+	assert.Contains(r.t, r.output("n1", "pcs status"), "2 nodes configured")
+	assert.NotContains(r.t, r.output("n1", "cibadmin --query --scope constraints"), node)
+	for _, on := range []string{"n1", "n2"} {
+		r.asked(on, 0, "slots|0", `su - postgres -c "psql -Atc \"select 'slots', count(*) from pg_replication_slots where slot_name ~ '`+node+`'\""`)
+	}
+}
