@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
@@ -136,6 +137,14 @@ func TestRealSlotsFollowTheMembers(t *testing.T) {
 	s.cluster.Configuration.NodeNames = []string{"a", "b"}
 	s.check(s.b)
 	require.Equal(t, "by_hand pgsqlms_a", s.slots(s.b))
+
+	var err error
+	s.cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes>
+		<resources><primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></resources>
+		<constraints>` + crm.Join("pgsqld", "b").XML + `</constraints></configuration></cib>`)
+	require.NoError(t, err)
+	s.check(s.b)
+	require.Equal(t, "by_hand", s.slots(s.b), "a is removed, and still a node of Pacemaker")
 }
 
 // Without a limit PostgreSQL would keep WAL until the disk is full.
