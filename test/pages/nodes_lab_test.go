@@ -5,6 +5,7 @@ package pages
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -27,8 +28,7 @@ func TestNodesOnHosts(t *testing.T) {
 	c.keepsPrimary("Network work")
 
 	r.loseForGood("n2")
-	require.NoError(t, r.Reinstall(r.ctx, "n2"))
-	r.as("n2", "dpkg --install "+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+	r.newMachine("n2")
 	assert.Less(t, c.keepsPrimary("Replace a node"), briefGap)
 	r.as("n2", "pgrep -f 'sbd: inquisito[r]'; grep -e '-n n2' /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
@@ -36,34 +36,38 @@ func TestNodesOnHosts(t *testing.T) {
 	assert.Less(t, c.keepsPrimary("Remove a node"), briefGap)
 	r.assertRemoved("n3")
 
-	t.Log("the way back, to the quick start's quorum options")
-	r.as("n1", `pcs property set maintenance-mode=true; pcs cluster stop --all
-		pcs cluster node add n3 --enable --force; pcs quorum update auto_tie_breaker= wait_for_all=
-		pcs cluster start --all --wait; crm_resource --wait; pcs property set maintenance-mode=false`)
-	r.as("n3", "pgsqlms join --yes")
+	assert.Less(t, c.keepsPrimary("Return to three nodes"), briefGap)
 
 	r.loseForGood("n3")
 	assert.Less(t, c.keepsPrimary("Remove a dead node"), briefGap)
 	r.assertRemoved("n3")
+	require.NoError(t, errors.Join(r.PlugCord(r.ctx, "n3"), r.AwaitBoot(r.ctx, "n3")))
+	r.asked("n3", 0, "partition WITHOUT quorum", "crm_mon -1 && ! pgrep -x postgres")
 
 	_, lost := c.during("the loss of the last standby", func() { r.loseForGood("n2") })
 	assert.Empty(t, lost)
 }
 
-// keepsPrimary types a task of nodes.md, and returns its write gap. No node may be reset, no row lost, and n1's primary not restarted.
+// keepsPrimary types a task of nodes.md, and returns its write gap. No node may be reset, no row lost, and the primary not restarted.
 func (c *clients) keepsPrimary(task string) time.Duration {
 	r := c.r
 	state := func() []any {
-		started, err := r.SQL(r.ctx, "n1", "select pg_postmaster_start_time()")
+		started, err := r.SQL(r.ctx, c.write(), "select pg_postmaster_start_time()")
 		resets, resetsErr := r.Fencings()
 		require.NoError(r.t, errors.Join(err, resetsErr))
-		return []any{started, len(resets), c.write()}
+		return []any{started, len(resets)}
 	}
 	before := state()
 	gap, lost := c.during(task, func() { r.tryTask("nodes.md", task) })
 	assert.Empty(r.t, lost, task)
 	assert.Equal(r.t, before, state(), task)
 	return gap
+}
+
+// newMachine puts a prepared machine in the place of a node whose cord is pulled.
+func (r *reader) newMachine(node string) {
+	require.NoError(r.t, r.Reinstall(r.ctx, node))
+	r.as(node, "dpkg --install "+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
 }
 
 // outage takes the switch away for a while.
@@ -92,6 +96,12 @@ func (r *reader) assertRemoved(node string) {
 	assert.Contains(r.t, r.output("n1", "pcs status"), "2 nodes configured")
 	assert.NotContains(r.t, r.output("n1", "cibadmin --query --scope constraints"), node)
 	for _, on := range []string{"n1", "n2"} {
-		r.asked(on, 0, "slots|0", `su - postgres -c "psql -Atc \"select 'slots', count(*) from pg_replication_slots where slot_name ~ '`+node+`'\""`)
+		require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
+			slots, err := r.SQL(ctx, on, "select slot_name from pg_replication_slots")
+			if strings.Contains(slots, node) {
+				return errors.New(on + " has the slots " + slots)
+			}
+			return err
+		}))
 	}
 }

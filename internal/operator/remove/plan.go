@@ -23,7 +23,7 @@ type removalPlan struct {
 	Checks  diagnosis.Findings `json:"checks"`
 	Refused bool               `json:"refused"`
 	Steps   []string           `json:"steps"`
-	Next    []string           `json:"next"` // the commands that then take the node out of Corosync and Pacemaker, in order
+	Next    []string           `json:"next"` // the commands that then take the node out of Corosync and Pacemaker; run each only if the one before has succeeded
 }
 
 // removal is the state of the cluster with regard to the node that is removed.
@@ -112,7 +112,8 @@ func (p *planner) checkStandbys() {
 	})
 	found, need := "streaming, and able to take the place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
 	if len(left) < need {
-		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"), "start or add a standby, or change the parameter sync_standbys")
+		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"),
+			"start another standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
 		return
 	}
 	p.plan.Checks.Add(check, "", true, "", found, "", "")

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/operatortest"
@@ -137,7 +138,10 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 	_, live, _ := strings.Cut(string(page), "## Remove a node")
 	live, lost, _ := strings.Cut(live, "## Remove a dead node")
 	for section, f := range map[string]survey.Survey{live: cluster(t, allJoined), lost: cluster(t, allJoined, released)} {
-		assert.Contains(t, section, "\n\n    "+strings.Join(planRemoval(f, "n3", false).Next, "\n    ")+"\n\n")
+		v := View{removalPlan: planRemoval(f, "n3", false), Outcome: procedure.OutcomeDone}
+		_, commands, found := strings.Cut(v.EndText(console.NewStyle(false, 0, nil)), "run:\n")
+		require.True(t, found)
+		assert.Contains(t, section, "\n\n"+commands+"\n")
 	}
 
 	f := cluster(t, allJoined)

@@ -51,11 +51,15 @@ func (v *View) EndText(s console.Style) string {
 	return e.String()
 }
 
+// writeNext chains the commands: if maintenance mode ended after a failed start, a node without a watchdog would count as fenced.
 func (v *View) writeNext(e *console.Ending, heading string) {
 	if len(v.Next) > 0 {
 		e.Line("%s", heading)
 	}
-	for _, command := range v.Next {
+	for n, command := range v.Next {
+		if n < len(v.Next)-1 {
+			command += " &&"
+		}
 		e.WriteString("    " + console.Clean(command) + "\n")
 	}
 }
