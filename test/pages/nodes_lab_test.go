@@ -67,7 +67,7 @@ func (c *clients) keepsPrimary(task string) time.Duration {
 // newMachine puts a prepared machine in the place of a node whose cord is pulled.
 func (r *reader) newMachine(node string) {
 	require.NoError(r.t, r.Reinstall(r.ctx, node))
-	r.as(node, "dpkg --install "+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+	r.as(node, "dpkg --install /root/"+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
 }
 
 // outage takes the switch away for a while.
