@@ -110,10 +110,10 @@ func (p *planner) checkStandbys() {
 		row := survey.RowOf(p.ReportOf(p.Primary), name)
 		return name == p.node || row == nil || row.State != "streaming"
 	})
-	found, need := "streaming, and able to take the place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
+	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
 	if len(left) < need {
 		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"),
-			"start another standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
+			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
 		return
 	}
 	p.plan.Checks.Add(check, "", true, "", found, "", "")
