@@ -16,6 +16,9 @@ type SBD struct {
 	Timeout time.Duration // of the watchdog, unless HasDisk
 	HasDisk bool          // a shared disk, whose header has the timeout
 	Changed bool          // the file was written after the daemon had started
+
+	// SyncUnset means that SBD_SYNC_RESOURCE_STARTUP is left to the defaults of sbd and Pacemaker, which differ on Debian 12.
+	SyncUnset bool
 }
 
 // ReadSBD reads sbd's file below root, where Debian or the other systems have it. The daemon does not tell its settings.
@@ -44,7 +47,7 @@ func ReadSBD(root string) (SBD, error) {
 	started, err := os.Stat(root + "/run/sbd.pid")
 	return SBD{
 		File: path, Timeout: timeout.Truncate(time.Second), HasDisk: variables["SBD_DEVICE"]+optionValue(options, "-d") != "",
-		Changed: err == nil && written.ModTime().After(started.ModTime()),
+		Changed: err == nil && written.ModTime().After(started.ModTime()), SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
 	}, nil
 }
 

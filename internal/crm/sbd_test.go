@@ -26,7 +26,7 @@ func TestReadSBD(t *testing.T) {
 		"SBD_WATCHDOG_TIMEOUT=9\nSBD_OPTS=\"-n db-1 -1 20\"":       {Timeout: 20 * time.Second},
 		"SBD_DEVICE=/dev/a": {Timeout: 5 * time.Second, HasDisk: true},
 	} {
-		write("/etc/sysconfig/sbd", text, 1)
+		write("/etc/sysconfig/sbd", text+"\nSBD_SYNC_RESOURCE_STARTUP=yes", 1)
 		found, err := ReadSBD(root)
 		require.NoError(t, err)
 		want.File = root + "/etc/sysconfig/sbd"
@@ -36,6 +36,7 @@ func TestReadSBD(t *testing.T) {
 	found, err := ReadSBD(root)
 	require.NoError(t, err)
 	assert.True(t, found.Changed)
+	assert.True(t, found.SyncUnset)
 }
 
 func TestQdeviceSync(t *testing.T) {

@@ -27,6 +27,10 @@ func (j *checker) watchdogTimeouts() {
 			j.Warn("sbd-changed", WatchdogCheck, j.Node, sbd.File+" was changed after sbd had started", "an sbd that runs with the timeout in that file",
 				"pcs cluster stop; pcs cluster start, on "+j.Node)
 		}
+		if sbd.SyncUnset {
+			j.Warn("sbd-sync-unset", WatchdogCheck, j.Node, sbd.File+" lacks SBD_SYNC_RESOURCE_STARTUP: sbd may reset the node after a clean stop of Pacemaker",
+				"SBD_SYNC_RESOURCE_STARTUP=yes", diagnosis.FencingPage+", A clean stop")
+		}
 		j.watchdogAndCorosync(sbd, sync)
 		j.watchdogWait(sbd, sync)
 	case j.CIB.WatchdogCovers(j.Node):
