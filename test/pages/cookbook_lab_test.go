@@ -68,8 +68,7 @@ func TestCookbookOfTwo(t *testing.T) {
 		require.NoError(t, r.write(node, "select pg_reload_conf()"))
 	}
 	r.startPcsd()
-	r.as("n1", `pgsqlms remove n3 --yes; pcs cluster node remove n3
-		pcs constraint delete pgsqlms-join-pgsqld-clone-on-n3; pcs stonith delete fence-n3; crm_node --force -R n3`)
+	r.as("n1", "pcs cluster node remove n3; pcs stonith delete fence-n3; crm_node --force -R n3")
 	r.as("n2", "crm_node --force -R n3")
 	require.NoError(t, r.await([]string{"primary n1", "streams n2", "idle"}))
 	r.asked("n1", 0, "2 nodes configured", "crm_mon -1")
