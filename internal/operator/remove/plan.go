@@ -72,8 +72,8 @@ func (p *planner) checkNode() {
 		p.refuse(check, p.node, "the command runs on the node that it is to remove", "a node that stays", "run it on "+console.OrNone(p.others()))
 	case n.Maintenance:
 		p.refuse(check, p.node, "it is in maintenance mode", "a node on which Pacemaker can stop PostgreSQL", "pcs node unmaintenance "+shell.Word(p.node))
-	case n.Online && p.CIB.HasRejoin(p.Resource.Clone, p.node):
-		p.refuse(check, p.node, "a rejoin has not finished there", "none", "finish pgsqlms rejoin there, or pcs cluster stop "+shell.Word(p.node))
+	case n.Online && (p.CIB.HasRejoin(p.Resource.Clone, p.node) || p.CIB.AwaitsRebuild(p.Resource.Clone, p.node)):
+		p.refuse(check, p.node, "a rejoin or a rebuild has not finished there", "none", "let it finish, or pcs cluster stop "+shell.Word(p.node))
 	}
 }
 
@@ -188,9 +188,9 @@ func (r removal) stillNeeded() error {
 	return nil
 }
 
-// needsBan reports whether Pacemaker may start PostgreSQL on the node.
+// needsBan reports whether the node may have data, and lacks the command's own ban. Any other ban is deleted.
 func (r removal) needsBan() bool {
-	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasJoinBan(r.Resource.Clone, r.node)
+	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasID(crm.JoinBanID(r.Resource.Clone, r.node))
 }
 
 // obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if Pacemaker would otherwise
@@ -204,7 +204,7 @@ func (r removal) obsoleteConstraints() (ids []string) {
 	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool { return id == ban })...)
 	after := r.CIB
 	after.Locations = slices.DeleteFunc(slices.Clone(after.Locations), func(l crm.Location) bool { return l.ID == joined })
-	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasJoinBan(clone, r.node)) {
+	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasID(ban)) {
 		ids = append(ids, ban)
 	}
 	return ids

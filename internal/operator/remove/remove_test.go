@@ -79,6 +79,7 @@ func TestRemoveRefuses(t *testing.T) {
 		"quorum":           {func(f *survey.Survey) { f.State.Quorum = false }},
 		"maintenance mode": {onNode("n3", func(_ *crm.Instance, n *crm.Node) { n.Maintenance = true })},
 		"a rejoin":         {func(f *survey.Survey) { f.CIB.Locations[0].ID = crm.RejoinID("pgsqld-clone", "n3") }},
+		"a rebuild":        {func(f *survey.Survey) { f.CIB.Locations[0].ID = "pgsqlms-rebuild-pgsqld-clone-on-n3" }},
 		"does not answer":  {func(f *survey.Survey) { f.Others["n1"] = operatortest.NoAnswer(operatortest.ErrSlow) }},
 		"cannot be read":   {record("?")},
 		"place of n3: n2":  {list("n1", "ANY 2 (n2, n3)")},
@@ -120,6 +121,7 @@ func TestRemoveDeletesOnlyItsOwnConstraints(t *testing.T) {
 		{"after init", allJoined, []string{admits, own}, ""},
 		{"interrupted", joined("n1", "n2") + ban(own, "n3"), []string{own}, ""},
 		{"manual setup", "", nil, "pcs constraint delete " + own},
+		{"manual setup, after adopt", ban(rebuild, "n3"), []string{rebuild}, "pcs constraint delete " + own},
 		{"other bans", ban(own, "n3") + ban(rebuild, "n3") + ban("mine", "n3") + ban(crm.RejoinID("pgsqld-clone", "n2"), "n2") + allJoined,
 			[]string{admits, rebuild, own}, "pcs constraint delete mine"},
 	} {
