@@ -129,12 +129,7 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	r := p.created
 	p.addValidation(r.Params)
 	if p.data.postmaster != 0 {
-		p.Steps = append(p.Steps, plan.Step{
-			Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
-			Timeout: plan.ShutdownWait, Do: plan.WithoutProgress(func(ctx context.Context) error {
-				return p.withConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
-			}),
-		})
+		p.addCheckpoint()
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."
 		if p.o.Sync == metadata.SyncStrict {
 			p.Downtime += " After that, commits wait until another node has joined."
@@ -164,6 +159,15 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	p.host().AdviseHolds()
 	p.adviseJoin(p.others())
 	return nil
+}
+
+func (p *planner) addCheckpoint() {
+	p.Steps = append(p.Steps, plan.Step{
+		Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
+		Timeout: plan.ShutdownWait, Do: plan.WithoutProgress(func(ctx context.Context) error {
+			return p.withConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
+		}),
+	})
 }
 
 // addSingleUserRun appends the step that writes the new settings to pg_control. The agent starts the instance as a standby,

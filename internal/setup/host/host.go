@@ -24,21 +24,30 @@ type Editor struct {
 	HasData    bool // the data directory is neither empty nor left by an interrupted run
 }
 
+const needrestartFile = "/etc/needrestart/conf.d/pgsqlms.conf"
+
 // Prepare appends the steps that make the operating system fit for an instance with files in these directories.
 func (h Editor) Prepare(ctx context.Context, dirs []string) error {
 	if err := h.prepareUnits(ctx, dirs); err != nil {
 		return err
 	}
-	const needrestart = "/etc/needrestart/conf.d"
-	if _, err := os.Stat(h.Root + needrestart); err == nil {
-		h.AddEdit(plan.FileEdit("keep needrestart from restarting the cluster", h.Root+needrestart+"/pgsqlms.conf",
+	if _, err := os.Stat(h.Root + filepath.Dir(needrestartFile)); err == nil {
+		h.AddEdit(plan.FileEdit("keep needrestart from restarting the cluster", h.Root+needrestartFile,
 			"$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;\n"))
 	}
-	return h.holdPackages(ctx)
+	return h.markPackages(ctx, hold, "hold the packages that you upgrade node by node")
 }
 
-// holdPackages appends the step that keeps unattended upgrades from replacing programs that run.
-func (h Editor) holdPackages(ctx context.Context) error {
+// aptCommand is a command of apt-mark.
+type aptCommand string
+
+const (
+	hold   aptCommand = "hold" // keeps unattended upgrades from replacing programs that run
+	unhold aptCommand = "unhold"
+)
+
+// markPackages appends the step that holds or releases the packages of PostgreSQL and of the cluster.
+func (h Editor) markPackages(ctx context.Context, mark aptCommand, text string) error {
 	aptMark := h.Root + "/usr/bin/apt-mark"
 	if _, err := os.Stat(aptMark); err != nil || !h.IsDebian() {
 		return nil //nolint:nilerr // other systems have no holds
@@ -48,15 +57,15 @@ func (h Editor) holdPackages(ctx context.Context) error {
 		return err
 	}
 	packages := slices.DeleteFunc([]string{"postgresql-" + strconv.Itoa(h.Layout.Major), "pacemaker", "corosync"}, func(name string) bool {
-		return slices.Contains(strings.Fields(held.Stdout), name)
+		return slices.Contains(strings.Fields(held.Stdout), name) == (mark == hold)
 	})
 	if len(packages) > 0 {
-		h.AddProgram("hold the packages that you upgrade node by node: "+strings.Join(packages, ", "), nil, aptMark, append([]string{"hold"}, packages...)...)
+		h.AddProgram(text+": "+strings.Join(packages, ", "), nil, aptMark, append([]string{string(mark)}, packages...)...)
 	}
 	return nil
 }
 
-// AdviseHolds says how to do with an rpm system's tool what holdPackages does. An upgrade of Pacemaker's rpm restarts the service.
+// AdviseHolds says how to do with an rpm system's tool what a hold does. An upgrade of Pacemaker's rpm restarts the service.
 func (h Editor) AdviseHolds() {
 	for _, tool := range []struct{ path, todo string }{
 		{"/usr/bin/dnf", "add excludepkgs=postgresql*,pacemaker*,corosync* to /etc/dnf/dnf.conf"},
