@@ -52,6 +52,7 @@ func commands() []cli.Command {
 		setupcmd.InitCommand(),
 		setupcmd.JoinCommand(),
 		remove.Command(),
+		setupcmd.LeaveCommand(),
 		http.Command(),
 		alert.Command(),
 	}

@@ -1,5 +1,5 @@
 // Package setup brings a node's PostgreSQL under Pacemaker: Init for the first node, Join for each other one, and Adopt for
-// restored or upgraded data.
+// restored or upgraded data. Leave undoes Init and Join.
 //
 // They only look and return a plan. Its steps are those that are still missing, found from the machine and the CIB, so that
 // another run continues an interrupted one and then has nothing left to do. The caller shows the plan and runs the steps.

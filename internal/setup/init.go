@@ -150,8 +150,8 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	}
 	p.AddChange(text, p.cib.Create(r))
 	p.addWaitForPrimary(r.Params, followers)
-	for n := firstDown; n < len(p.Steps) && p.data.postmaster != 0; n++ {
-		p.Steps[n].Down = true
+	if p.data.postmaster != 0 {
+		p.markDown(firstDown)
 	}
 	p.addRole()
 	p.addLoginTrial()

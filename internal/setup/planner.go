@@ -52,6 +52,13 @@ func (p *planner) host() host.Editor {
 	return host.Editor{Builder: &p.Builder, DB: p.db, Postmaster: p.data.postmaster, HasData: !p.data.isVacant()}
 }
 
+// markDown makes the steps from this one on part of the downtime.
+func (p *planner) markDown(first int) {
+	for n := first; n < len(p.Steps); n++ {
+		p.Steps[n].Down = true
+	}
+}
+
 // withConn connects to the local instance, and calls use.
 func (p *planner) withConn(ctx context.Context, use func(*query.Conn) error) error {
 	bounded, cancel := context.WithTimeout(ctx, connectWait)

@@ -19,7 +19,7 @@ func viewOf(command string) string {
 	switch command {
 	case "http":
 		return "health.document"
-	case "adopt", "init", "join":
+	case "adopt", "init", "join", "leave":
 		return "setupcmd.View"
 	case "history":
 		return "explain.HistoryView"

@@ -33,7 +33,7 @@ var mayImport = map[string][]string{
 	"internal/setup/hba": {
 		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/query", "internal/console",
 	},
-	"internal/setup/host": {"internal/setup/plan", "internal/systemd", "internal/pg", "internal/pg/process", "internal/command"},
+	"internal/setup/host": {"internal/setup/network", "internal/setup/plan", "internal/systemd", "internal/pg", "internal/pg/process", "internal/command"},
 	"internal/setup/plan": {
 		"internal/setup/local", "internal/diagnosis", "internal/crm", "internal/pg/conftext", "internal/pg/rejoin", "internal/pg/safefile",
 		"internal/command", "internal/console",

@@ -13,6 +13,7 @@ type task struct{ page, heading string }
 
 // Tasks that tests refer to.
 var (
+	timedSwitchover  = task{"operations.md", "Switchover at a set time"}
 	rotation         = task{"operations.md", "Rotate passwords and certificates"}
 	rejoinInPlace    = task{"recovery.md", "Rejoin in place"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
@@ -42,7 +43,7 @@ var cookbook = []task{
 }
 
 // ownCluster are the tasks that other tests type, because they need another kind of cluster.
-var ownCluster = []task{rotation, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
+var ownCluster = []task{timedSwitchover, rotation, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
 
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskIsListed(t *testing.T) {

@@ -152,7 +152,7 @@ func (c *cluster) joinsAfterAKill(node string) {
 		pgsqlms join --yes >/tmp/join.out 2>&1 & echo $! >/tmp/join.pid`)
 	c.await(node, "test -e /tmp/cloned")
 	said, _ := c.try(node, "pgsqlms join --yes")
-	assert.Contains(c.t, said, "another pgsqlms init or join runs")
+	assert.Contains(c.t, said, "another pgsqlms init, join, adopt or leave runs")
 	c.run(node, "kill -9 $(cat /tmp/join.pid); cd /usr/lib/postgresql/$V/bin; mv real pg_basebackup")
 	c.await(node, "flock -n /run/pgsqlms-setup.lock true")
 	assert.Contains(c.t, c.run("n1", "pgsqlms status || true"), node+": it has not joined")

@@ -86,6 +86,14 @@ func (f Found) Move(lines []string, place Place) string {
 	return WithLineEnd(rest) + f.block.Text(lines)
 }
 
+// Unmarked returns a text without the marks of any block, whose lines become ordinary ones.
+func Unmarked(text string) string {
+	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(text)), func(line string) bool {
+		line = strings.TrimSpace(line) + " " // the name of every block begins with the word of Cluster
+		return strings.HasPrefix(line, Cluster.begin()+" ") || strings.HasPrefix(line, Cluster.end()+" ")
+	}), "")
+}
+
 // Around returns the text before and after the block. A text without the block is all before it.
 func (f Found) Around() (before, after string) { return f.before, f.after }
 

@@ -37,6 +37,18 @@ GRANT USAGE ON SCHEMA pgsqlms TO ` + ReplicationRole + `;
 GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationRole + `;
 `
 
+// DropReplicationSQL drops the slots of the nodes, and what ReplicationRoleSQL has created. Objects that somebody has put into the
+// schema, or given to the role, stay.
+const DropReplicationSQL = `SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots
+  WHERE slot_type = 'physical' AND pg_catalog.starts_with(slot_name, '` + memberSlotPrefix + `');
+DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
+DO $$ BEGIN DROP SCHEMA IF EXISTS pgsqlms; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END $$;
+DO $$ BEGIN REASSIGN OWNED BY ` + ReplicationRole + ` TO CURRENT_USER;
+  DROP OWNED BY ` + ReplicationRole + `;
+  DROP ROLE ` + ReplicationRole + `;
+EXCEPTION WHEN undefined_object THEN NULL; END $$;
+`
+
 // unloggedSQL keeps a failed statement out of the log, too, and all out of pg_stat_statements. The session's commits wait for no
 // standby, since none can stream before the role exists.
 const unloggedSQL = `SET log_min_error_statement = panic; SET pg_stat_statements.track_utility = off; SET synchronous_commit = local`

@@ -32,6 +32,13 @@ func AppliedIn(c conftext.Configuration) List {
 	return parseNotes(c.Settings[appliedNote].Value, "").Applied
 }
 
+// WithoutNotes returns the text of postgresql.auto.conf without the agent's notes. The settings that it has applied stay.
+func WithoutNotes(text string) string {
+	notes := autoConf(text).values()
+	maps.DeleteFunc(notes, func(name, _ string) bool { return !strings.HasPrefix(name, notePrefix) })
+	return conftext.Without(text, Names(notes)...)
+}
+
 // parseNotes reads the two notes. One that somebody has damaged counts as empty, so it is written again.
 func parseNotes(applied, refused string) (n Notes) {
 	n.Applied, _ = Parse(applied)

@@ -20,9 +20,13 @@ func (h Editor) prepareUnits(ctx context.Context, dirs []string) error {
 	changed = h.IsDebian() && h.AddEdit(h.reloadEdit()) || changed
 	shown, err := h.Systemctl().Show(ctx, []string{systemd.Pacemaker}, "NeedDaemonReload") // after an interruption
 	if err == nil && (changed || shown[0]["NeedDaemonReload"] == "yes") {
-		h.AddProgram("have systemd read its units again", nil, string(h.Systemctl()), "daemon-reload")
+		h.addDaemonReload()
 	}
 	return err
+}
+
+func (h Editor) addDaemonReload() {
+	h.AddProgram("have systemd read its units again", nil, string(h.Systemctl()), "daemon-reload")
 }
 
 const unitSection = "[Unit]"
@@ -64,7 +68,7 @@ func (h Editor) reloadEdit() plan.Edit {
 	major, name := h.DebianName(h.Layout)
 	reload, err := systemd.Command("/usr/bin/pg_ctlcluster", "--skip-systemctl-redirect", major+"-"+name, "reload")
 	text := "[Service]\nExecReload=" + reload + "\n"
-	e := plan.FileEdit("have \"service postgresql reload\" reach the instance", h.dropIn("postgresql.service"), text)
+	e := plan.FileEdit("have \"service postgresql reload\" reach the instance", h.dropIn(debianService), text)
 	e.Change = func(string) (string, error) { return text, err }
 	return e
 }

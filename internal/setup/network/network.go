@@ -71,6 +71,33 @@ func (n Addresses) Place(a netip.Addr) (netip.Prefix, error) {
 	return netip.PrefixFrom(a, subnet.Bits()), nil
 }
 
+// Assignment is an address on a network interface.
+type Assignment struct {
+	Address   netip.Prefix `json:"address"`
+	Interface string       `json:"interface"`
+}
+
+// AssignmentOf returns where this machine has an address, or else would put it: on an interface that is in its network.
+func AssignmentOf(a netip.Addr) (near Assignment, _ error) {
+	links, err := net.Interfaces()
+	for _, link := range links {
+		addresses, unread := link.Addrs()
+		err = errors.Join(err, unread)
+		for _, one := range addresses {
+			switch own, _ := netip.ParsePrefix(one.String()); {
+			case own.Addr() == a:
+				return Assignment{own, link.Name}, nil
+			case own.Contains(a) && own.Bits() > near.Address.Bits():
+				near = Assignment{netip.PrefixFrom(a, own.Bits()), link.Name}
+			}
+		}
+	}
+	if err == nil && near.Interface == "" {
+		err = fmt.Errorf("%s is in none of this node's networks", a)
+	}
+	return near, err
+}
+
 // answerWait is how long a machine in the same network gets to answer.
 const answerWait = 500 * time.Millisecond
 

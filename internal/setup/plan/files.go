@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"syscall"
 
 	"pgsqlms/internal/command"
@@ -73,6 +74,18 @@ func (b *Builder) belongsToAnother(path string) bool {
 // AddLateEdit appends the step for an edit of a file that an earlier step creates.
 func (b *Builder) AddLateEdit(e Edit) {
 	b.Add(e.Text+": "+e.Path, e.Shown, func(context.Context) error { return b.Apply(e) })
+}
+
+// AddRemoval appends the step that deletes files of root's, in this order. A missing one is not an error.
+func (b *Builder) AddRemoval(what string, paths ...string) {
+	b.Add("delete "+what+": "+strings.Join(paths, ", "), "rm -f "+shell.Line(paths...), func(context.Context) error {
+		for _, path := range paths {
+			if err := os.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+				return err
+			}
+		}
+		return nil
+	})
 }
 
 func (b *Builder) asOwner(e Edit, do func() error) error {

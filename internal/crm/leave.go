@@ -1,0 +1,90 @@
+package crm
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/beevik/etree"
+)
+
+// leaveBan is the constraint of `pgsqlms leave`. Its id names the node that keeps the data.
+const leaveBan banKind = "pgsqlms-leave-"
+
+// LeaveID returns the id of the constraint of PinForLeave and StopForLeave.
+func LeaveID(clone, node string) string { return leaveBan.id(clone, node) }
+
+// PinForLeave returns the change after which no other node is promoted.
+func (c CIB) PinForLeave(clone, node string) Change {
+	location := leaveLocation(clone, node, "operation", "ne", "value", node)
+	location.SelectElement("rule").CreateAttr("role", c.roleName(RolePromoted))
+	return changeOf(location, "--modify", "--allow-create", "--scope", "constraints")
+}
+
+// StopForLeave returns the change that turns the constraint of PinForLeave into a ban of all nodes. It fails without that constraint.
+func StopForLeave(clone, node string) Change {
+	return changeOf(leaveLocation(clone, node, "operation", "defined"), "--replace", "--scope", "constraints")
+}
+
+// leaveLocation returns a ban of the nodes whose name passes a test.
+func leaveLocation(clone, node string, test ...string) *etree.Element {
+	id := LeaveID(clone, node)
+	location := addElement(&etree.Element{}, "rsc_location", "id", id, "rsc", clone)
+	rule := addElement(location, "rule", "id", id+"-rule", "score", "-INFINITY")
+	addElement(rule, "expression", append([]string{"id", id + "-nodes", "attribute", "#uname"}, test...)...)
+	return location
+}
+
+// IsStoppedForLeave reports whether the CIB has the constraint of StopForLeave.
+func (c CIB) IsStoppedForLeave(clone, node string) bool {
+	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == LeaveID(clone, node) && l.Role == "" })
+}
+
+// Deletion is what is deleted together with a resource.
+type Deletion struct {
+	VirtualIPs []string // the resources of IPaddr2 that run with the primary, outside a group
+	Obstacles  []string // ids of the constraints, sets and tags that tie something else to the resource or its virtual IPs
+
+	ids []string
+}
+
+// DeletionOf returns the deletion of a clone with its virtual IPs, their constraints, and its cluster properties.
+func (c CIB) DeletionOf(r Resource) (d Deletion) {
+	addresses := c.root.FindElements("./configuration/resources/primitive[@type='IPaddr2']")
+	d.VirtualIPs = slices.DeleteFunc(c.MandatoryFollowers(r), func(name string) bool { return byID(addresses, name) == nil })
+	d.ids = append([]string{r.Clone}, d.VirtualIPs...)
+	isOwn := func(name string) bool {
+		return name == r.Name || name == r.Clone || slices.Contains(d.VirtualIPs, name)
+	}
+	for _, e := range c.root.FindElements("./configuration/constraints/*") {
+		switch named := []string{attr(e, "rsc"), attr(e, "with-rsc"), attr(e, "first"), attr(e, "then")}; {
+		case !slices.ContainsFunc(named, isOwn):
+		case slices.ContainsFunc(named, func(name string) bool { return name != "" && !isOwn(name) }):
+			d.Obstacles = append(d.Obstacles, attr(e, "id"))
+		default:
+			d.ids = append(d.ids, attr(e, "id"))
+		}
+	}
+	for _, e := range append(c.root.FindElements("./configuration//resource_ref"), c.root.FindElements("./configuration//obj_ref")...) {
+		if isOwn(attr(e, "id")) {
+			d.Obstacles = append(d.Obstacles, attr(e.Parent(), "id"))
+		}
+	}
+	for _, e := range c.root.FindElements("./configuration/crm_config//nvpair") {
+		if name := attr(e, "name"); name == PropertyName(r.Name) || strings.HasPrefix(name, RepairsProperty(r.Name, "")) {
+			d.ids = append(d.ids, attr(e, "id"))
+		}
+	}
+	return d
+}
+
+// Args returns cibadmin's arguments for the deletion, and for that of more elements. An XML id cannot have a quotation mark.
+func (d Deletion) Args(more ...string) []string {
+	return []string{"--delete-all", "--force", "--xpath", "/cib/configuration//*[@id='" + strings.Join(slices.Concat(d.ids, more), "' or @id='") + "']"}
+}
+
+// Delete makes a deletion in one change, so that Pacemaker never sees the resource without its bans.
+func (c *Cluster) Delete(ctx context.Context, d Deletion) error {
+	_, err := c.run(ctx, "cibadmin", d.Args()...)
+	return err
+}

@@ -1,0 +1,227 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
+)
+
+// leavePlanner plans `pgsqlms leave`.
+type leavePlanner struct {
+	planner
+
+	deletion crm.Deletion
+	note     leaveNote
+	unit     string // the distribution's service for the instance
+}
+
+// Leave plans what undoes Init and Join. While the cluster has the resource, that begins on the primary, which becomes a single server
+// under systemd. Afterwards it only cleans up the other nodes. An empty name means the only resource.
+func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
+	ctx, cancel := context.WithTimeout(ctx, planWait)
+	defer cancel()
+	p := &leavePlanner{}
+	p.Machine, p.Resource = m, resource
+	var err error
+	if p.cib, err = m.Cluster.CIB(ctx); err != nil {
+		p.cib, err = crm.CIBOnDisk(m.Root + crm.CIBFile)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a destroyed cluster leaves no such file
+		return p.Result(err)
+	}
+	if !p.findResource(resource) {
+		return p.Result(p.Run(ctx, p.chooseRemains, p.finishLeaving, p.adviseDestroy))
+	}
+	return p.Result(p.Run(ctx, p.lookAtCluster, p.checkLeaving, p.takeResourcesInstance, p.checkPrograms, p.findService, p.findAddresses,
+		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy))
+}
+
+// checkLeaving checks that this node has the cluster's data, and that the resource can be deleted on all nodes.
+func (p *leavePlanner) checkLeaving(context.Context) error {
+	if !p.findResource(p.Resource) { // again, for the parameters on this node
+		return fmt.Errorf("the resource %s has just been deleted; to do: run the command again", p.Resource)
+	}
+	p.deletion = p.cib.DeletionOf(p.resource)
+	for _, n := range p.state.Nodes {
+		if !n.Remote && (!n.Online || !n.IsKnown()) {
+			p.Refuse("nodes", n.Name+" is not online, and would return with a CIB that still has the resource", "all nodes online",
+				"start it; if it is lost for good, remove it from the cluster first")
+		}
+	}
+	if slices.ContainsFunc(p.state.Instances, func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
+		p.Refuse("resource", "Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it", "managed resources",
+			"pcs status shows which; then pcs resource manage, or pcs node unmaintenance")
+	}
+	if ids := p.deletion.Obstacles; len(ids) > 0 {
+		p.Refuse("resource", "other resources are tied to PostgreSQL or its virtual IP by "+strings.Join(ids, ", "), "none, since only the primary's IPaddr2 is kept",
+			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
+	}
+	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
+		p.Refuse("primary", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
+			"pgsqlms leave, first on the primary, or where it was interrupted; to keep this server: pgsqlms switchover "+shell.Word(p.Node))
+	}
+	return nil
+}
+
+// deleted returns the names of the primitives that are deleted.
+func (p *leavePlanner) deleted() []string {
+	return append([]string{p.Resource}, p.deletion.VirtualIPs...)
+}
+
+// notPrimary returns an error unless this node is the only primary, has the virtual IPs, and is not losing either.
+func (p *leavePlanner) notPrimary(s crm.State) error {
+	if promoted := s.Promoted(p.Resource); !slices.Equal(promoted, []string{p.Node}) {
+		return fmt.Errorf("%s is not the primary (promoted: %s)", p.Node, console.OrNone(promoted))
+	}
+	for _, name := range p.deleted() {
+		if i, found := s.On(name, p.Node); !found || i.Failed || i.UnderWay() {
+			return fmt.Errorf("%s is stopped on %s, has failed, or has a pending action", name, p.Node)
+		}
+	}
+	return nil
+}
+
+// findService checks that the distribution has a service that starts the instance as Pacemaker does.
+func (p *leavePlanner) findService(ctx context.Context) error {
+	if !p.readPlaces(ctx) {
+		return nil
+	}
+	units := p.BootUnits(ctx, p.Layout)
+	if len(units) == 0 || !p.HasSystemd() {
+		p.Refuse("service", "systemd has none for the instance in "+p.Layout.DataDir, "the service of PostgreSQL's package",
+			"set Environment=PGDATA= in that service with systemctl edit; on Debian, register the instance with pg_createcluster")
+		return nil
+	}
+	p.unit = units[0]
+	options, err := datadir.SplitOptions(p.Layout.StartOpts)
+	isUsual := p.IsDebian() || filepath.Dir(p.Layout.ConfigFile) == filepath.Clean(p.Layout.DataDir)
+	if !isUsual || len(options) > 0 && !slices.Equal(options, []string{"-c", "config_file=" + p.Layout.ConfigFile}) {
+		p.Refuse("service", p.unit+" would start PostgreSQL without the settings of the parameters start_opts and pgdata", "all settings in the service's postgresql.conf",
+			"move them there")
+	}
+	return err
+}
+
+func (p *leavePlanner) findAddresses(context.Context) error {
+	for _, text := range p.cib.Addresses(p.deletion.VirtualIPs) {
+		a, err := netip.ParseAddr(text)
+		var found network.Assignment
+		if err == nil {
+			found, err = network.AssignmentOf(a)
+		}
+		if err != nil {
+			p.Refuse(checkAddress, console.FirstLine(err), "an address that this server can keep", "correct or delete its resource")
+		}
+		p.note.Addresses = append(p.note.Addresses, found)
+	}
+	return nil
+}
+
+// takeFromPacemaker appends the steps that stop all instances, and delete the resource.
+func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
+	clone, firstDown := p.resource.Clone, 0
+	id := crm.LeaveID(clone, p.Node)
+	if !p.cib.IsStoppedForLeave(clone, p.Node) {
+		err = p.withConn(ctx, func(conn *query.Conn) error { return p.warnOfOutsiders(ctx, conn) })
+		p.Add("check that PostgreSQL would start with its configuration", "pgsqlms check", func(ctx context.Context) error { return settings.TryStart(ctx, p.db.Config()) })
+		p.addCheckpoint()
+		firstDown = len(p.Steps)
+		p.AddChange("keep the other nodes from being promoted, by the constraint "+id, p.cib.PinForLeave(clone, p.Node))
+		p.Add("check that "+p.Node+" is still the primary", "pgsqlms status", p.confirmPrimary)
+		p.AddChange("have that constraint stop PostgreSQL on all nodes", crm.StopForLeave(clone, p.Node))
+		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes. " +
+			"The standbys stay stopped, so there is no failover afterwards."
+	}
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped them", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
+	p.Add("delete "+strings.Join(p.deleted(), " and ")+" from the CIB, with the constraints and the promotion record",
+		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
+	p.markDown(firstDown)
+	return err
+}
+
+// warnOfOutsiders names the receivers of WAL that are no nodes, and use their role.
+func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
+	senders, err := conn.WALSenders(ctx)
+	for _, s := range senders {
+		if s.User == query.ReplicationRole && !slices.Contains(p.cib.NodeNames, s.Name) {
+			p.Warn("replication", fmt.Sprintf("%q receives WAL as %s, and that role is dropped", s.Name, s.User), "only the nodes", "give it a role of its own first")
+		}
+	}
+	return err
+}
+
+// confirmPrimary checks that this node is the primary while no other can become one. Only then does the constraint ban all nodes, so
+// that form of it proves to a later run that this node has every commit. The record does not, because a switchover writes it late.
+func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
+	now, err := p.Cluster.State(ctx)
+	if err = cmp.Or(err, p.notPrimary(now)); err == nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), plan.StepWait)
+	defer cancel()
+	return errors.Join(err, p.Cluster.DeleteLocation(ctx, crm.LeaveID(p.resource.Clone, p.Node)))
+}
+
+// notStopped is the condition that the instances and the virtual IPs are known to be stopped on all nodes.
+func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
+	now, err := p.Cluster.State(ctx)
+	if err != nil || !now.Settled() {
+		return cmp.Or(err, errors.New("the cluster has no quorum, or a node is not fenced yet")), nil
+	}
+	for _, name := range p.deleted() {
+		if nodes := now.NotStopped(name); len(nodes) > 0 {
+			return fmt.Errorf("%s is not stopped on %s", name, strings.Join(nodes, ", ")), nil
+		}
+	}
+	return nil, nil
+}
+
+// deleteResource stores what a later run needs of the resource, and deletes it.
+func (p *leavePlanner) deleteResource(ctx context.Context) error {
+	cib, err := p.Cluster.CIB(ctx)
+	standby, unread := p.db.StandbySignal()
+	switch id := crm.LeaveID(p.resource.Clone, p.Node); {
+	case err != nil || unread != nil:
+		return errors.Join(err, unread)
+	case !cib.IsStoppedForLeave(p.resource.Clone, p.Node):
+		return fmt.Errorf("the constraint %s was removed meanwhile, so another node may have been promoted", id)
+	case standby:
+		return fmt.Errorf("found a stopped standby, expected a primary; to have it promoted again: pcs constraint delete %s", shell.Word(id))
+	}
+	if err := p.storeNote(); err != nil {
+		return err
+	}
+	return p.Cluster.Delete(ctx, cib.DeletionOf(p.resource))
+}
+
+// isShared reports whether the cluster has another resource of this agent.
+func (p *leavePlanner) isShared() bool {
+	return slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
+}
+
+// adviseDestroy says how fencing ends. pcs stops Pacemaker on all nodes before Corosync on any, so no watchdog fires.
+func (p *leavePlanner) adviseDestroy(context.Context) error {
+	if len(p.cib.NodeNames) == 0 || p.isShared() {
+		return nil
+	}
+	const destroy = "pcs cluster destroy --all, before you switch off any node; that ends fencing, and stops any other resources"
+	p.Warn("fencing", "it stays on, and can reset this server; a watchdog does so when the other nodes are switched off", "none on a single server", "afterwards, "+destroy)
+	p.Next = slices.Insert(p.Next, 0, destroy)
+	return nil
+}

@@ -1,0 +1,175 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/shell"
+	"pgsqlms/metadata"
+)
+
+// leaveNote is on the last primary from the deletion of the resource to the end of `pgsqlms leave`. No other node starts PostgreSQL.
+type leaveNote struct {
+	Params    map[string]string    `json:"parameters"`
+	Addresses []network.Assignment `json:"addresses,omitempty"`
+}
+
+func (p *leavePlanner) noteFile() plan.Edit {
+	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".leave"), Root: true, Mode: 0o600}
+}
+
+func (p *leavePlanner) storeNote() error {
+	p.note.Params = p.Layout.Parameters()
+	p.note.Params[metadata.PGData], p.note.Params[metadata.DataDir] = p.Layout.PGData, p.Layout.DataDir
+	p.note.Params[metadata.SystemUser] = p.Layout.User.Name
+	file := p.noteFile()
+	file.Change = func(string) (string, error) {
+		text, err := json.Marshal(p.note)
+		return string(text), err
+	}
+	return p.Apply(file)
+}
+
+// decode reads a file of JSON, unless it is missing.
+func (p *leavePlanner) decode(file plan.Edit, into any) error {
+	text, err := p.Read(file)
+	if text != "" {
+		err = json.Unmarshal([]byte(text), into)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", file.Path, err)
+	}
+	return nil
+}
+
+// chooseRemains finds the name of a deleted resource by this node's files, unless it is given.
+func (p *leavePlanner) chooseRemains(context.Context) error {
+	if p.Resource != "" {
+		return nil
+	}
+	files, err := filepath.Glob(filepath.Join(p.Root, recordfile.DefaultDir, "*"))
+	var names []string
+	for _, path := range files {
+		if p.Resource = strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)); path == p.noteFile().Path || path == p.blockCopyFile().Path {
+			names = append(names, p.Resource)
+		}
+	}
+	if names = slices.Compact(names); len(names) > 1 {
+		p.Refuse("resource", "this node has files of the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
+	}
+	p.Resource = cmp.Or(append(names, DefaultResource)...)
+	return err
+}
+
+// finishLeaving plans what is left on this node once the resource is deleted.
+func (p *leavePlanner) finishLeaving(ctx context.Context) error {
+	var blocks blockCopy
+	if err := errors.Join(p.decode(p.noteFile(), &p.note), p.decode(p.blockCopyFile(), &blocks)); err != nil {
+		return err
+	}
+	if p.note.Params == nil && blocks.DataDir == "" && !p.host().IsPrepared() {
+		if p.isShared() { // the name may be mistyped
+			p.Refuse("resource", "neither the CIB nor this node has anything of "+p.Resource, "the name of a resource", "pcs resource status")
+		}
+		return nil
+	}
+	params := parametersOf(p.note.Params)
+	user, found := p.systemUser(ctx, params.SystemUser)
+	if p.Layout = local.LayoutOf(user, params); found && p.note.Params == nil {
+		p.chooseInstance(ctx, user, blocks.DataDir, "")
+	}
+	return p.Run(ctx, p.checkPrograms, p.startIfLastPrimary, p.cleanUp)
+}
+
+func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
+	standby, err := p.db.StandbySignal()
+	if err == nil && !standby && p.note.Params != nil {
+		return p.Run(ctx, p.findService, p.startAlone)
+	}
+	p.readPlaces(ctx)
+	p.Pass(checkData, p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
+	return err
+}
+
+const syncSetting = "synchronous_standby_names"
+
+// agentsSettings are those that the agent writes to postgresql.auto.conf.
+var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", conninfoSetting}
+
+// startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
+func (p *leavePlanner) startAlone(ctx context.Context) error {
+	firstDown, reset := len(p.Steps), p.resetEdit(agentsSettings...)
+	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+", set it to '' there", p.endSynchronous)
+	err := p.host().GiveToService(ctx, p.unit, p.note.Addresses)
+	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
+		Text: "wait until PostgreSQL accepts commits", ByHand: p.sqlByHand("SELECT 1"), Timeout: startWait,
+		Until: func(ctx context.Context) (missing, fatal error) { return p.withStatus(ctx, commitsWait), nil },
+	})
+	p.markDown(firstDown)
+	p.Add("drop the slots of the nodes, the role "+query.ReplicationRole+" and the schema pgsqlms", p.sqlByHand(query.DropReplicationSQL), func(ctx context.Context) error {
+		return p.withConn(ctx, func(conn *query.Conn) error {
+			_, err := conn.Query(ctx, query.DropReplicationSQL)
+			return err
+		})
+	})
+	p.Next = append(p.Next, "pgsqlms leave --resource "+shell.Word(p.Resource)+", on each other node that you keep")
+	return err
+}
+
+// endSynchronous removes the agent's settings, and overrides a list of the administrator's, for which all commits would wait.
+func (p *leavePlanner) endSynchronous(ctx context.Context) error {
+	e := p.resetEdit()
+	e.Change = func(old string) (string, error) {
+		return settings.WithoutNotes(conftext.Without(old, agentsSettings...)), nil
+	}
+	if err := p.Apply(e); err != nil {
+		return err
+	}
+	if left, err := p.db.Settings(ctx, syncSetting); err != nil || left[syncSetting] == "" {
+		return err
+	}
+	e.Change = func(old string) (string, error) {
+		return conftext.WithLineEnd(old) + conftext.Setting{Name: syncSetting}.Line() + "\n", nil
+	}
+	return p.Apply(e)
+}
+
+// cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
+func (p *leavePlanner) cleanUp(ctx context.Context) error {
+	forStandbys := []string{conninfoSetting, "wal_keep_size", "wal_keep_segments", "max_slot_wal_keep_size", "wal_retrieve_retry_interval"}
+	p.AddEdit(unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
+	p.AddEdit(unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
+		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
+	}))
+	p.AddEdit(unblockEdit(p.passFile(), "the password of "+query.ReplicationRole, func(line string) bool {
+		_, is := p.entryOf(query.ReplicationRole, line)
+		return is
+	}))
+	p.addReload()
+	err := p.host().Release(ctx, p.isShared())
+	record := recordfile.Of(p.Environ, p.Resource)
+	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path, p.blockCopyFile().Path, p.noteFile().Path)
+	return err
+}
+
+// unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
+func unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
+	text := "remove " + what + " from the block of pgsqlms, and keep all other lines without the marks"
+	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: "# in " + shell.Word(path) + ", " + text, Change: func(old string) (string, error) {
+		found, err := conftext.Cluster.Find(old)
+		return conftext.Unmarked(found.Replace(slices.DeleteFunc(found.Lines, goes), conftext.Top)), err
+	}}
+}

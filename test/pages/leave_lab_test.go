@@ -1,0 +1,81 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// A timer makes n2 the primary of the quick start's cluster. That node then becomes a single server, and outlives the others.
+func TestLeaveOnHosts(t *testing.T) {
+	r := newHosts(t, "l", lab.HostsInstalled)
+	c := r.quickStart()
+	c.switchOverByTimer()
+
+	r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --yes", code: 1}, "n1 is not the primary")
+	_, lost := c.during("an interrupted leave, and the way back", func() {
+		r.killLeaveAt("n2", "wait until Pacemaker has stopped")
+		require.NoError(t, r.await([]string{"stopped n1 n2 n3", "idle"}))
+		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --dry-run"}, "# 1. wait until Pacemaker has stopped")
+		r.as("n1", blockUnder(read(t, "docs/install.md"), "The way back"))
+		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
+	})
+	assert.Empty(t, lost)
+
+	sql := func(statement string) string {
+		return strings.TrimSpace(r.output("n2", `cd /; runuser -u postgres -- psql -Atc "`+statement+`"`))
+	}
+	sql("create unlogged table cache as select 1")
+	gap, lost := c.during("leave", func() { r.tryTask("install.md", "Leave pgsqlms") })
+	assert.Empty(t, lost)
+	assert.Less(t, gap, time.Minute)
+	assert.Equal(t, "1", sql("select count(*) from cache"))
+	assert.Empty(t, sql("select slot_name from pg_replication_slots union select rolname from pg_roles where rolname ~ 'pgsqlms'"))
+	for _, n := range r.Nodes() {
+		assert.Empty(t, r.output(n.Name, "apt-mark showhold; find /etc -name 'pgsqlms*.conf'; pgrep -x sbd || true; "+
+			"sed -n /pgsqlms/p ~postgres/.pgpass "+r.PGConf()+"/*.conf"), n.Name)
+	}
+
+	for _, node := range []string{"n1", "n3"} {
+		require.NoError(t, r.KillNode(r.ctx, node))
+	}
+	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
+	defer cancel()
+	_, err := c.AwaitAck(ctx, time.Now().Add(20*time.Second)) // a watchdog would have fired by then
+	require.NoError(t, err)
+	resets, err := r.Fencings()
+	require.NoError(t, err)
+	assert.Empty(t, resets)
+
+	require.NoError(t, r.KillNode(r.ctx, "n2"))
+	require.NoError(t, r.Boot(r.ctx, "n2"))
+	assert.Equal(t, "n2", c.write())
+	c.assertAllKept()
+	r.as(lab.Client, "PGPASSWORD="+password+" psql -h "+r.VIP()+" -U shop -c 'insert into orders values (1)'")
+}
+
+// switchOverByTimer sets a timer and cancels it, and then has one fire.
+func (c *clients) switchOverByTimer() {
+	r, page := c.r, read(c.r.t, "docs/"+timedSwitchover.page)
+	require.NoError(r.t, r.await([]string{"ready", "idle"}))
+	r.as("n3", blockUnder(page, timedSwitchover.heading))
+	r.as("n3", blockUnder(page, "Cancel the timer"))
+	assert.Empty(r.t, r.output("n3", "systemctl list-timers --all --no-legend switchover.timer"))
+
+	r.here = strings.NewReplacer("'2036-03-16 03:00'", `"$(date -d '10 seconds' '+%F %T')"`)
+	_, lost := c.during("a switchover at a set time", func() { r.perform(timedSwitchover) })
+	assert.Empty(r.t, lost)
+}
+
+// killLeaveAt runs pgsqlms leave, and kills it when it begins a step. The step's text appears twice, first in the plan.
+func (r *reader) killLeaveAt(node, text string) {
+	r.as(node, `mkfifo /run/said; COLUMNS=200 pgsqlms leave --yes >/run/said & exec 3</run/said; grep -m 2 '`+text+`' <&3; kill -KILL $!`)
+}
