@@ -150,11 +150,11 @@ func (p *leavePlanner) endSynchronous(ctx context.Context) error {
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
 func (p *leavePlanner) cleanUp(ctx context.Context) error {
 	forStandbys := []string{conninfoSetting, "wal_keep_size", "wal_keep_segments", "max_slot_wal_keep_size", "wal_retrieve_retry_interval"}
-	p.AddEdit(unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
-	p.AddEdit(unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
+	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
+	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
 	}))
-	p.AddEdit(unblockEdit(p.passFile(), "the password of "+query.ReplicationRole, func(line string) bool {
+	p.AddEdit(p.unblockEdit(p.passFile(), "the password of "+query.ReplicationRole, func(line string) bool {
 		_, is := p.entryOf(query.ReplicationRole, line)
 		return is
 	}))
@@ -166,10 +166,15 @@ func (p *leavePlanner) cleanUp(ctx context.Context) error {
 }
 
 // unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
-func unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
-	text := "remove " + what + " from the block of pgsqlms, and keep all other lines without the marks"
+func (p *leavePlanner) unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
+	text := "remove " + what + " from the block of pgsqlms, and keep all other lines"
 	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: "# in " + shell.Word(path) + ", " + text, Change: func(old string) (string, error) {
 		found, err := conftext.Cluster.Find(old)
-		return conftext.Unmarked(found.Replace(slices.DeleteFunc(found.Lines, goes), conftext.Top)), err
+		kept := slices.DeleteFunc(found.Lines, goes)
+		changed := found.Replace(kept, conftext.Top)
+		if path == p.passFile() && len(kept) > 0 { // other instances share that block
+			return changed, err
+		}
+		return conftext.Unmarked(changed), err
 	}}
 }

@@ -1,0 +1,58 @@
+//go:build realpg
+
+package setup
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/local"
+)
+
+func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
+	i := newInstance(t)
+	starts := func(params map[string]string) bool {
+		p := &leavePlanner{planner: i.planner, note: leaveNote{Params: params}}
+		require.NoError(t, p.startIfLastPrimary(t.Context()))
+		return len(p.Steps) > 0
+	}
+	noted := i.Layout.Parameters()
+	assert.False(t, starts(noted), "no service")
+	write(t, i.Root+"/run/systemd/system/any", "")
+	fakeTool(t, string(i.Systemctl()), "")
+	write(t, string(i.Systemctl()), "#!/bin/sh\nshift 3\nprintf 'Id=%s\\nEnvironment=PGDATA="+i.Layout.DataDir+"\\n\\n' \"$@\"\n")
+	assert.True(t, starts(noted))
+	assert.False(t, starts(nil), "a former primary")
+
+	i.Layout.StartOpts = "-c port=5433"
+	assert.False(t, starts(noted), "the service lacks an option")
+	i.Layout.StartOpts = ""
+	write(t, i.Layout.DataDir+"/standby.signal", "")
+	assert.False(t, starts(noted), "a standby")
+}
+
+func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
+	i := newInstance(t)
+	i.append(texts{local.ConfigName: "synchronous_standby_names = n2", autoConfigName: "pgsqlms.settings = 'work_mem=5MB'\nwork_mem = 5MB"})
+	require.NoError(t, (&leavePlanner{planner: i.planner}).endSynchronous(t.Context()))
+	assert.NotContains(t, contentOf(t, i.resetEdit().Path), "pgsqlms")
+	assert.Contains(t, contentOf(t, i.resetEdit().Path), "work_mem")
+	i.ctl("start")
+	require.NoError(t, i.withStatus(t.Context(), commitsWait))
+
+	i.createRole()
+	i.sql("postgres", "select pg_create_physical_replication_slot(unnest(array['pgsqlms_n2', 'barman']))")
+	i.sql("postgres", "create table pgsqlms.own (); alter table pgsqlms.own owner to "+query.ReplicationRole)
+	for range 2 {
+		i.sql("postgres", query.DropReplicationSQL)
+	}
+	i.sql("postgres", "table pgsqlms.own; create role "+query.ReplicationRole)
+	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error {
+		slots, err := conn.SlotNames(t.Context())
+		assert.Equal(t, []string{"barman"}, slots)
+		return err
+	}))
+}

@@ -1,0 +1,149 @@
+package setup
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/setup/local"
+)
+
+// cibWith returns a CIB with a resource, its virtual IP, another address, and more constraints.
+func cibWith(constraints string) string {
+	return `<cib><configuration><crm_config><cluster_property_set id="set">
+		<nvpair id="record" name="pgsqlms-pgsqld"/><nvpair id="other-record" name="pgsqlms-pgsqld2"/></cluster_property_set></crm_config>
+		<resources><clone id="clone"><primitive id="pgsqld" type="pgsqlms"/></clone>
+		<primitive id="ip" type="IPaddr2"/><primitive id="other" type="IPaddr2"/></resources>
+		<constraints><rsc_colocation id="with" score="INFINITY" rsc="ip" with-rsc="clone" with-rsc-role="Promoted"/>
+		<rsc_location id="other-place" rsc="other" node="n1" score="1"/>` + constraints + `</constraints></configuration></cib>`
+}
+
+// fakeTool writes a program that prints a text, and appends its arguments to the file PATH.calls.
+func fakeTool(t *testing.T, path, output string) {
+	write(t, path, "#!/bin/sh\necho \"$@\" >>\"$0.calls\"\ncat <<'END'\n"+output+"\nEND\n")
+	require.NoError(t, os.Chmod(path, 0o755))
+}
+
+// leaving returns a planner on n1, the primary.
+func leaving(t *testing.T, constraints string) *leavePlanner {
+	p := &leavePlanner{planner: *newPlanner(t)}
+	var err error
+	p.cib, err = crm.ParseCIB(cibWith(constraints))
+	require.NoError(t, err)
+	p.resource, p.Cluster, p.db = p.cib.Resources[0], crm.New(p.Root, nil), pg.New(p.Layout.Config)
+	p.state = crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}}, Instances: []crm.Instance{
+		{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted, Managed: true}, {Resource: "ip", Node: "n1", Role: crm.RoleStarted, Managed: true},
+	}}
+	fakeTool(t, p.Root+"/cibadmin", cibWith(constraints))
+	write(t, p.Layout.ConfigFile, "")
+	return p
+}
+
+func TestOnlyThePrimaryOfAWholeClusterLeaves(t *testing.T) {
+	same, stopped := func(*crm.State) {}, func(s *crm.State) { s.Instances = nil }
+	for name, c := range map[string]struct {
+		constraints string
+		change      func(*crm.State)
+		refused     bool
+	}{
+		"the primary":             {"", same, false},
+		"a standby":               {"", func(s *crm.State) { s.Instances[0].Role = crm.RoleUnpromoted }, true},
+		"being demoted":           {"", func(s *crm.State) { s.Instances[0].Pending = crm.Demoting }, true},
+		"a node is offline":       {"", func(s *crm.State) { s.Nodes[1].Online = false }, true},
+		"unmanaged":               {"", func(s *crm.State) { s.Instances[1].Managed = false }, true},
+		"another resource":        {`<rsc_order id="o" first="ip" then="other"/>`, same, true},
+		"a resource set":          {`<rsc_order id="o"><resource_set id="s"><resource_ref id="clone"/></resource_set></rsc_order>`, same, true},
+		"stopped by this node":    {crm.StopForLeave("clone", "n1").XML, stopped, false},
+		"stopped by another node": {crm.StopForLeave("clone", "n2").XML, stopped, true},
+		"only pinned":             {leaving(t, "").cib.PinForLeave("clone", "n1").XML, stopped, true},
+	} {
+		p := leaving(t, c.constraints)
+		c.change(&p.state)
+		require.NoError(t, p.checkLeaving(t.Context()))
+		assert.Equal(t, c.refused, p.Refused(), name)
+	}
+}
+
+func TestLeaveGivesWayToAFailover(t *testing.T) {
+	p := leaving(t, "")
+	fakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
+	require.ErrorContains(t, p.confirmPrimary(t.Context()), "not the primary")
+	assert.Regexp(t, "--delete.*pgsqlms-leave-clone-on-n1", contentOf(t, p.Root+"/cibadmin.calls"))
+	missing, _ := p.notStopped(t.Context())
+	assert.ErrorContains(t, missing, "no quorum")
+}
+
+func TestLeaveDeletesOnlyTheResourceOfAStoppedPrimary(t *testing.T) {
+	require.ErrorContains(t, leaving(t, "").deleteResource(t.Context()), "was removed")
+
+	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
+	require.NoError(t, p.deleteResource(t.Context()))
+	assert.Contains(t, contentOf(t, p.Root+"/cibadmin.calls"), "[@id='clone' or @id='ip' or @id='with' or @id='pgsqlms-leave-clone-on-n1' or @id='record']")
+	assert.FileExists(t, p.noteFile().Path)
+
+	write(t, p.Layout.DataDir+"/standby.signal", "")
+	require.ErrorContains(t, p.deleteResource(t.Context()), "standby")
+}
+
+func TestAStoppedClusterIsNotTakenForADestroyedOne(t *testing.T) {
+	root := t.TempDir()
+	m := local.Machine{Root: root, Cluster: crm.New(root, nil)}
+	found, err := Leave(t.Context(), m, "")
+	require.NoError(t, err)
+	assert.False(t, found.Refused())
+	assert.Empty(t, found.Steps)
+
+	write(t, root+crm.CIBFile, cibWith(""))
+	for _, name := range []string{"", "mistyped"} {
+		found, err = Leave(t.Context(), m, name)
+		require.NoError(t, err)
+		assert.True(t, found.Refused(), name)
+	}
+	write(t, root+crm.CIBFile, "damaged")
+	_, err = Leave(t.Context(), m, "")
+	assert.Error(t, err)
+}
+
+func TestLeaveKeepsWhatClientsAndOthersNeed(t *testing.T) {
+	p := leaving(t, "")
+	block := func(b conftext.Block, lines ...string) string { return b.Text(lines) }
+	const clients = "host all all 192.0.2.0/24 scram-sha-256"
+	files := map[string][2]string{
+		p.Layout.ConfigFile: {"wal_keep_size = 5\n" + block(conftext.Cluster, "listen_addresses = '*'", "wal_keep_size = 1GB"), "wal_keep_size = 5\nlisten_addresses = '*'\n"},
+		p.Layout.HBAFile:    {block(conftext.Cluster, "host replication pgsqlms_replicator samenet md5", "") + block(conftext.Clients, clients), "\n" + clients + "\n"},
+		p.passFile():        {block(conftext.Cluster, "*:5432:*:pgsqlms_replicator:a", "*:5433:*:pgsqlms_replicator:b"), block(conftext.Cluster, "*:5433:*:pgsqlms_replicator:b")},
+	}
+	for path, text := range files {
+		write(t, path, text[0])
+	}
+	require.NoError(t, p.cleanUp(t.Context()))
+	for _, s := range p.Steps {
+		require.NoError(t, s.Do(t.Context(), nil))
+	}
+	for path, text := range files {
+		assert.Equal(t, text[1], contentOf(t, path))
+	}
+}
+
+func TestLeaveReleasesOnlyHoldsThatInitAloneNeeds(t *testing.T) {
+	p := leaving(t, "")
+	p.Layout.ConfigFile = p.Root + "/etc/postgresql/15/main/postgresql.conf"
+	fakeTool(t, p.Root+"/usr/bin/apt-mark", "pacemaker\nlinux-image")
+	script := func(shared bool) (all string) {
+		p.Steps = nil
+		require.NoError(t, p.host().Release(t.Context(), shared))
+		for _, s := range p.Steps {
+			all += s.ByHand + "\n"
+		}
+		return all
+	}
+	assert.Empty(t, script(false), "set up by hand")
+	write(t, p.Root+"/etc/systemd/system/pacemaker.service.d/pgsqlms-pgsqld.conf", "")
+	assert.Contains(t, script(false), "unhold pacemaker\n")
+	assert.NotContains(t, script(true), "unhold")
+}
