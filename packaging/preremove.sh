@@ -34,6 +34,7 @@ cat >&2 <<END
 pgsqlms: not removed: Pacemaker runs here with a resource of this agent, and fences a node on which it finds no agent to stop
 PostgreSQL with. Expected maintenance mode, no such resource, or no Pacemaker on this node. To do, one of:
   crm_attribute --name maintenance-mode --update true      # to exchange the package, then back to false
+  pgsqlms leave                                            # on the primary, which goes on as a single server
   pcs resource delete CLONE                                # stops PostgreSQL on all nodes; or: crm configure delete RESOURCE
   systemctl stop pacemaker                                 # where this node leaves the cluster
 END

@@ -80,7 +80,7 @@ func (c CIB) DeletionOf(r Resource) (d Deletion) {
 
 // Args returns cibadmin's arguments for the deletion, and for that of more elements. An XML id cannot have a quotation mark.
 func (d Deletion) Args(more ...string) []string {
-	return []string{"--delete-all", "--force", "--xpath", "/cib/configuration//*[@id='" + strings.Join(slices.Concat(d.ids, more), "' or @id='") + "']"}
+	return []string{"--delete-all", "--force", "--xpath", `/cib/configuration//*[@id="` + strings.Join(slices.Concat(d.ids, more), `" or @id="`) + `"]`}
 }
 
 // Delete makes a deletion in one change, so that Pacemaker never sees the resource without its bans.

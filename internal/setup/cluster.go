@@ -59,7 +59,9 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 	}
 	p.checkNames()
 	p.checkAgent(crm.AgentType, "install the package pgsqlms")
-	p.checkFencing()
+	if !p.ignoresFencing {
+		p.checkFencing()
+	}
 	return nil
 }
 

@@ -37,7 +37,7 @@ func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, er
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &leavePlanner{}
-	p.Machine, p.Resource = m, resource
+	p.Machine, p.Resource, p.ignoresFencing = m, resource, true
 	var err error
 	if p.cib, err = m.Cluster.CIB(ctx); err != nil {
 		p.cib, err = crm.CIBOnDisk(m.Root + crm.CIBFile)
@@ -48,8 +48,15 @@ func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, er
 	if !p.findResource(resource) {
 		return p.Result(p.Run(ctx, p.chooseRemains, p.finishLeaving, p.adviseDestroy))
 	}
-	return p.Result(p.Run(ctx, p.lookAtCluster, p.checkLeaving, p.takeResourcesInstance, p.checkPrograms, p.findService, p.findAddresses,
-		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy))
+	err = p.Run(ctx, p.lookAtCluster, p.checkLeaving, p.takeResourcesInstance, p.checkPrograms, p.findService, p.findAddresses,
+		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy)
+	for _, node := range p.cib.NodeNames {
+		if id := crm.LeaveID(p.resource.Clone, node); p.Refused() && p.cib.HasID(id) {
+			p.Warn("resource", "an unfinished run on "+node+" keeps PostgreSQL stopped, or the other nodes from being promoted", "that it is finished there",
+				"to keep the cluster instead: pcs constraint delete "+shell.Word(id))
+		}
+	}
+	return p.Result(err)
 }
 
 // checkLeaving checks that this node has the cluster's data, and that the resource can be deleted on all nodes.
@@ -58,11 +65,8 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 		return fmt.Errorf("the resource %s has just been deleted; to do: run the command again", p.Resource)
 	}
 	p.deletion = p.cib.DeletionOf(p.resource)
-	for _, n := range p.state.Nodes {
-		if !n.Remote && (!n.Online || !n.IsKnown()) {
-			p.Refuse("nodes", n.Name+" is not online, and would return with a CIB that still has the resource", "all nodes online",
-				"start it; if it is lost for good, remove it from the cluster first")
-		}
+	if err := notAllOnline(p.state); err != nil {
+		p.Refuse("nodes", err.Error(), "all nodes online", "start it; if it is lost for good, replace it, or remove it from Pacemaker's cluster with pcs")
 	}
 	if slices.ContainsFunc(p.state.Instances, func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
 		p.Refuse("resource", "Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it", "managed resources",
@@ -75,6 +79,15 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
 		p.Refuse("primary", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
 			"pgsqlms leave, first on the primary, or where it was interrupted; to keep this server: pgsqlms switchover "+shell.Word(p.Node))
+	}
+	return nil
+}
+
+func notAllOnline(s crm.State) error {
+	for _, n := range s.Nodes {
+		if !n.Remote && (!n.Online || !n.IsKnown()) {
+			return fmt.Errorf("%s is not online, and would return with a CIB that still has the resource", n.Name)
+		}
 	}
 	return nil
 }
@@ -148,7 +161,7 @@ func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes. " +
 			"The standbys stay stopped, so there is no failover afterwards."
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped them", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
 	p.Add("delete "+strings.Join(p.deleted(), " and ")+" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
 	p.markDown(firstDown)
@@ -170,7 +183,7 @@ func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) er
 // that form of it proves to a later run that this node has every commit. The record does not, because a switchover writes it late.
 func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
 	now, err := p.Cluster.State(ctx)
-	if err = cmp.Or(err, p.notPrimary(now)); err == nil {
+	if err = cmp.Or(err, notAllOnline(now), p.notPrimary(now)); err == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), plan.StepWait)
@@ -178,8 +191,13 @@ func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
 	return errors.Join(err, p.Cluster.DeleteLocation(ctx, crm.LeaveID(p.resource.Clone, p.Node)))
 }
 
+var errBanRemoved = errors.New("the constraint was removed meanwhile, so another node may have been promoted")
+
 // notStopped is the condition that the instances and the virtual IPs are known to be stopped on all nodes.
 func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
+	if cib, err := p.Cluster.CIB(ctx); err == nil && !cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
+		return nil, errBanRemoved
+	}
 	now, err := p.Cluster.State(ctx)
 	if err != nil || !now.Settled() {
 		return cmp.Or(err, errors.New("the cluster has no quorum, or a node is not fenced yet")), nil
@@ -200,11 +218,11 @@ func (p *leavePlanner) deleteResource(ctx context.Context) error {
 	case err != nil || unread != nil:
 		return errors.Join(err, unread)
 	case !cib.IsStoppedForLeave(p.resource.Clone, p.Node):
-		return fmt.Errorf("the constraint %s was removed meanwhile, so another node may have been promoted", id)
+		return errBanRemoved
 	case standby:
 		return fmt.Errorf("found a stopped standby, expected a primary; to have it promoted again: pcs constraint delete %s", shell.Word(id))
 	}
-	if err := p.storeNote(); err != nil {
+	if err := p.storeNote(ctx); err != nil {
 		return err
 	}
 	return p.Cluster.Delete(ctx, cib.DeletionOf(p.resource))

@@ -14,18 +14,19 @@ import (
 
 func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i := newInstance(t)
-	starts := func(params map[string]string) bool {
-		p := &leavePlanner{planner: i.planner, note: leaveNote{Params: params}}
+	starts := func(note leaveNote) bool {
+		p := &leavePlanner{planner: i.planner, note: note}
 		require.NoError(t, p.startIfLastPrimary(t.Context()))
 		return len(p.Steps) > 0
 	}
-	noted := i.Layout.Parameters()
+	noted := leaveNote{Params: i.Layout.Parameters(), Timeline: 1}
 	assert.False(t, starts(noted), "no service")
 	write(t, i.Root+"/run/systemd/system/any", "")
 	fakeTool(t, string(i.Systemctl()), "")
 	write(t, string(i.Systemctl()), "#!/bin/sh\nshift 3\nprintf 'Id=%s\\nEnvironment=PGDATA="+i.Layout.DataDir+"\\n\\n' \"$@\"\n")
 	assert.True(t, starts(noted))
-	assert.False(t, starts(nil), "a former primary")
+	assert.False(t, starts(leaveNote{}), "a former primary")
+	assert.False(t, starts(leaveNote{Params: noted.Params, Timeline: 2}), "an outdated note")
 
 	i.Layout.StartOpts = "-c port=5433"
 	assert.False(t, starts(noted), "the service lacks an option")
@@ -46,10 +47,12 @@ func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 	i.createRole()
 	i.sql("postgres", "select pg_create_physical_replication_slot(unnest(array['pgsqlms_n2', 'barman']))")
 	i.sql("postgres", "create table pgsqlms.own (); alter table pgsqlms.own owner to "+query.ReplicationRole)
+	i.sql("postgres", query.DropReplicationSQL)
+	i.sql("postgres", "drop table pgsqlms.own; do $$ begin assert (select not rolcanlogin from pg_roles where rolname = '"+query.ReplicationRole+"'); end $$")
 	for range 2 {
 		i.sql("postgres", query.DropReplicationSQL)
 	}
-	i.sql("postgres", "table pgsqlms.own; create role "+query.ReplicationRole)
+	i.sql("postgres", "create schema pgsqlms; create role "+query.ReplicationRole)
 	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error {
 		slots, err := conn.SlotNames(t.Context())
 		assert.Equal(t, []string{"barman"}, slots)

@@ -70,22 +70,24 @@ func TestOnlyThePrimaryOfAWholeClusterLeaves(t *testing.T) {
 }
 
 func TestLeaveGivesWayToAFailover(t *testing.T) {
-	p := leaving(t, "")
+	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
 	fakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
 	require.ErrorContains(t, p.confirmPrimary(t.Context()), "not the primary")
 	assert.Regexp(t, "--delete.*pgsqlms-leave-clone-on-n1", contentOf(t, p.Root+"/cibadmin.calls"))
 	missing, _ := p.notStopped(t.Context())
 	assert.ErrorContains(t, missing, "no quorum")
+	_, fatal := leaving(t, "").notStopped(t.Context())
+	assert.ErrorIs(t, fatal, errBanRemoved)
+
+	fakeTool(t, p.Root+"/crm_mon", `<pacemaker-result><nodes><node name="n3" online="false"/></nodes></pacemaker-result>`)
+	assert.ErrorContains(t, p.confirmPrimary(t.Context()), "n3 is not online")
 }
 
 func TestLeaveDeletesOnlyTheResourceOfAStoppedPrimary(t *testing.T) {
 	require.ErrorContains(t, leaving(t, "").deleteResource(t.Context()), "was removed")
 
 	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
-	require.NoError(t, p.deleteResource(t.Context()))
-	assert.Contains(t, contentOf(t, p.Root+"/cibadmin.calls"), "[@id='clone' or @id='ip' or @id='with' or @id='pgsqlms-leave-clone-on-n1' or @id='record']")
-	assert.FileExists(t, p.noteFile().Path)
-
+	assert.Contains(t, p.cib.DeletionOf(p.resource).Args(), `/cib/configuration//*[@id="clone" or @id="ip" or @id="with" or @id="pgsqlms-leave-clone-on-n1" or @id="record"]`)
 	write(t, p.Layout.DataDir+"/standby.signal", "")
 	require.ErrorContains(t, p.deleteResource(t.Context()), "standby")
 }

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -25,13 +26,21 @@ import (
 type leaveNote struct {
 	Params    map[string]string    `json:"parameters"`
 	Addresses []network.Assignment `json:"addresses,omitempty"`
+
+	// Timeline tells an outdated note: if the deletion fails and the cluster goes on, the next promotion changes it.
+	Timeline wal.Timeline `json:"timeline"`
 }
 
 func (p *leavePlanner) noteFile() plan.Edit {
 	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".leave"), Root: true, Mode: 0o600}
 }
 
-func (p *leavePlanner) storeNote() error {
+func (p *leavePlanner) storeNote(ctx context.Context) error {
+	control, err := p.db.Control(ctx)
+	if err != nil {
+		return err
+	}
+	p.note.Timeline = control.Timeline
 	p.note.Params = p.Layout.Parameters()
 	p.note.Params[metadata.PGData], p.note.Params[metadata.DataDir] = p.Layout.PGData, p.Layout.DataDir
 	p.note.Params[metadata.SystemUser] = p.Layout.User.Name
@@ -96,8 +105,17 @@ func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 
 func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
 	standby, err := p.db.StandbySignal()
-	if err == nil && !standby && p.note.Params != nil {
-		return p.Run(ctx, p.findService, p.startAlone)
+	if err == nil && !standby {
+		control, err := p.db.Control(ctx)
+		if err != nil && p.note.Params != nil {
+			return err
+		}
+		if p.note.Params != nil && control.Timeline == p.note.Timeline {
+			return p.Run(ctx, p.findService, p.startAlone)
+		}
+		p.Warn(checkData, "this node is no standby, and is not known to be the last primary", "that pgsqlms leave has deleted the resource",
+			"only if it was the last primary: remove "+syncSetting+" from "+autoConfigName+", enable and start PostgreSQL's service, "+
+				"add the virtual IP, and drop the slots pgsqlms_* and the role "+query.ReplicationRole)
 	}
 	p.readPlaces(ctx)
 	p.Pass(checkData, p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
@@ -116,10 +134,16 @@ func (p *leavePlanner) startAlone(ctx context.Context) error {
 	err := p.host().GiveToService(ctx, p.unit, p.note.Addresses)
 	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
 		Text: "wait until PostgreSQL accepts commits", ByHand: p.sqlByHand("SELECT 1"), Timeout: startWait,
-		Until: func(ctx context.Context) (missing, fatal error) { return p.withStatus(ctx, commitsWait), nil },
+		Until: func(ctx context.Context) (missing, fatal error) {
+			if found, err := p.db.Processes(); err == nil && !found.Running() {
+				return nil, fmt.Errorf("PostgreSQL has not started: see journalctl --unit %s", shell.Word(p.unit))
+			}
+			return p.withStatus(ctx, commitsWait), nil
+		},
 	})
 	p.markDown(firstDown)
-	p.Add("drop the slots of the nodes, the role "+query.ReplicationRole+" and the schema pgsqlms", p.sqlByHand(query.DropReplicationSQL), func(ctx context.Context) error {
+	drop := "drop the slots of the nodes, the schema pgsqlms and the role " + query.ReplicationRole + "; if objects of yours depend on that role, only take its login away"
+	p.Add(drop, p.sqlByHand(query.DropReplicationSQL), func(ctx context.Context) error {
 		return p.withConn(ctx, func(conn *query.Conn) error {
 			_, err := conn.Query(ctx, query.DropReplicationSQL)
 			return err
@@ -149,7 +173,7 @@ func (p *leavePlanner) endSynchronous(ctx context.Context) error {
 
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
 func (p *leavePlanner) cleanUp(ctx context.Context) error {
-	forStandbys := []string{conninfoSetting, "wal_keep_size", "wal_keep_segments", "max_slot_wal_keep_size", "wal_retrieve_retry_interval"}
+	forStandbys := []string{conninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
 	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
 	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole

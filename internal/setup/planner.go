@@ -39,7 +39,8 @@ type planner struct {
 	network  network.Addresses
 	ssl      string // the instance's value of that setting
 
-	requireTLS bool
+	requireTLS     bool
+	ignoresFencing bool // the plan lets Pacemaker start nothing
 }
 
 // hba returns the editor of pg_hba.conf, with what is known by now.

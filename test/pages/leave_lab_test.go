@@ -24,8 +24,22 @@ func TestLeaveOnHosts(t *testing.T) {
 	_, lost := c.during("an interrupted leave, and the way back", func() {
 		r.killLeaveAt("n2", "wait until Pacemaker has stopped")
 		require.NoError(t, r.await([]string{"stopped n1 n2 n3", "idle"}))
-		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --dry-run"}, "# 1. wait until Pacemaker has stopped")
+		r.expect(step{words: []string{"n1"}, script: "pgsqlms leave --dry-run", code: 1}, "pcs constraint delete pgsqlms-leave-")
 		r.as("n1", blockUnder(read(t, "docs/install.md"), "The way back"))
+		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
+	})
+	assert.Empty(t, lost)
+
+	_, lost = c.during("a leave that is interrupted twice, and a new cluster", func() {
+		r.killLeaveAt("n2", "wait until Pacemaker has stopped")
+		r.killLeaveAt("n2", "turn synchronous replication off")
+		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --yes --output json | grep outcome"}, `"done"`)
+		c.write()
+		r.expect(step{words: []string{"n2"}, script: "pgsqlms leave --yes"}, "nothing to do")
+		r.as("n1", "pgsqlms leave --yes")
+		r.as("n3", "pgsqlms leave --yes")
+		r.as("n2", "systemctl disable --now pgsqlms-pgsqld-ip; pgsqlms init --yes --virtual-ip 192.0.2.10 --clients 192.0.2.0/24")
+		require.NoError(t, r.run(step{words: []string{"n1", "n3"}, script: "pgsqlms join --yes --discard-data"}))
 		require.NoError(t, r.await([]string{"ready", "primary n2", "idle"}))
 	})
 	assert.Empty(t, lost)
@@ -77,5 +91,5 @@ func (c *clients) switchOverByTimer() {
 
 // killLeaveAt runs pgsqlms leave, and kills it when it begins a step. The step's text appears twice, first in the plan.
 func (r *reader) killLeaveAt(node, text string) {
-	r.as(node, `mkfifo /run/said; COLUMNS=200 pgsqlms leave --yes >/run/said & exec 3</run/said; grep -m 2 '`+text+`' <&3; kill -KILL $!`)
+	r.as(node, `mkfifo /run/said; COLUMNS=200 pgsqlms leave --yes >/run/said & exec 3</run/said; grep -m 2 '`+text+`' <&3; kill -KILL $!; wait; rm /run/said`)
 }

@@ -38,15 +38,18 @@ GRANT EXECUTE ON FUNCTION ` + configurationFilesFunction + ` TO ` + ReplicationR
 `
 
 // DropReplicationSQL drops the slots of the nodes, and what ReplicationRoleSQL has created. Objects that somebody has put into the
-// schema, or given to the role, stay.
+// schema stay. A role that owns objects, or has rights in another database, only loses its login.
 const DropReplicationSQL = `SELECT pg_catalog.pg_drop_replication_slot(slot_name) FROM pg_catalog.pg_replication_slots
   WHERE slot_type = 'physical' AND pg_catalog.starts_with(slot_name, '` + memberSlotPrefix + `');
 DROP FUNCTION IF EXISTS ` + configurationFilesFunction + `;
 DO $$ BEGIN DROP SCHEMA IF EXISTS pgsqlms; EXCEPTION WHEN dependent_objects_still_exist THEN NULL; END $$;
-DO $$ BEGIN REASSIGN OWNED BY ` + ReplicationRole + ` TO CURRENT_USER;
+DO $$ BEGIN
+  IF EXISTS (SELECT FROM pg_catalog.pg_shdepend WHERE refobjid = pg_catalog.to_regrole('` + ReplicationRole + `') AND deptype = 'o')
+    THEN RAISE dependent_objects_still_exist; END IF;
   DROP OWNED BY ` + ReplicationRole + `;
   DROP ROLE ` + ReplicationRole + `;
-EXCEPTION WHEN undefined_object THEN NULL; END $$;
+EXCEPTION WHEN undefined_object THEN NULL;
+  WHEN dependent_objects_still_exist THEN ALTER ROLE ` + ReplicationRole + ` NOLOGIN NOREPLICATION; END $$;
 `
 
 // unloggedSQL keeps a failed statement out of the log, too, and all out of pg_stat_statements. The session's commits wait for no
