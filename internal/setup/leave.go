@@ -233,7 +233,7 @@ func (p *leavePlanner) isShared() bool {
 	return slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 }
 
-// adviseDestroy says how fencing ends. pcs stops Pacemaker on all nodes before Corosync on any, so no watchdog fires.
+// adviseDestroy says how fencing ends. pcs stops Pacemaker on all nodes before Corosync on any, so none loses quorum while it runs.
 func (p *leavePlanner) adviseDestroy(context.Context) error {
 	if len(p.cib.NodeNames) == 0 || p.isShared() {
 		return nil
