@@ -233,12 +233,12 @@ func (p *leavePlanner) isShared() bool {
 	return slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 }
 
-// adviseDestroy says how fencing ends. pcs stops Pacemaker on all nodes before Corosync on any, so none loses quorum while it runs.
+// adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the watchdog fires.
 func (p *leavePlanner) adviseDestroy(context.Context) error {
 	if len(p.cib.NodeNames) == 0 || p.isShared() {
 		return nil
 	}
-	const destroy = "pcs cluster destroy --all, before you switch off any node; that ends fencing, and stops any other resources"
+	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other resources: systemctl stop corosync; pcs cluster destroy --all"
 	p.Warn("fencing", "it stays on, and can reset this server; a watchdog does so when the other nodes are switched off", "none on a single server", "afterwards, "+destroy)
 	p.Next = slices.Insert(p.Next, 0, destroy)
 	return nil
