@@ -49,7 +49,7 @@ func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlan
 func lockSetup() (io.Closer, error) {
 	lock, err := command.TryLock(setupLock)
 	if command.IsLocked(err) {
-		err = errors.New("another pgsqlms init, join, adopt or leave runs on this node, or an adopt or its rebuild; to do: wait until it has ended")
+		err = errors.New("another pgsqlms init, join, adopt or leave runs on this node, or a rebuild after an adopt; to do: wait until it has ended")
 	}
 	return lock, err
 }
