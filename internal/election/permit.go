@@ -43,3 +43,9 @@ func (v Vacancy) Forced(candidate Vote) Outcome {
 	}
 	return Decide(Question{Candidate: candidate, Others: others, Record: v.Record, Waiting: v.Waiting, Setup: v.Setup})
 }
+
+// LeadsByForce reports whether node was promoted by a permit, and no other node has been promoted since.
+func (r *Record) LeadsByForce(node string) bool {
+	n := slices.IndexFunc(r.Past, func(p Promotion) bool { return p.Forced || p.To != node })
+	return n >= 0 && r.Past[n].To == node
+}

@@ -35,8 +35,6 @@ func TestFailoverOnHosts(t *testing.T) {
 
 	_, lostSince := c.during("a restart of the last node's PostgreSQL", func() {
 		r.as("n3", "pcs resource disable pgsqld-clone --wait; pcs resource enable pgsqld-clone")
-		r.asked("n3", 1, "two-of-three-nodes-are-lost", "pgsqlms failover")
-		r.as("n3", blockUnder(read(t, "docs/troubleshooting.md"), "Commits hang"))
 	})
 	assert.Equal(t, lost, lostSince)
 

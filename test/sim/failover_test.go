@@ -157,6 +157,23 @@ func TestAForcedFailover(t *testing.T) {
 		require.True(w.t, w.commitsOn(w.target, time.Minute), w.describe())
 		w.expectUnrepaired(w.old)
 	})
+	playWaiting(t, "lets the last primary commit alone, also after its next reboot", func(w *waiting) {
+		w.lose(w.target, w.third)
+		w.target = w.old
+		reboot := func() {
+			w.world.Run(10 * time.Second)
+			w.lose(w.target)
+			w.bringBack(w.target)
+			w.expectWait()
+			w.pacemaker.ExpectOneVote(w.target.Node)
+		}
+		reboot()
+		w.expectWait()
+		w.give(w.permit())
+		require.True(w.t, w.commitsOn(w.target, 10*time.Second), w.describe())
+		reboot()
+		require.True(w.t, w.commitsOn(w.target, time.Minute), w.describe())
+	})
 }
 
 // Whatever interrupts the promotion, a second run ends the wait, and no commit after it is lost.

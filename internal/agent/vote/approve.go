@@ -55,7 +55,7 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	}
 
 	// 4. Check that a later election can know whom commits wait for, and cannot overlook this promotion.
-	rule, err := v.ownRule(ctx, a.me.Node, status)
+	rule, err := v.ownRule(ctx, a.me.Node, status, record)
 	if err != nil {
 		return err
 	}

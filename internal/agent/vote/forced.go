@@ -48,10 +48,11 @@ func (v *Voter) usePermit(ctx context.Context) {
 	}
 }
 
-// beginsAlone reports whether a forced primary starts without a synchronous standby: with sync=prefer, as the only node that is left.
-// It could not go on alone later, because that needs half of the nodes to know.
-func (v *Voter) beginsAlone(ctx context.Context) bool {
-	if !v.forced || v.Conf.Sync != metadata.SyncPrefer {
+// beginsAlone reports whether this node starts without a synchronous standby. With sync=prefer, it does if it is the only one left, and
+// is forced now, or is still alone after that. It could not go on alone later, because that needs half of the nodes to know.
+func (v *Voter) beginsAlone(ctx context.Context, own election.Rule, record *election.Record) bool {
+	stillAlone := own.IsAlone() && record.Alone() && record.LeadsByForce(own.Primary)
+	if v.Conf.Sync != metadata.SyncPrefer || !v.forced && !stillAlone {
 		return false
 	}
 	ctx, cancel := timing.ForQuery(ctx)
