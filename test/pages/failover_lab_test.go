@@ -10,7 +10,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"pgsqlms/test/lab"
 )
@@ -20,7 +19,9 @@ func TestFailoverOnHosts(t *testing.T) {
 	r := newHosts(t, "v", lab.HostsInstalled)
 	c := r.quickStart()
 	r.asked("n3", 0, "nothing to do: n1 is the primary", "pgsqlms failover")
-	require.NoError(t, r.SignalPostgres(r.ctx, "n3", "walreceiver", unix.SIGSTOP))
+	sender, err := r.SQL(r.ctx, "n1", "select pid from pg_stat_replication where application_name = 'n3'")
+	require.NoError(t, err)
+	r.as("n1", "kill -STOP "+sender) // a stopped receiver could still read its socket later
 	c.write()
 
 	_, lost := c.during(twoLost.heading, func() {
