@@ -255,6 +255,11 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if len(gone) > 0 {
 		text += "; the connections of " + strings.Join(gone, ", ") + " are dead, and end after wal_sender_timeout"
 	}
+	return Report(text, "", d.hangingRemedy())
+}
+
+// hangingRemedy says how to end the wait of commits for standbys.
+func (d *Diagnosis) hangingRemedy() string {
 	todo := "bring standbys back, or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch survey.Parameters(d.Resource).Sync {
 	case metadata.SyncStrict:
@@ -268,7 +273,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
 		todo = "wait some seconds: the standbys connect to the new primary"
 	}
-	return Report(text, "", todo)
+	return todo
 }
 
 // isMinority reports whether fewer than half of the nodes are online. The agent then does not let a primary go on alone.

@@ -30,7 +30,7 @@ func TestNodesOnHosts(t *testing.T) {
 	r.loseForGood("n2")
 	r.newMachine("n2")
 	assert.Less(t, c.keepsPrimary("Replace a node"), briefGap)
-	r.as("n2", "pgrep -f 'sbd: inquisito[r]'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
+	r.as("n2", "pgrep -f 'sb[d]: inquisitor'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run") // n2 becomes synchronous a few monitors after its join
 
