@@ -100,7 +100,7 @@ test: root host-tools build ## check, most tests with a real PostgreSQL, and a c
 
 .PHONY: test-full
 test-full: export PGSQLMS_FULL = 1
-test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, 55 min)
+test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, over an hour)
 	@$(call beside-tree,check fuzz)
 	@$(MAKE) --no-print-directory realpg lab-test
 
