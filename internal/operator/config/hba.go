@@ -101,11 +101,15 @@ func (p *configPlanner) checkAccess() {
 func (p *configPlanner) checkTLS() {
 	for _, node := range p.NodeNames() {
 		snapshot := p.Snapshots(node)[node]
-		rules, _ := snapshot.Rules.Get() // check reports rules that cannot be read
 		value, set := p.o.set["ssl"]
 		unset := p.before["ssl"] != "" && slices.Contains(p.o.unset, "ssl")
-		if ssl := snapshot.Settings["ssl"]; (set || unset) && ssl.Is("on") && !ssl.Is(value) &&
-			slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
+		if ssl := snapshot.Settings["ssl"]; !set && !unset || !ssl.Is("on") || ssl.Is(value) {
+			continue
+		}
+		if rules, err := snapshot.Rules.Get(); err != nil {
+			p.Checks.Add("setting", node, false, diagnosis.LevelWarning, "pg_hba.conf cannot be read: "+console.FirstLine(err),
+				"no hostssl rule", "make sure that it has none: without ssl, such a rule admits nobody")
+		} else if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
 			p.fail("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
 				"first change those rules, and sslmode in primary_conninfo")
 		}

@@ -152,9 +152,9 @@ func (p *planner) checkTarget() {
 		const unusable = diagnosis.BlocksMoveTo | diagnosis.BlocksPromotion
 		return one.About == target && one.Blocks&unusable == unusable
 	})
-	versions, _ := p.facts.versions.Get()
+	versions, err := p.facts.versions.Get()
 	byHand := "upgrade pgsqlms there; or " + diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
-	if version := versions[target]; target != p.Node && version != p.facts.version {
+	if version := versions[target]; target != p.Node && (err != nil || version != p.facts.version) {
 		p.plan.Checks.Add("target", target, false, diagnosis.LevelWarning, "its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
 			p.facts.version, "if it does, "+byHand)
 	}
