@@ -97,9 +97,7 @@ func (v *View) planText(s console.Style, o configOptions) string {
 func (v *View) EndText(s console.Style) string {
 	e := s.Ending()
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to change")
 	case v.Reason != "":

@@ -41,9 +41,7 @@ func (v *View) planText(s console.Style) string {
 func (v *View) EndText(s console.Style) string {
 	e := s.Ending()
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to do: %s", v.Reason)
 	case v.Outcome == procedure.OutcomeDone:

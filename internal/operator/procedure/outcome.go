@@ -1,6 +1,7 @@
 package procedure
 
 import (
+	"cmp"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
@@ -66,11 +67,11 @@ func PrintOutcome(c *cli.Call, o Outcome, v Result) (cli.ExitCode, error) {
 }
 
 // WriteNothingDone writes the closing line for an outcome with which nothing was changed. It returns false for other
-// outcomes.
-func WriteNothingDone(e *console.Ending, o Outcome, checks diagnosis.Findings) bool {
+// outcomes. A refusal without a reason counts the errors of the checks.
+func WriteNothingDone(e *console.Ending, o Outcome, reason string, checks diagnosis.Findings) bool {
 	switch o {
 	case OutcomeRefused:
-		e.Line("refused, nothing was done: %s", console.Plural(checks.Count(diagnosis.LevelError), "error"))
+		e.Line("refused, nothing was done: %s", cmp.Or(reason, console.Plural(checks.Count(diagnosis.LevelError), "error")))
 	case outcomeDryRun:
 		e.Line("nothing was done")
 	case outcomeDeclined:

@@ -150,7 +150,7 @@ func (v View) outcomeText(e *console.Ending) {
 		e.Line("refused, nothing was done: %s", v.Reason)
 	case v.unchanged && v.Outcome != procedure.OutcomeNothing:
 		e.Line("not repaired, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, "", v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("%s streams from %s: nothing to repair", v.Node, v.Primary)
 	case v.Outcome == procedure.OutcomeDone && v.promoted:

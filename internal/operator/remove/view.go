@@ -35,9 +35,7 @@ func (v *View) planText(s console.Style) string {
 func (v *View) EndText(s console.Style) string {
 	e := s.Ending()
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 		if v.DryRun {
 			v.writeNext(e, "after the removal, these commands would take the machine out of the cluster:")
 		}

@@ -72,9 +72,7 @@ func (v View) EndText(s console.Style) string {
 	e := s.Ending()
 	done, left := v.nodes(true), v.nodes(false)
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing && v.options.pending:
 		e.Line("nothing waits for a restart")
 	case v.Outcome == procedure.OutcomeNothing:

@@ -80,9 +80,7 @@ func (v *View) EndText(s console.Style) string {
 	e := s.Ending()
 	again := "pgsqlms " + v.command + " with the same flags, which continues where this run has ended"
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeInterrupted:
 		e.Line("interrupted after %d of %d steps", v.StepsDone, len(v.Steps))
 		e.ToDo(again)

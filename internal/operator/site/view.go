@@ -79,9 +79,7 @@ func (v *View) EndText(s console.Style) string {
 		role = "this cluster is the standby of the site at " + v.Address
 	}
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to do: %s", role)
 	case v.Outcome == procedure.OutcomeDone:

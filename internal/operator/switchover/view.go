@@ -125,9 +125,7 @@ func (v View) ClearByHand() string {
 func (v View) EndText(s console.Style) string {
 	e := s.Ending()
 	switch {
-	case v.Outcome == procedure.OutcomeRefused && v.Reason != "":
-		e.Line("refused, nothing was done: %s", v.Reason)
-	case procedure.WriteNothingDone(e, v.Outcome, v.Checks):
+	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("%s is the primary already: nothing to do", v.Primary)
 	case v.Outcome == procedure.OutcomeDone:
