@@ -44,7 +44,7 @@ var instanceConditions = []Condition{
 			if d.CIB.HasOldData(d.Resource.Clone, v.Name) {
 				todo := "pgsqlms join --discard-data, on " + v.Name
 				if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
-					todo = "wait: it is rebuilt automatically"
+					todo = "wait for its automatic rebuild; if that is refused, or repair is off: " + todo
 				}
 				return ReportIf(true, "it lacks the data that the cluster has adopted", "", todo)
 			}

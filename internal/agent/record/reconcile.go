@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/shell"
 )
 
 // Read returns the later of the CIB's record and this node's; nil if there is none. It writes nothing. With sync_guard, a record that
@@ -134,8 +133,8 @@ func (rk *Keeper) read(ctx context.Context) (reading, error) {
 		return found, nil
 	}
 	return found, fmt.Errorf("the promotion record cannot be read "+
-		"(correct it, or delete it with crm_attribute --type crm_config --name %s --delete): %w",
-		shell.Word(crm.PropertyName(rk.Req.Instance)), err)
+		"(correct the property %s, or disable the resource and run pgsqlms adopt on the last primary): %w",
+		crm.PropertyName(rk.Req.Instance), err)
 }
 
 // reconcile stores a record that is newer than any this node has seen, and replaces an older one. A deleted record stays deleted.
