@@ -51,7 +51,9 @@ func (sy *Keeper) unconfirmed(
 			continue
 		}
 		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: !node.Online}
-		if k, found := known[name]; found {
+		// A node that `pgsqlms remove` has taken out never votes, and no probe updates what it has published.
+		removed := p.Away && sy.onlyVotes(name)
+		if k, found := known[name]; found && !removed {
 			p.Knowledge = &k
 		} else {
 			p.HasCopy = p.Away && !node.Online || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
 )
 
@@ -75,5 +76,17 @@ func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
 		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
 		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
+	}
+}
+
+func TestARemovedNodeDoesNotCountForTheMajority(t *testing.T) {
+	for _, removed := range []bool{false, true} {
+		a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": "stored=5.2 majority=yes agent="})
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "a"); off(s, false, "c"); s.Nodes[0].Standby = true })
+		nodes := topology.Topology{{Name: "a", OnlyVotes: removed}, {Name: "b"}, {Name: "c"}}
+		a.Remember(func(m *assembly.ActionState) { m.Topology = nodes })
+		confirmed, err := a.List.Confirmed(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"c"}}, r.Sync[0])
+		require.NoError(t, err)
+		assert.Equal(t, removed, confirmed)
 	}
 }
