@@ -13,7 +13,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/local"
@@ -29,23 +28,25 @@ type leavePlanner struct {
 	deletion crm.Deletion
 	note     leaveNote
 	unit     string // the distribution's service for the instance
+	liveCIB  bool   // Pacemaker has answered
 }
 
 // Leave plans what undoes Init and Join. While the cluster has the resource, that begins on the primary, which becomes a single server
-// under systemd. Afterwards it only cleans up the other nodes. An empty name means the only resource.
+// under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished run, or the only resource.
 func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &leavePlanner{}
 	p.Machine, p.Resource, p.ignoresFencing = m, resource, true
 	var err error
-	if p.cib, err = m.Cluster.CIB(ctx); err != nil {
+	p.cib, err = m.Cluster.CIB(ctx)
+	if p.liveCIB = err == nil; !p.liveCIB {
 		p.cib, err = crm.CIBOnDisk(m.Root + crm.CIBFile)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a destroyed cluster leaves no such file
 		return p.Result(err)
 	}
-	if !p.findResource(resource) {
+	if p.Resource = cmp.Or(resource, p.unfinished()); !p.findResource(p.Resource) {
 		return p.Result(p.Run(ctx, p.chooseRemains, p.finishLeaving, p.adviseDestroy))
 	}
 	err = p.Run(ctx, p.lookAtCluster, p.checkLeaving, p.takeResourcesInstance, p.checkPrograms, p.findService, p.findAddresses,
@@ -66,7 +67,7 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 	}
 	p.deletion = p.cib.DeletionOf(p.resource)
 	if err := notAllOnline(p.state); err != nil {
-		p.Refuse("nodes", err.Error(), "all nodes online", "start it; if it is lost for good, replace it, or remove it from Pacemaker's cluster with pcs")
+		p.Refuse("nodes", err.Error(), "all nodes online", "start it; if it is lost for good, run pgsqlms remove NODE and the commands that it prints (docs/nodes.md)")
 	}
 	if slices.ContainsFunc(p.state.Instances, func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
 		p.Refuse("resource", "Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it", "managed resources",
@@ -77,8 +78,12 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
 	}
 	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
+		otherwise := "to keep this server: pgsqlms switchover " + shell.Word(p.Node)
+		if p.primary() == "" {
+			otherwise = "otherwise see docs/install.md#leave-without-a-primary"
+		}
 		p.Refuse("primary", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
-			"pgsqlms leave, first on the primary, or where it was interrupted; to keep this server: pgsqlms switchover "+shell.Word(p.Node))
+			"pgsqlms leave, first on the primary, or where it was interrupted; "+otherwise)
 	}
 	return nil
 }
@@ -122,9 +127,9 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 		return nil
 	}
 	p.unit = units[0]
-	options, err := datadir.SplitOptions(p.Layout.StartOpts)
+	options, err := withoutConfigFile(p.Layout.StartOpts)
 	isUsual := p.IsDebian() || filepath.Dir(p.Layout.ConfigFile) == filepath.Clean(p.Layout.DataDir)
-	if !isUsual || len(options) > 0 && !slices.Equal(options, []string{"-c", "config_file=" + p.Layout.ConfigFile}) {
+	if !isUsual || options != "" {
 		p.Refuse("service", p.unit+" would start PostgreSQL without the settings of the parameters start_opts and pgdata", "all settings in the service's postgresql.conf",
 			"move them there")
 	}
@@ -132,14 +137,18 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 }
 
 func (p *leavePlanner) findAddresses(context.Context) error {
-	for _, text := range p.cib.Addresses(p.deletion.VirtualIPs) {
-		a, err := netip.ParseAddr(text)
+	for _, name := range p.deletion.VirtualIPs {
+		ip, netmask, nic := p.cib.VirtualIP(name, p.Node)
+		a, err := netip.ParseAddr(ip)
 		var found network.Assignment
 		if err == nil {
 			found, err = network.AssignmentOf(a)
 		}
+		if configured, _ := netip.ParsePrefix(ip + "/" + netmask); err != nil && configured.IsValid() && nic != "" {
+			found, err = network.Assignment{Address: configured, Interface: nic}, nil // an earlier run has stopped it
+		}
 		if err != nil {
-			p.Refuse(checkAddress, console.FirstLine(err), "an address that this server can keep", "correct or delete its resource")
+			p.Refuse(checkAddress, console.FirstLine(err), "an address that this server can keep", "set nic and a numeric cidr_netmask in its resource, or delete that")
 		}
 		p.note.Addresses = append(p.note.Addresses, found)
 	}
@@ -162,6 +171,7 @@ func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
 			"The standbys stay stopped, so there is no failover afterwards."
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
+	p.addAdminEpoch()
 	p.Add("delete "+strings.Join(p.deleted(), " and ")+" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
 	p.markDown(firstDown)
@@ -225,7 +235,11 @@ func (p *leavePlanner) deleteResource(ctx context.Context) error {
 	if err := p.storeNote(ctx); err != nil {
 		return err
 	}
-	return p.Cluster.Delete(ctx, cib.DeletionOf(p.resource))
+	if err := p.Cluster.Delete(ctx, cib.DeletionOf(p.resource)); err != nil {
+		return err
+	}
+	p.note.Deleted = true
+	return p.storeNote(ctx)
 }
 
 // isShared reports whether the cluster has another resource of this agent.

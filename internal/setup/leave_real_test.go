@@ -8,25 +8,34 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/local"
 )
 
 func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i := newInstance(t)
+	liveCIB := false
 	starts := func(note leaveNote) bool {
-		p := &leavePlanner{planner: i.planner, note: note}
+		p := &leavePlanner{planner: i.planner, note: note, liveCIB: liveCIB}
 		require.NoError(t, p.startIfLastPrimary(t.Context()))
 		return len(p.Steps) > 0
 	}
-	noted := leaveNote{Params: i.Layout.Parameters(), Timeline: 1}
+	noted := leaveNote{Params: i.Layout.Parameters(), Timeline: 1, Deleted: true}
 	assert.False(t, starts(noted), "no service")
 	write(t, i.Root+"/run/systemd/system/any", "")
 	fakeTool(t, string(i.Systemctl()), "")
 	write(t, string(i.Systemctl()), "#!/bin/sh\nshift 3\nprintf 'Id=%s\\nEnvironment=PGDATA="+i.Layout.DataDir+"\\n\\n' \"$@\"\n")
 	assert.True(t, starts(noted))
 	assert.False(t, starts(leaveNote{}), "a former primary")
-	assert.False(t, starts(leaveNote{Params: noted.Params, Timeline: 2}), "an outdated note")
+	assert.False(t, starts(leaveNote{Params: noted.Params, Timeline: 2, Deleted: true}), "an outdated note")
+	early := leaveNote{Params: noted.Params, Timeline: 1}
+	assert.False(t, starts(early), "the cluster may have gone on without this node")
+	liveCIB = true
+	assert.True(t, starts(early), "killed just after the deletion")
+
+	i.Layout.StartOpts = "--config-file=" + i.Layout.DataDir + "/" + local.ConfigName
+	assert.True(t, starts(noted), "the service reads that file too")
 
 	i.Layout.StartOpts = "-c port=5433"
 	assert.False(t, starts(noted), "the service lacks an option")
@@ -58,4 +67,16 @@ func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 		assert.Equal(t, []string{"barman"}, slots)
 		return err
 	}))
+}
+
+func TestRealTheNoteSaysWhetherTheResourceWasDeleted(t *testing.T) {
+	i, p := newInstance(t), leaving(t, crm.StopForLeave("clone", "n1").XML)
+	p.db = i.db
+	tool := contentOf(t, p.Root+"/cibadmin")
+	write(t, p.Root+"/cibadmin", tool+`case "$*" in *--delete-all*) exit 1; esac`)
+	require.Error(t, p.deleteResource(t.Context()))
+	assert.Contains(t, contentOf(t, p.noteFile().Path), `"deleted":false`)
+	write(t, p.Root+"/cibadmin", tool)
+	require.NoError(t, p.deleteResource(t.Context()))
+	assert.Contains(t, contentOf(t, p.noteFile().Path), `"deleted":true`)
 }

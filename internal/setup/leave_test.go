@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"net/netip"
 	"os"
 	"testing"
 
@@ -11,6 +12,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/network"
 )
 
 // cibWith returns a CIB with a resource, its virtual IP, another address, and more constraints.
@@ -18,7 +20,9 @@ func cibWith(constraints string) string {
 	return `<cib><configuration><crm_config><cluster_property_set id="set">
 		<nvpair id="record" name="pgsqlms-pgsqld"/><nvpair id="other-record" name="pgsqlms-pgsqld2"/></cluster_property_set></crm_config>
 		<resources><clone id="clone"><primitive id="pgsqld" type="pgsqlms"/></clone>
-		<primitive id="ip" type="IPaddr2"/><primitive id="other" type="IPaddr2"/></resources>
+		<primitive id="ip" type="IPaddr2"><instance_attributes><nvpair name="ip" value="203.0.113.9"/>
+		<nvpair name="cidr_netmask" value="32"/><nvpair name="nic" value="eth7"/></instance_attributes></primitive>
+		<primitive id="other" type="IPaddr2"/></resources>
 		<constraints><rsc_colocation id="with" score="INFINITY" rsc="ip" with-rsc="clone" with-rsc-role="Promoted"/>
 		<rsc_location id="other-place" rsc="other" node="n1" score="1"/>` + constraints + `</constraints></configuration></cib>`
 }
@@ -148,4 +152,42 @@ func TestLeaveReleasesOnlyHoldsThatInitAloneNeeds(t *testing.T) {
 	write(t, p.Root+"/etc/systemd/system/pacemaker.service.d/pgsqlms-pgsqld.conf", "")
 	assert.Contains(t, script(false), "unhold pacemaker\n")
 	assert.NotContains(t, script(true), "unhold")
+}
+
+func TestLeaveSaysHowToGoOnWithoutANodeOrAPrimary(t *testing.T) {
+	p := leaving(t, "")
+	p.state.Nodes[1].Online, p.state.Instances = false, nil
+	require.NoError(t, p.checkLeaving(t.Context()))
+	require.Len(t, p.Checks, 2)
+	assert.Contains(t, p.Checks[0].ToDo, "pgsqlms remove")
+	assert.Contains(t, p.Checks[1].ToDo, "#leave-without-a-primary")
+}
+
+func TestLeaveRaisesAdminEpochBetweenTheStopAndTheDeletion(t *testing.T) {
+	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
+	require.NoError(t, p.takeFromPacemaker(t.Context()))
+	require.Len(t, p.Steps, 3)
+	require.NoError(t, p.Steps[1].Do(t.Context(), nil))
+	assert.Contains(t, contentOf(t, p.Root+"/cibadmin.calls"), "admin_epoch++")
+}
+
+func TestLeaveKeepsAStoppedVirtualIPOfAnotherNetwork(t *testing.T) {
+	p := leaving(t, "")
+	require.NoError(t, p.Run(t.Context(), p.checkLeaving, p.findAddresses))
+	assert.False(t, p.Refused())
+	assert.Equal(t, []network.Assignment{{Address: netip.MustParsePrefix("203.0.113.9/32"), Interface: "eth7"}}, p.note.Addresses)
+}
+
+func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {
+	p := leaving(t, "")
+	p.Resource = "second"
+	write(t, p.noteFile().Path, "damaged")
+	_, err := Leave(t.Context(), p.Machine, "")
+	require.ErrorContains(t, err, "second.leave", "the remaining resource is not chosen")
+
+	fakeTool(t, p.Root+"/cibadmin", "<cib><configuration/></cib>")
+	found, err := Leave(t.Context(), p.Machine, "second-clone")
+	require.NoError(t, err)
+	require.True(t, found.Refused())
+	assert.Equal(t, "pgsqlms leave --resource second", found.Checks[0].ToDo)
 }

@@ -29,10 +29,15 @@ type leaveNote struct {
 
 	// Timeline tells an outdated note: if the deletion fails and the cluster goes on, the next promotion changes it.
 	Timeline wal.Timeline `json:"timeline"`
+
+	// Deleted is set after the deletion. If this node dies before that, the cluster may go on without it, and Timeline does not show it.
+	Deleted bool `json:"deleted"`
 }
 
+const noteSuffix = ".leave"
+
 func (p *leavePlanner) noteFile() plan.Edit {
-	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".leave"), Root: true, Mode: 0o600}
+	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+noteSuffix), Root: true, Mode: 0o600}
 }
 
 func (p *leavePlanner) storeNote(ctx context.Context) error {
@@ -53,7 +58,7 @@ func (p *leavePlanner) storeNote(ctx context.Context) error {
 }
 
 // decode reads a file of JSON, unless it is missing.
-func (p *leavePlanner) decode(file plan.Edit, into any) error {
+func decode[T leaveNote | blockCopy](p *leavePlanner, file plan.Edit, into *T) error {
 	text, err := p.Read(file)
 	if text != "" {
 		err = json.Unmarshal([]byte(text), into)
@@ -64,34 +69,51 @@ func (p *leavePlanner) decode(file plan.Edit, into any) error {
 	return nil
 }
 
-// chooseRemains finds the name of a deleted resource by this node's files, unless it is given.
+// deletedWith returns the resources that the CIB lacks, and of which this node has a file with one of the suffixes.
+func (p *leavePlanner) deletedWith(suffixes ...string) (names []string) {
+	files, _ := filepath.Glob(filepath.Join(p.Root, recordfile.DefaultDir, "*")) // only a malformed pattern fails
+	for _, path := range files {
+		name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
+		if _, exists := p.cib.Resource(name); !exists && slices.Contains(suffixes, filepath.Ext(path)) {
+			names = append(names, name)
+		}
+	}
+	return slices.Compact(names)
+}
+
+// unfinished returns a resource that an interrupted run on this node has deleted, or "".
+func (p *leavePlanner) unfinished() string { return cmp.Or(p.deletedWith(noteSuffix)...) }
+
+// remains returns the deleted resources that this node has yet to leave.
+func (p *leavePlanner) remains() []string {
+	return p.deletedWith(noteSuffix, filepath.Ext(p.blockCopyFile().Path))
+}
+
+// chooseRemains finds the name of a deleted resource by this node's files, unless it is known.
 func (p *leavePlanner) chooseRemains(context.Context) error {
 	if p.Resource != "" {
 		return nil
 	}
-	files, err := filepath.Glob(filepath.Join(p.Root, recordfile.DefaultDir, "*"))
-	var names []string
-	for _, path := range files {
-		if p.Resource = strings.TrimSuffix(filepath.Base(path), filepath.Ext(path)); path == p.noteFile().Path || path == p.blockCopyFile().Path {
-			names = append(names, p.Resource)
-		}
-	}
-	if names = slices.Compact(names); len(names) > 1 {
+	names := p.remains()
+	if len(names) > 1 {
 		p.Refuse("resource", "this node has files of the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
 	}
 	p.Resource = cmp.Or(append(names, DefaultResource)...)
-	return err
+	return nil
 }
 
 // finishLeaving plans what is left on this node once the resource is deleted.
 func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 	var blocks blockCopy
-	if err := errors.Join(p.decode(p.noteFile(), &p.note), p.decode(p.blockCopyFile(), &blocks)); err != nil {
+	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.blockCopyFile(), &blocks)); err != nil {
 		return err
 	}
 	if p.note.Params == nil && blocks.DataDir == "" && !p.host().IsPrepared() {
-		if p.isShared() { // the name may be mistyped
-			p.Refuse("resource", "neither the CIB nor this node has anything of "+p.Resource, "the name of a resource", "pcs resource status")
+		found := "neither the CIB nor this node has anything of " + p.Resource // the name may be mistyped, or that of the deleted clone
+		if names := p.remains(); len(names) > 0 {
+			p.Refuse("resource", found, strings.Join(names, " or "), "pgsqlms leave --resource "+shell.Word(names[0]))
+		} else if p.isShared() {
+			p.Refuse("resource", found, "the name of a resource", "pcs resource status")
 		}
 		return nil
 	}
@@ -110,7 +132,7 @@ func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
 		if err != nil && p.note.Params != nil {
 			return err
 		}
-		if p.note.Params != nil && control.Timeline == p.note.Timeline {
+		if p.note.Params != nil && control.Timeline == p.note.Timeline && (p.note.Deleted || p.liveCIB) {
 			return p.Run(ctx, p.findService, p.startAlone)
 		}
 		p.Warn(checkData, "this node is no standby, and is not known to be the last primary", "that pgsqlms leave has deleted the resource",
