@@ -14,7 +14,7 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until the others return.
+// The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until n2 is replaced and n1 returns.
 func TestFailoverOnHosts(t *testing.T) {
 	r := newHosts(t, "v", lab.HostsInstalled)
 	c := r.quickStart()
@@ -39,13 +39,14 @@ func TestFailoverOnHosts(t *testing.T) {
 	})
 	assert.Equal(t, lost, lostSince)
 
-	_, lostSince = c.during("the return of the lost nodes", func() {
-		for _, node := range []string{"n1", "n2"} {
-			require.NoError(t, r.PlugCord(r.ctx, node))
-			require.NoError(t, r.await([]string{"online " + node, "diverged " + node, "idle"}))
-			r.asked(node, 1, "it may hold acknowledged commits", "pgsqlms status")
-			r.expect(step{words: []string{node}, script: "pgsqlms rejoin --yes --checkpoint"}, "Would be lost")
-		}
+	r.newMachine("n2")
+	assert.Less(t, c.keepsPrimary(replaceBesideOne), briefGap)
+
+	_, lostSince = c.during("the return of the old primary", func() {
+		require.NoError(t, r.PlugCord(r.ctx, "n1"))
+		require.NoError(t, r.await([]string{"online n1", "diverged n1", "idle"}))
+		r.asked("n1", 1, "it may hold acknowledged commits", "pgsqlms status")
+		r.expect(step{words: []string{"n1"}, script: "pgsqlms rejoin --yes --checkpoint"}, "Would be lost")
 		r.awaitWhole()
 	})
 	assert.Equal(t, lost, lostSince)

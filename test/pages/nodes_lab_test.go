@@ -25,32 +25,34 @@ func TestNodesOnHosts(t *testing.T) {
 	r := newHosts(t, "n", lab.HostsInstalled)
 	r.faults = map[string]func(context.Context, string) error{"outage": r.outage}
 	c := r.quickStart()
-	c.keepsPrimary("Network work")
+	c.keepsPrimary(networkWork)
 
 	r.loseForGood("n2")
 	r.newMachine("n2")
-	assert.Less(t, c.keepsPrimary("Replace a node"), briefGap)
+	assert.Less(t, c.keepsPrimary(replaceNode), briefGap)
 	r.as("n2", "pgrep -f 'sb[d]: inquisitor'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run") // n2 becomes synchronous a few monitors after its join
 
-	assert.Less(t, c.keepsPrimary("Remove a node"), briefGap)
+	assert.Less(t, c.keepsPrimary(removeNode), briefGap)
 	r.assertRemoved("n3")
 
-	assert.Less(t, c.keepsPrimary("Return to three nodes"), briefGap)
+	assert.Less(t, c.keepsPrimary(returnToThree), briefGap)
 
 	r.loseForGood("n3")
-	assert.Less(t, c.keepsPrimary("Remove a dead node"), briefGap)
+	assert.Less(t, c.keepsPrimary(removeDeadNode), briefGap)
 	r.assertRemoved("n3")
 	require.NoError(t, errors.Join(r.PlugCord(r.ctx, "n3"), r.AwaitBoot(r.ctx, "n3")))
 	r.asked("n3", 0, "partition WITHOUT quorum", "crm_mon -1 && ! pgrep -x postgres")
+	r.as("n3", "pcs cluster destroy; pgsqlms leave --yes")
+	assert.Empty(t, r.output("n3", "apt-mark showhold; sed -n /pgsqlms/p ~postgres/.pgpass; pgrep -x postgres || true"))
 
 	_, lost := c.during("the loss of the last standby", func() { r.loseForGood("n2") })
 	assert.Empty(t, lost)
 }
 
-// keepsPrimary types a task of nodes.md, and returns its write gap. No node may be reset, no row lost, and the primary not restarted.
-func (c *clients) keepsPrimary(task string) time.Duration {
+// keepsPrimary types a task, and returns its write gap. No node may be reset, no further row lost, and the primary not restarted.
+func (c *clients) keepsPrimary(k task) time.Duration {
 	r := c.r
 	state := func() []any {
 		started, err := r.SQL(r.ctx, c.write(), "select pg_postmaster_start_time()")
@@ -58,10 +60,10 @@ func (c *clients) keepsPrimary(task string) time.Duration {
 		require.NoError(r.t, errors.Join(err, resetsErr))
 		return []any{started, len(resets)}
 	}
-	before := state()
-	gap, lost := c.during(task, func() { r.tryTask("nodes.md", task) })
-	assert.Empty(r.t, lost, task)
-	assert.Equal(r.t, before, state(), task)
+	before, lostBefore := state(), c.lostRows(c.History())
+	gap, lost := c.during(k.heading, func() { r.perform(k) })
+	assert.Equal(r.t, lostBefore, lost, k.heading)
+	assert.Equal(r.t, before, state(), k.heading)
 	return gap
 }
 

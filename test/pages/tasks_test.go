@@ -23,6 +23,12 @@ var (
 	readOnlyIP       = task{"topologies.md", "A read-only virtual IP"}
 	twoNodes         = task{"topologies.md", "Two nodes"}
 	qdevice          = task{"topologies.md", "A third vote: qdevice"}
+	replaceNode      = task{"nodes.md", "Replace a node"}
+	replaceBesideOne = task{"nodes.md", "Replace a node when only one is left"}
+	removeNode       = task{"nodes.md", "Remove a node"}
+	removeDeadNode   = task{"nodes.md", "Remove a dead node"}
+	returnToThree    = task{"nodes.md", "Return to three nodes"}
+	networkWork      = task{"nodes.md", "Network work"}
 )
 
 // cookbook are the tasks that TestCookbook types in one cluster, in this order. Each can be typed alone.
@@ -43,13 +49,14 @@ var cookbook = []task{
 }
 
 // ownCluster are the tasks that other tests type, because they need another kind of cluster.
-var ownCluster = []task{timedSwitchover, rotation, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice}
+var ownCluster = []task{timedSwitchover, rotation, rejoinInPlace, forcedPromotion, twoLost, getLostRows, twoNodes, qdevice,
+	replaceNode, replaceBesideOne, removeNode, removeDeadNode, returnToThree, networkWork, {"upgrades.md", "Upgrade"}, {"upgrades.md", "The way back"}}
 
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskIsListed(t *testing.T) {
 	listed := slices.Concat(cookbook, ownCluster)
 	var found []task
-	for _, page := range []string{"operations.md", "recovery.md", "topologies.md", "backups.md"} {
+	for _, page := range []string{"operations.md", "recovery.md", "topologies.md", "backups.md", "nodes.md", "upgrades.md"} {
 		steps, err := parse(read(t, "docs/"+page))
 		require.NoError(t, err, page)
 		for _, s := range steps {
