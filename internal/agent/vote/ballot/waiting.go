@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/metadata"
 )
 
 // WaitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
@@ -29,6 +28,6 @@ func WaitingNotice(ctx context.Context, cluster system.Cluster, vacancy election
 	if len(names) == 0 {
 		return usual
 	}
-	help := "start PostgreSQL on all nodes, then set " + metadata.SyncGuard + "=false until one is promoted: pgsqlms explain"
+	help := "start PostgreSQL on all nodes, then pgsqlms failover"
 	return nodestatus.Notice{Text: election.AwaitsUnknownNodes(names) + ocf.HelpMark + help}
 }
