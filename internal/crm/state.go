@@ -316,6 +316,12 @@ func (s State) Members() (n int) {
 	return n
 }
 
+// IsMinority reports whether fewer than half of the cluster nodes are online.
+func (s State) IsMinority() bool {
+	online := slices.DeleteFunc(slices.Clone(s.Nodes), func(n Node) bool { return !n.Online || n.Remote })
+	return 2*len(online) < s.Members()
+}
+
 // On returns the instance of a resource on a node.
 func (s State) On(resource, node string) (Instance, bool) {
 	n := slices.IndexFunc(s.Instances, func(i Instance) bool { return i.Resource == resource && i.Node == node })

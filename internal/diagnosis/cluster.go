@@ -43,8 +43,7 @@ var clusterConditions = []Condition{
 	{Code: "no-quorum", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			lost := d.Live() && d.State.DC != "" && !d.State.Quorum
-			return ReportIf(lost && d.CIB.NoQuorumPolicy() != crm.NoQuorumIgnore, noQuorum(&d.Survey), "a quorum", QuorumToDo(&d.Survey))
+			return ReportIf(awaitsQuorum(d), noQuorum(&d.Survey), "a quorum", QuorumToDo(&d.Survey))
 		}},
 	{Code: "no-quorum-ignored", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
@@ -266,7 +265,7 @@ func (d *Diagnosis) hangingRemedy() string {
 		todo = "bring standbys back; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 	case metadata.SyncPrefer:
 		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
-		if d.isMinority() {
+		if d.State.IsMinority() { // the agent does not let its primary go on alone
 			todo = "bring standbys back; or see " + LostMajority
 		}
 	}
@@ -276,10 +275,9 @@ func (d *Diagnosis) hangingRemedy() string {
 	return todo
 }
 
-// isMinority reports whether fewer than half of the nodes are online. The agent then does not let a primary go on alone.
-func (d *Diagnosis) isMinority() bool {
-	online := slices.DeleteFunc(slices.Clone(d.State.Nodes), func(n crm.Node) bool { return !n.Online || n.Remote })
-	return 2*len(online) < d.State.Members()
+// awaitsQuorum reports whether Pacemaker lacks a quorum that it needs to promote, and to fence a lost node.
+func awaitsQuorum(d *Diagnosis) bool {
+	return d.Live() && d.State.DC != "" && !d.State.Quorum && d.CIB.NoQuorumPolicy() != crm.NoQuorumIgnore
 }
 
 // The last resort for an election that waits.
@@ -400,6 +398,9 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 			expected = "none left behind by crm_resource --move or --ban"
 		}
 		one := ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l), expected, Removal(l, of)))[0]
+		if todo := undoRemoval(d, l.Node); todo != "" && crm.IsJoinBan(l.ID) {
+			one.ToDo = todo
+		}
 		if of.Name == d.Resource.Name {
 			one.Blocks = d.blockedBy(l)
 		}

@@ -89,6 +89,9 @@ func (d *Diagnosis) lostNode(node string) []Case {
 	if wait, always := d.CIB.WatchdogWaitFor(node); always {
 		todo = "wait: Pacemaker gives its watchdog " + console.Duration(wait) + "; " + fencingHistory(node)
 	}
+	if awaitsQuorum(d) {
+		todo = "Pacemaker does not fence it without a quorum; start it, or see " + LostMajority
+	}
 	last := crm.Fencing{}
 	for _, f := range d.State.Fencings {
 		if f.Target == node && f.Status == "failed" && !f.Completed.Before(last.Completed) {

@@ -6,7 +6,7 @@ import (
 )
 
 // Vacancy returns the input of an election by the current votes. It has none if they could not be read.
-func (d *Diagnosis) Vacancy() election.Vacancy {
+func Vacancy(d *Diagnosis) election.Vacancy {
 	ballots, err := d.Votes.Get()
 	if err != nil {
 		return election.Vacancy{}
@@ -32,7 +32,7 @@ func (d *Diagnosis) Vacancy() election.Vacancy {
 // Nominate evaluates the current votes. It returns an empty nomination if they have a winner, a node has a promotion score,
 // or no node has voted. A winner that has to fetch WAL first is returned as long as no node is promoted.
 func Nominate(d *Diagnosis) election.Nomination {
-	v := d.Vacancy()
+	v := Vacancy(d)
 	if len(v.Votes) == 0 {
 		return election.Nomination{}
 	}

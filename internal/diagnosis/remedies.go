@@ -122,6 +122,16 @@ func Removal(l crm.Location, r crm.Resource) string {
 	return Deletion(l.ID)
 }
 
+// undoRemoval returns how to start a node that an unfinished pgsqlms remove has banned, while join and remove refuse for want of a
+// primary; otherwise "". A join that replaces the data sets the same ban, so the text states a condition.
+func undoRemoval(d *Diagnosis, node string) string {
+	clone := d.Resource.Clone
+	if d.PromotedNode() != "" || d.IsStandbySite() || !d.CIB.HasJoinBan(clone, node) || d.CIB.HasOldData(clone, node) || d.CIB.AwaitsJoin(d.Resource, node) {
+		return ""
+	}
+	return "if pgsqlms remove has stopped " + node + ", and its data is unchanged: " + Deletion(crm.JoinBanID(clone, node))
+}
+
 // RestartOn returns the command for a restart that Pacemaker does not treat as a failure. Without a node it restarts all.
 func RestartOn(node string) string {
 	if node == "" {
@@ -198,7 +208,7 @@ func QuorumToDo(s *survey.Survey) string {
 	if s.CIB.NoQuorumPolicy() == crm.NoQuorumIgnore && s.HasTwoNodes() {
 		return TwoNode + "; then " + QuorumMatters
 	}
-	return "check the network and the other machines: corosync-quorumtool; then pcs cluster start --all"
+	return "check corosync-quorumtool; then pcs cluster start --all; or see " + LostMajority
 }
 
 // LostMajority is the procedure for a cluster that has lost most nodes for good.

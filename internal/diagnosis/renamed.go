@@ -66,6 +66,9 @@ func (d *Diagnosis) BringBack(awaited []string) string {
 		if v.Description.OnlyVotes || awaited != nil && !slices.Contains(awaited, v.Name) {
 			continue
 		}
+		if todo := undoRemoval(d, v.Name); todo != "" {
+			steps = append(steps, todo)
+		}
 		if v.member.Standby {
 			inStandby = append(inStandby, v.Name)
 		}

@@ -3,6 +3,7 @@ package election
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"pgsqlms/internal/wal"
 )
@@ -13,26 +14,42 @@ type Permit struct {
 	Serial uint64  // of the record under which the election waits
 	LSN    wal.LSN // the node's end of WAL; if that moves, there has been a primary
 	Until  int64   // in Unix time
+
+	// Members are the nodes of the partition. One that joins may have the commits, long before it can vote.
+	Members []string
 }
 
 // String returns the text in which the permit is published.
 func (p Permit) String() string {
-	return fmt.Sprintf("serial=%d lsn=%s until=%d", p.Serial, p.LSN, p.Until)
+	var names []string
+	for _, node := range slices.Sorted(slices.Values(p.Members)) {
+		names = append(names, escape(node))
+	}
+	return fmt.Sprintf("serial=%d lsn=%s until=%d members=%s", p.Serial, p.LSN, p.Until, strings.Join(names, ","))
 }
 
 // ParsePermit parses the text that String returns. Any other text gives the zero Permit, which never holds.
 func ParsePermit(s string) Permit {
 	l := readLabels(s)
 	p := Permit{Serial: l.number("serial", true), LSN: l.lsn("lsn", true), Until: int64(l.number("until", true))}
+	members, _ := l.text("members", true)
+	for _, name := range strings.Split(members, ",") {
+		p.Members = append(p.Members, l.name(name))
+	}
 	if l.err != nil {
 		return Permit{}
 	}
 	return p
 }
 
-// Holds reports whether the permit is for the election under record r, and has not expired.
-func (p Permit) Holds(r *Record, now int64) bool {
-	return r != nil && r.Serial == p.Serial && now < p.Until
+// Holds reports whether the permit is for the election under record r, has not expired, and no node has joined.
+func (p Permit) Holds(r *Record, members []string, now int64) bool {
+	return r != nil && r.Serial == p.Serial && now < p.Until && len(p.Joined(members)) == 0
+}
+
+// Joined returns those of the members that were absent when the permit was given.
+func (p Permit) Joined(members []string) []string {
+	return slices.DeleteFunc(slices.Clone(members), func(node string) bool { return containsName(p.Members, node) })
 }
 
 // Forced returns the outcome without the guard, if candidate has a permit. Its own vote then counts even if its data was replaced.

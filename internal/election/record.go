@@ -53,7 +53,7 @@ type Record struct {
 	// depends on it.
 	AloneSince uint64
 
-	// Past are the latest promotions, the latest first. No decision depends on them.
+	// Past are the latest promotions, the latest first. They never decide who wins an election.
 	Past []Promotion
 }
 

@@ -87,7 +87,13 @@ func (w *waiting) commitsOn(n *node, within time.Duration) bool {
 func (w *waiting) permit() election.Permit {
 	r, err := w.recordOn(w.target.Node)
 	require.NoError(w.t, err)
-	return election.Permit{Serial: r.Serial, LSN: w.postgres.End(w.target.Node).LSN, Until: w.target.Now().Add(time.Hour).Unix()}
+	p := election.Permit{Serial: r.Serial, LSN: w.postgres.End(w.target.Node).LSN, Until: w.target.Now().Add(time.Hour).Unix()}
+	for _, n := range w.nodes {
+		if n.heldOff == 0 {
+			p.Members = append(p.Members, n.Name)
+		}
+	}
+	return p
 }
 
 // give publishes a permit and never removes it, like a command that is killed.
@@ -173,6 +179,47 @@ func TestAForcedFailover(t *testing.T) {
 		require.True(w.t, w.commitsOn(w.target, 10*time.Second), w.describe())
 		reboot()
 		require.True(w.t, w.commitsOn(w.target, time.Minute), w.describe())
+	})
+}
+
+func TestAPermitEndsWhenANodeJoins(t *testing.T) {
+	playWaiting(t, "that cannot vote yet", func(w *waiting) {
+		w.loseAlone(w.old)
+		p := w.permit()
+		w.pacemaker.SetStandby(w.third.Node, w.old.Node, true)
+		w.bringBack(w.old)
+		w.expectWait()
+		w.give(p)
+		w.expectWait()
+		w.pacemaker.SetStandby(w.third.Node, w.old.Node, false)
+		require.True(w.t, w.commitsOn(w.old, time.Minute), w.describe())
+	})
+}
+
+func TestAWaitEndsWithoutAPermit(t *testing.T) {
+	playWaiting(t, "for a survivor that was alone already", func(w *waiting) {
+		for _, n := range w.others(w.old) {
+			w.pacemaker.SetStandby(w.old.Node, n.Node, true)
+		}
+		w.world.Run(40 * time.Second)
+		require.True(w.t, w.commitsOn(w.old, 5*time.Second), w.describe())
+		w.lose(w.nodes...)
+		w.bringBack(w.old)
+		w.expectWait()
+		w.pacemaker.ExpectOneVote(w.old.Node)
+		require.True(w.t, w.commitsOn(w.old, time.Minute), w.describe())
+	})
+	playWaiting(t, "when the ban of an unfinished removal is deleted", func(w *waiting) {
+		mend := w.cut(&split{side: []*node{w.target}, other: w.others(w.target), data: true})
+		w.world.Run(time.Second)
+		ban := crm.JoinBanID(w.resource+"-clone", w.third.Name)
+		require.True(w.t, w.pacemaker.Ban(w.old.Node, ban, w.third.Node, time.Time{}))
+		w.world.Run(3 * time.Second)
+		w.lose(w.old)
+		mend()
+		w.expectWait()
+		require.True(w.t, w.pacemaker.Unban(w.target.Node, ban))
+		require.True(w.t, w.commitsOn(w.third, time.Minute), w.describe())
 	})
 }
 

@@ -27,7 +27,7 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	if err != nil {
 		return err
 	}
-	v.usePermit(ctx)
+	forced := v.usePermit(ctx)
 
 	// 1. Halt the WAL receiver, vote, and read the other nodes' votes.
 	t := v.Req.Transition()
@@ -55,9 +55,12 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	}
 
 	// 4. Check that a later election can know whom commits wait for, and cannot overlook this promotion.
-	rule, err := v.ownRule(ctx, a.me.Node, status, record)
+	rule, err := v.ownRule(ctx, a.me.Node, status)
 	if err != nil {
 		return err
+	}
+	if a.alone = v.beginsAlone(ctx, rule, record, forced); a.alone {
+		rule = election.AloneRule(a.me.Node)
 	}
 	if err := v.checkConsent(ctx, record, a.me.Node, a.votes, e.known); err != nil {
 		return err
@@ -210,4 +213,5 @@ type approval struct {
 	question election.Question // of the election that this node has won
 
 	hasAllWAL bool // the old primary was shut down cleanly, and this node has reached the end of its WAL
+	alone     bool // the promotion needs no synchronous standby; see beginsAlone
 }

@@ -18,13 +18,10 @@ import (
 // While sync_guard is on, it refuses a synchronous_standby_names that cannot be parsed. Recorded as waiting for nobody, that
 // would let a later election lose acknowledged commits, and an earlier rule may belong to another setting. An empty setting
 // always parses, so asynchronous replication is never refused for this.
-func (v *Voter) ownRule(ctx context.Context, self string, status query.Status, record *election.Record) (election.Rule, error) {
+func (v *Voter) ownRule(ctx context.Context, self string, status query.Status) (election.Rule, error) {
 	rule, err := v.List.RuleOf(status.SynchronousStandbyNames, self, v.Req.Notify.Available, nil)
 	if err != nil && v.Conf.SyncGuard {
 		return rule, v.Scores.BanSelf(ctx, self, reason.SyncNames.Because(err, self))
-	}
-	if v.alone = v.beginsAlone(ctx, rule, record); v.alone {
-		rule = election.AloneRule(self)
 	}
 	return rule, nil
 }
@@ -54,7 +51,7 @@ func (v *Voter) recordAndRecheck(
 			}
 		}
 	}
-	if v.alone && v.Records.Stored().Record.SamePromotion(&next) { // without the guard, a failure of the disk has not stopped it
+	if a.alone && v.Records.Stored().Record.SamePromotion(&next) { // without the guard, a failure of the disk has not stopped it
 		v.List.BeginAlone(ctx, a.me.Node)
 	} else if err := v.List.PrepareForPromotion(ctx, rule, record); err != nil {
 		return reason.RecordNotWritten.Because(err)

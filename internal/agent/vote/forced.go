@@ -20,7 +20,7 @@ func (v *Voter) permit(ctx context.Context) (election.Permit, error) {
 // forcedNomination nominates this node, whose vote is the first, if its permit holds and it wins without the guard.
 func (v *Voter) forcedNomination(p election.Permit, vacancy election.Vacancy) (n election.Nomination, forced bool) {
 	me := vacancy.Votes[0]
-	if p.Holds(vacancy.Record, v.Host.Now().Unix()) && p.LSN == me.Position.LSN {
+	if p.Holds(vacancy.Record, vacancy.Members, v.Host.Now().Unix()) && p.LSN == me.Position.LSN {
 		n = election.Nomination{Node: me.Node, Outcome: vacancy.Forced(me), Reason: "pgsqlms failover allows the loss of commits"}
 		forced = n.Outcome.Winner == me.Node
 	}
@@ -30,33 +30,59 @@ func (v *Voter) forcedNomination(p election.Permit, vacancy election.Vacancy) (n
 	return n, forced
 }
 
-// usePermit turns the guard off for this action if this node was nominated by a permit that still holds. No other promotion pays for
-// these queries. After an error the guard stays on.
-func (v *Voter) usePermit(ctx context.Context) {
+// usePermit turns the guard off for this action, and reports that, if this node was nominated by a permit that still holds. No other
+// promotion pays for these queries. After an error the guard stays on.
+func (v *Voter) usePermit(ctx context.Context) (forced bool) {
 	if !v.State.Get().Permitted {
-		return
+		return false
 	}
 	var record *election.Record
+	var members []string
 	p, err := v.permit(ctx)
 	if err == nil {
 		record, err = v.Records.ReadBriefly(ctx)
 	}
+	if err == nil {
+		members, err = v.members(ctx)
+	}
 	if err != nil {
 		v.Log.Infof("it is not known whether pgsqlms failover still allows this promotion: %v", err)
-	} else if p.Holds(record, v.Host.Now().Unix()) {
-		v.forced, v.Conf.SyncGuard = true, false
+		return false
 	}
+	if forced = p.Holds(record, members, v.Host.Now().Unix()); forced {
+		v.Conf.SyncGuard = false
+	}
+	return forced
+}
+
+func (v *Voter) members(ctx context.Context) ([]string, error) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	return v.CRM.Members(ctx)
 }
 
 // beginsAlone reports whether this node starts without a synchronous standby. With sync=prefer, it does if it is the only one left, and
-// is forced now, or is still alone after that. It could not go on alone later, because that needs half of the nodes to know.
-func (v *Voter) beginsAlone(ctx context.Context, own election.Rule, record *election.Record) bool {
-	stillAlone := own.IsAlone() && record.Alone() && record.LeadsByForce(own.Primary)
-	if v.Conf.Sync != metadata.SyncPrefer || !v.forced && !stillAlone {
+// is forced now or stays alone. It could not go on alone later, because that needs half of the nodes to know.
+func (v *Voter) beginsAlone(ctx context.Context, own election.Rule, record *election.Record, forced bool) bool {
+	if v.Conf.Sync != metadata.SyncPrefer || !forced && !v.staysAlone(ctx, own, record) {
 		return false
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	members, err := v.CRM.Members(ctx)
+	members, err := v.members(ctx)
 	return err == nil && len(members) == 1
+}
+
+// staysAlone reports whether this node was the primary without a synchronous standby, and the administrator has given up the other
+// nodes: by a permit, or by making Corosync expect one vote.
+func (v *Voter) staysAlone(ctx context.Context, own election.Rule, record *election.Record) bool {
+	if !own.IsAlone() || !record.Alone() {
+		return false
+	}
+	if record.LeadsByForce(own.Primary) {
+		return true
+	}
+	if !record.PromotedLast(own.Primary) {
+		return false
+	}
+	q, known := v.quorum(ctx)
+	return known && q.Expected == 1
 }

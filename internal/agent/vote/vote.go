@@ -38,8 +38,6 @@ type Voter struct {
 	CatchUp    *CatchUpRunner
 
 	abandoned bool // this action has left the role to the old primary; see abandonPromotion
-	forced    bool // this action runs without the guard; see usePermit
-	alone     bool // its promotion needs no synchronous standby; see beginsAlone
 }
 
 // State is this package's part of the state file.

@@ -28,6 +28,7 @@ type failoverPlan struct {
 
 	needless string          // why there is nothing to do
 	permit   election.Permit // without its end
+	hang     *diagnosis.Case // why commits hang, if they do
 }
 
 // facts are what the plan is made of.
@@ -50,36 +51,28 @@ var waits = []diagnosis.Code{diagnosis.ElectionWaits, diagnosis.NoneWithinLimit,
 func makePlan(f facts, o options) failoverPlan {
 	p := planner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = failoverPlan{Awaited: []string{}, Checks: diagnosis.Findings{}, Lost: []string{}, Steps: []string{}}
-	p.refuseFor("cluster", func(one diagnosis.Case) bool {
-		return slices.Contains(procedure.Blockers, one.Code) || one.Code == diagnosis.FencingOff ||
+	procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(func(one diagnosis.Case) bool {
+		return procedure.IsBlocker(one) || one.Code == diagnosis.FencingOff ||
 			one.Blocks&diagnosis.BlocksFailover != 0 && !slices.Contains(waits, one.Code)
-	})
+	}))
 	switch primary := cmp.Or(p.Primary, p.PromotedNode()); {
 	case len(p.plan.Checks) > 0:
 	case o.node != "" && !slices.Contains(p.NodeNames(), o.node):
 		p.refuse("target", fmt.Sprintf("the cluster has no node %q", o.node), "one of "+strings.Join(p.NodeNames(), ", "), "correct the name, or leave it out")
 	case primary == "":
-		p.planElection(p.Vacancy())
+		p.planElection(diagnosis.Vacancy(p.Diagnosis))
 	case o.node == "" || o.node == primary:
 		p.plan.needless = primary + " is the primary"
 	default:
 		p.refuse("election", primary+" is the primary", "an election that waits", "pgsqlms switchover "+shell.Word(o.node))
 	}
+	p.plan.hang = hangingCommits(p.Diagnosis)
 	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
 	return p.plan
 }
 
 func (p *planner) refuse(check, found, expected, todo string) {
 	p.plan.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
-}
-
-func (p *planner) refuseFor(check string, is func(diagnosis.Case) bool) {
-	for _, one := range p.Select(is) {
-		if one.Code == "no-quorum" {
-			one.ToDo = "start the other nodes; if they are lost for good: " + diagnosis.LostMajority
-		}
-		p.plan.Checks.Add(check, one.Node, false, diagnosis.LevelError, one.Found, one.Expected, one.ToDo)
-	}
 }
 
 // planElection plans for a cluster without a primary.
@@ -148,15 +141,18 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 // checkTarget checks that Pacemaker would promote the target, that its agent knows permits, and that the loss is accepted.
 func (p *planner) checkTarget() {
 	target := p.plan.Target
-	p.refuseFor("target", func(one diagnosis.Case) bool {
+	procedure.RefuseFor(&p.plan.Checks, "target", p.Select(func(one diagnosis.Case) bool {
 		const unusable = diagnosis.BlocksMoveTo | diagnosis.BlocksPromotion
 		return one.About == target && one.Blocks&unusable == unusable
-	})
+	}))
 	versions, err := p.facts.versions.Get()
-	byHand := "upgrade pgsqlms there; or " + diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
+	byHand := diagnosis.SetParameter(p.Resource, metadata.SyncGuard, "false") + ", and true again after the promotion"
+	if p.Has(diagnosis.NoneWithinLimit) {
+		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") + ", and its old value again after the promotion"
+	}
 	if version := versions[target]; target != p.Node && (err != nil || version != p.facts.version) {
 		p.plan.Checks.Add("target", target, false, diagnosis.LevelWarning, "its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
-			p.facts.version, "if it does, "+byHand)
+			p.facts.version, "if it does, upgrade pgsqlms there; or "+byHand)
 	}
 	if !p.o.allowLoss {
 		p.refuse("data loss", "the promotion of "+target+" may lose acknowledged commits", "--allow-data-loss",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -40,14 +41,18 @@ func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	plan := makePlan(facts{Survey: r.found, version: r.Call.Version, versions: r.s.AskVersions(ctx, r.found)}, r.o)
 	r.v = View{Taken: r.found.Taken, Resource: r.found.Resource.Clone, failoverPlan: plan, DryRun: r.o.DryRun, Reason: plan.needless}
 	outcome := procedure.Proceed
-	if plan.Refused {
+	switch {
+	case plan.Refused:
 		outcome = procedure.OutcomeRefused
-	} else if plan.needless != "" {
-		outcome = procedure.OutcomeNothing
-		if hang, found := hangingCommits(diagnosis.Of(r.found)); found { // as after an interrupted run
-			outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeIncomplete, hang.Found, hang.ToDo
+	case plan.needless == "": // the agent asks the same: a member may be offline for Pacemaker
+		if r.v.permit.Members, err = r.s.Cluster.Members(ctx); err != nil {
+			return outcome, fmt.Errorf("the members of the partition are not known: %w", err)
 		}
-		r.v.Primary = r.found.PromotedNode()
+	default:
+		outcome, r.v.Primary = procedure.OutcomeNothing, r.found.PromotedNode()
+		if plan.hang != nil { // as after an interrupted run
+			outcome, r.v.Reason, r.v.ToDo = procedure.OutcomeIncomplete, plan.hang.Found, plan.hang.ToDo
+		}
 	}
 	return outcome, procedure.SurveyError(ctx, nil)
 }
@@ -60,7 +65,7 @@ func (r *forcer) Recheck(ctx context.Context) (procedure.Outcome, error) {
 	switch {
 	case o == procedure.OutcomeRefused:
 		r.v.Reason = procedure.ErrorsSincePrompt(r.v.Checks)
-	case o == procedure.Proceed && (r.v.Target != confirmed.Target || r.v.permit != confirmed.permit):
+	case o == procedure.Proceed && (r.v.Target != confirmed.Target || r.v.permit.String() != confirmed.permit.String()):
 		o, r.v.Reason = procedure.OutcomeRefused, "since you were asked, the election has changed; run it again"
 	}
 	return o, err
@@ -125,28 +130,37 @@ func (r *forcer) promote(ctx context.Context) error {
 		if node, _ := d.State.Node(target); !node.Online {
 			return nil, errors.New(target + " has left the cluster")
 		}
+		if joined := permit.Joined(procedure.RunningNodes(&d.Survey)); len(joined) > 0 {
+			return errors.New("the return of " + strings.Join(joined, ", ") + " has ended the permission"), nil
+		}
 		return errors.New("the election still waits, as it does if " + target + " has an older agent, or its clock is ahead"), nil
 	})
 }
 
-// awaitCommits waits until the primary says that it has the standbys that its commits need.
+// awaitCommits waits until clients can commit on the primary.
 func (r *forcer) awaitCommits(ctx context.Context) error {
 	r.v.ToDo = "pgsqlms status, on " + r.v.Primary
-	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "it was not ready for commits", func(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if hang, found := hangingCommits(d); found && ctx.Err() == nil {
-			r.v.ToDo = hang.ToDo
-			return errors.New(hang.Found), nil
-		}
-		if report := d.ReportOf(r.v.Primary); report == nil || report.InRecovery || report.UnprivilegedRole != "" {
-			return errors.New("its PostgreSQL does not tell this node which standbys stream"), nil
-		}
-		return nil, nil
-	})
+	return r.AwaitCluster(ctx, r.s, procedure.ApplyWait, "it was not ready for commits", r.checkCommits)
 }
 
-func hangingCommits(d *diagnosis.Diagnosis) (hang diagnosis.Case, found bool) {
-	if all := d.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.CommitsHang }); len(all) > 0 {
-		return all[0], true
+// checkCommits checks that the primary has its virtual IP, and says that it has the standbys that its commits need.
+func (r *forcer) checkCommits(ctx context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
+	if names := procedure.NotStarted(d.State, r.v.Primary, d.CIB.MandatoryFollowers(d.Resource)...); len(names) > 0 {
+		return errors.New("Pacemaker has not started " + strings.Join(names, ", ") + " there"), nil
 	}
-	return hang, false
+	if hang := hangingCommits(d); hang != nil && ctx.Err() == nil {
+		r.v.ToDo = hang.ToDo
+		return errors.New(hang.Found), nil
+	}
+	if report := d.ReportOf(r.v.Primary); report == nil || report.InRecovery || report.UnprivilegedRole != "" {
+		return errors.New("its PostgreSQL does not tell this node which standbys stream"), nil
+	}
+	return nil, nil
+}
+
+func hangingCommits(d *diagnosis.Diagnosis) *diagnosis.Case {
+	if all := d.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.CommitsHang }); len(all) > 0 {
+		return &all[0]
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/command"
@@ -13,10 +14,21 @@ import (
 	"pgsqlms/internal/survey"
 )
 
-// Blockers are the conditions under which Pacemaker would not carry out a change, or might lose it.
-var Blockers = []diagnosis.Code{
+// blockers are the conditions under which Pacemaker would not carry out a change, or might lose it.
+var blockers = []diagnosis.Code{
 	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode", "resource-unmanaged",
 	"not-promotable", "instance-unknown", diagnosis.NodeLost, diagnosis.TwoPrimaries,
+}
+
+// IsBlocker reports whether a case is one of the blockers.
+func IsBlocker(one diagnosis.Case) bool { return slices.Contains(blockers, one.Code) }
+
+// RefuseFor adds an error to a plan's checks for each case, and reports whether there is one.
+func RefuseFor(checks *diagnosis.Findings, check string, cases []diagnosis.Case) bool {
+	for _, one := range cases {
+		checks.Add(check, one.Node, false, diagnosis.LevelError, one.Found, one.Expected, one.ToDo)
+	}
+	return len(cases) > 0
 }
 
 // Step is one part of a procedure.

@@ -58,7 +58,7 @@ type sitePlanner struct {
 func planSite(f siteFacts, o siteOptions) sitePlan {
 	p := sitePlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = sitePlan{Address: siteInQuestion(&f.Survey, o), Checks: diagnosis.Findings{}, Lost: []string{}, Steps: []string{}}
-	p.refuseFor(func(one diagnosis.Case) bool { return slices.Contains(procedure.Blockers, one.Code) })
+	p.refuseFor(procedure.IsBlocker)
 	switch {
 	case len(p.plan.Checks) > 0:
 	case o.address != "":
@@ -107,9 +107,7 @@ func (p *sitePlanner) failUnlessForced(found, expected, todo string) {
 }
 
 func (p *sitePlanner) refuseFor(is func(diagnosis.Case) bool) {
-	for _, one := range p.Select(is) {
-		p.add(diagnosis.LevelError, "cluster", one.Node, one.Found, one.Expected, one.ToDo)
-	}
+	procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(is))
 }
 
 func (p *sitePlanner) step(format string, args ...any) {

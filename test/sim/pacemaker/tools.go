@@ -125,6 +125,9 @@ func (t tools) Quorum(ctx context.Context) (q crm.Quorum, err error) {
 		return q, &crm.ToolError{Tool: "corosync-quorumtool", Code: 1, Text: "Cannot initialize CMAP service"}
 	}
 	q = crm.Quorum{Expected: len(c.nodes), Total: len(s.ring.members), Needed: c.votesNeeded()}
+	if s.suffices {
+		q.Expected, q.Needed = 1, 1
+	}
 	flags := map[string]bool{crm.FlagTwoNode: c.twoNode(), crm.FlagQuorate: s.ring.quorate, crm.FlagWaitForAll: c.config.WaitForAll}
 	q.Flags = slices.DeleteFunc([]string{crm.FlagTwoNode, crm.FlagQuorate, crm.FlagWaitForAll}, func(flag string) bool { return !flags[flag] })
 	return q, nil
