@@ -13,6 +13,14 @@ func (c CIB) HasOldData(clone, node string) bool {
 	return c.hasBan(rebuildBan, clone, node) || c.hasBan(keptBan, clone, node)
 }
 
+// HasOldData reports whether a node has either ban, of any clone.
+func (s State) HasOldData(node string) bool {
+	return slices.ContainsFunc(s.Bans, func(b Ban) bool { return b.Node == node && (rebuildBan.matches(b.ID) || keptBan.matches(b.ID)) })
+}
+
+// KeepsOldData reports whether only a person may replace a node's data.
+func (c CIB) KeepsOldData(clone, node string) bool { return c.hasBan(keptBan, clone, node) }
+
 // AwaitsRebuild reports whether a node's data is to be replaced automatically.
 func (c CIB) AwaitsRebuild(clone, node string) bool {
 	return c.hasBan(rebuildBan, clone, node) && !c.hasBan(keptBan, clone, node)

@@ -40,8 +40,8 @@ func Adopt(ctx context.Context, m local.Machine, o AdoptOptions) (plan.Plan, err
 	ctx, cancel := context.WithTimeout(ctx, planWait)
 	defer cancel()
 	p := &adoptPlanner{o: o}
-	p.Machine, p.Resource = m, o.Resource
-	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.chooseWay))
+	p.Machine, p.Resource, p.adopts = m, o.Resource, true
+	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkVersions, p.chooseWay))
 }
 
 // chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be repeated.
@@ -49,18 +49,59 @@ func (p *adoptPlanner) chooseWay(ctx context.Context) error {
 	if err := p.Run(ctx, p.checkNodes, p.locate, p.checkPrograms); err != nil || p.Refused() {
 		return err
 	}
-	disabled := strings.EqualFold(p.resource.Meta[targetRole], string(crm.RoleStopped))
-	runs := slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return runsOn(p.state, p.Resource, node) })
-	switch {
-	case disabled && !runs:
-		return p.Run(ctx, p.lookAtData, p.checkNewData, p.checkPort, p.endRecovery, p.prepareInstance, p.handOver)
+	switch disabled := isDisabled(p.resource); {
+	case disabled && !p.runsAnywhere(p.state):
+		return p.Run(ctx, p.lookAtData, p.checkNewData, p.checkPort, p.endRecovery, p.prepareInstance, p.leaveHistory, p.handOver)
 	case !disabled && len(p.changed) == 0 && (p.primary() == p.Node || p.isOnlyAdmitted()):
-		p.finish()
+		p.finish(ctx)
 	default:
 		p.Refuse("resource", p.resource.Clone+" is enabled, or has not stopped yet", "PostgreSQL to be stopped on all nodes",
 			shell.Line("pcs", "resource", "disable", p.resource.Clone)+"; crm_resource --wait")
 	}
 	return nil
+}
+
+func isDisabled(r crm.Resource) bool {
+	return strings.EqualFold(r.Meta[targetRole], string(crm.RoleStopped))
+}
+
+func (p *adoptPlanner) runsAnywhere(s crm.State) bool {
+	return slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return runsOn(s, p.Resource, node) })
+}
+
+// addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The consent does not cover
+// later commits.
+func (p *adoptPlanner) addRecheck() {
+	p.Add("check that "+p.resource.Clone+" is still disabled and stopped", "pgsqlms status", p.recheck)
+}
+
+func (p *adoptPlanner) recheck(ctx context.Context) error {
+	cib, err := p.Cluster.CIB(ctx)
+	state, unread := p.Cluster.State(ctx)
+	if err := errors.Join(err, unread); err != nil {
+		return err
+	}
+	clone := p.resource.Clone
+	switch now, _ := cib.Resource(p.Resource); {
+	case !isDisabled(now) || p.runsAnywhere(state):
+		return errors.New("it was enabled or started since the plan")
+	case cib.Record(p.Resource) != p.cib.Record(p.Resource):
+		return errors.New("the promotion record has changed since the plan, so another node may have new commits")
+	case slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return cib.HasOldData(clone, node) != p.cib.HasOldData(clone, node) }):
+		return errors.New("the bans have changed since the plan, as by pgsqlms adopt on another node")
+	}
+	return nil
+}
+
+// checkVersions warns of agents that may not know how to rebuild their node. An agent that has not run since a reboot has published no version.
+func (p *adoptPlanner) checkVersions(ctx context.Context) error {
+	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
+	for _, node := range p.standbys() {
+		if own, theirs := versions[p.Node], versions[node]; own != "" && theirs != "" && theirs != own {
+			p.Warn("versions", node+" has run pgsqlms "+theirs, own+", as on this node: an older agent does not rebuild its node", "install the same version on all nodes")
+		}
+	}
+	return err
 }
 
 // standbys returns the other nodes that may have data.
@@ -98,8 +139,8 @@ func (p *adoptPlanner) checkNodes(context.Context) error {
 
 // otherBan returns a constraint that keeps a role off a node, and that join does not remove; empty if there is none.
 func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
-	for _, l := range p.cib.LocationsOf(p.resource) {
-		if l.Node == node && !l.Rule && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
+	for _, l := range p.cib.InEffect(p.state, p.resource) {
+		if l.Node == node && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
 			return l.ID
 		}
 	}
@@ -109,8 +150,10 @@ func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 // handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
 // admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
 func (p *adoptPlanner) handOver(context.Context) error {
+	p.addRecheck()
 	p.addAdminEpoch()
-	rebuilt := p.banStandbys(func(string) bool { return parametersOf(p.resource.Params).Repair != metadata.RepairOff })
+	repairs := parametersOf(p.resource.Params).Repair != metadata.RepairOff
+	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.cib.KeepsOldData(p.resource.Clone, node) })
 	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
 		value := p.changed[name]
 		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value), shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
@@ -136,7 +179,10 @@ func (p *adoptPlanner) handOver(context.Context) error {
 }
 
 // finish plans what may be left once the resource is enabled.
-func (p *adoptPlanner) finish() {
+func (p *adoptPlanner) finish(ctx context.Context) {
+	if p.cib.NeedsJoin(p.resource) && p.readPlaces(ctx) {
+		p.Remember = p.copyBlocks
+	}
 	for _, node := range p.o.Keep {
 		if !p.cib.HasOldData(p.resource.Clone, node) || election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusRepair {
 			p.Warn("standbys", "the old data on "+node+" may be deleted already", "--keep in the first run", "")

@@ -3,7 +3,10 @@
 package setup
 
 import (
+	"fmt"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -68,9 +71,13 @@ func TestRealAdoptRefuses(t *testing.T) {
 		"has not stopped": func(p *adoptPlanner) {
 			p.state.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
 		},
-		"may run on c":      func(p *adoptPlanner) { p.state.Nodes[2].Unclean = true },
-		`--keep names "a"`:  func(p *adoptPlanner) { p.o.Keep = []string{"a"} },
-		"bans a":            func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("rejoin", "a")} },
+		"may run on c":     func(p *adoptPlanner) { p.state.Nodes[2].Unclean = true },
+		`--keep names "a"`: func(p *adoptPlanner) { p.o.Keep = []string{"a"} },
+		"bans a":           func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("rejoin", "a")} },
+		"by-rule bans a": func(p *adoptPlanner) {
+			p.state.Bans = []crm.Ban{{ID: "by-rule", Resource: "db", Node: "a", Score: -crm.Infinity}}
+		},
+		"apply_delay":       func(p *adoptPlanner) { p.Layout.StartOpts = "-c recovery_min_apply_delay=1h" },
 		"has no PG_VERSION": func(p *adoptPlanner) { p.o.DataDir = p.Root },
 		"has port":          func(p *adoptPlanner) { p.Layout.Port++ },
 		"without user data": func(p *adoptPlanner) { p.Layout = newInstance(t).Layout },
@@ -87,6 +94,7 @@ func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 		commandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`, commandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
 	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { clear(p.resource.Params) })), "rebuild-db")
+	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("kept", "b")} })), "db-on-b", "it stays kept")
 }
 
 func TestRealAdoptContinues(t *testing.T) {
@@ -103,6 +111,9 @@ func TestRealAdoptContinues(t *testing.T) {
 	assert.Contains(t, enabled(crm.RoleUnpromoted, banOf("rebuild", "b"), banOf("kept", "c")), "attrd_updater")
 	assert.Contains(t, enabled(crm.RolePromoted, banOf("rebuild", "b")), "--refresh")
 	assert.Empty(t, enabled(crm.RolePromoted, banOf("kept", "b")))
+
+	i.cib = adopting(t, crm.Join("db", "a").XML).cib
+	assert.NotNil(t, i.adoption(func(p *adoptPlanner) { clear(p.resource.Meta) }).Remember, "the copy of the blocks")
 }
 
 func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
@@ -137,4 +148,51 @@ func TestRealARebuildDeletesOnlyWhatAdoptHasGivenUp(t *testing.T) {
 	require.ErrorContains(t, i.checkStillOrdered(t.Context()), "called off")
 	require.NoError(t, i.admit(t.Context()))
 	assert.Regexp(t, `(?s)admin_epoch\+\+.*--delete.*rebuild-db-on-a.*--refresh`, commandsIn(i.Plan))
+}
+
+// keptAfterRestore returns an instance with a row that the cluster has given up: its timeline 3 forks before that.
+func keptAfterRestore(t *testing.T) (i *instance, fork string) {
+	i = withTable(t)
+	require.NoError(t, i.lookAtData(t.Context()))
+	fork = i.data.control.Checkpoint.String()
+	i.ctl("start")
+	i.sql("postgres", "create table later ()")
+	i.ctl("stop")
+	i.cib.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@" + fork + " node=b"}
+	return i, fork
+}
+
+func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
+	for want, archived := range map[int][]int{4: nil, 5: {2, 3, 4}} {
+		i, fork := keptAfterRestore(t)
+		for _, timeline := range archived {
+			require.NoError(t, os.WriteFile(fmt.Sprintf("%s/%08X.history", i.Root, timeline), []byte("1\t"+fork+"\trestore\n"), 0o644))
+		}
+		require.NoError(t, here.Configure(i.Layout.ConfigFile, "restore_command = 'cp "+i.Root+"/%f %p'"))
+		require.NoError(t, i.db.SetStandby(t.Context()))
+		if archived != nil {
+			require.Error(t, here.Tool("pg_ctl", "start", "-D", i.Layout.DataDir, "-l", i.Root+"/log"), "it cannot follow the archive")
+		}
+		made := i.adoption(nil)
+		assert.Contains(t, fmt.Sprint(made.Checks), "at "+fork+" on timeline 1; all later timelines, up to 3, are given up")
+		n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+		require.Positive(t, n)
+		for range 2 { // the second run changes nothing
+			require.NoError(t, made.Steps[n].Do(t.Context(), nil))
+			require.NoError(t, i.lookAtData(t.Context()))
+			assert.EqualValues(t, want, i.data.control.Timeline)
+		}
+		require.NoError(t, i.db.SetStandby(t.Context()))
+		i.ctl("start")
+		i.sql("postgres", "table later")
+		i.ctl("stop")
+	}
+}
+
+func TestRealJoinRecognizesDataFromBeforeARestore(t *testing.T) {
+	i, _ := keptAfterRestore(t)
+	require.NoError(t, i.lookAtData(t.Context()))
+	assert.True(t, i.hasDiverged(t.Context()))
+	i.cib.Properties["pgsqlms-pgsqld"] = "serial=1 timeline=3 from=1@1/0 node=b"
+	assert.False(t, i.hasDiverged(t.Context()), "it is only behind")
 }

@@ -5,6 +5,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/crm"
 )
 
 func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
@@ -15,4 +17,64 @@ func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, want, got)
 	}
+}
+
+func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
+	for line, want := range map[string]bool{
+		"barman-wal-restore -P -U barman h main %f %p": true, "/usr/bin/barman-wal-restore -U b --partial h main %f %p": true,
+		"sudo -u barman barman get-wal -P main %f > %p": true, "barman-wal-restore -U barman h main %f %p": false, "cp -P /a/%f %p": false,
+	} {
+		assert.Equal(t, want, fetchesPartialWAL(line), line)
+	}
+}
+
+// adoptionCIB returns the CIB of the nodes a and b.
+func adoptionCIB(role, record, constraints string) string {
+	return `<cib><configuration><crm_config><cluster_property_set id="pgsqlms"><nvpair id="r" name="pgsqlms-pgsqld" value="` + record + `"/>
+		</cluster_property_set></crm_config><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes><resources><clone id="db">
+		<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/><nvpair id="t" name="target-role" value="` + role + `"/></meta_attributes>
+		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources><constraints>` + constraints + `</constraints></configuration></cib>`
+}
+
+const rebuildOfA = `<rsc_location id="pgsqlms-rebuild-db-on-a" rsc="db" node="a" score="-INFINITY"/>`
+
+func adopting(t *testing.T, constraints string) *adoptPlanner {
+	cib, err := crm.ParseCIB(adoptionCIB("Stopped", "old", constraints))
+	require.NoError(t, err)
+	p := &adoptPlanner{planner: planner{cib: cib, resource: cib.Resources[0]}}
+	p.Root, p.Node, p.Resource = t.TempDir(), "a", "pgsqld"
+	p.Cluster = crm.New(p.Root, nil)
+	return p
+}
+
+func TestAdoptChecksAgainBeforeItBans(t *testing.T) {
+	p := adopting(t, "")
+	require.NoError(t, p.handOver(t.Context()))
+	fakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
+	firstStep := func(cib string) error { fakeTool(t, p.Root+"/cibadmin", cib); return p.Steps[0].Do(t.Context(), nil) }
+	require.NoError(t, firstStep(adoptionCIB("Stopped", "old", "")))
+	require.ErrorContains(t, firstStep(adoptionCIB("Started", "old", "")), "was enabled")
+	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "new", "")), "record has changed")
+	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "old", rebuildOfA)), "bans have changed")
+}
+
+func TestWeakFencingDoesNotStopARestore(t *testing.T) {
+	refuses := func(adopts, fencing bool, constraints string) bool {
+		p := adopting(t, constraints)
+		p.adopts, p.state.Fencing = adopts, fencing
+		p.checkFencing()
+		return p.Refused()
+	}
+	assert.True(t, refuses(false, true, ""), "an ordinary join")
+	assert.False(t, refuses(false, true, rebuildOfA))
+	assert.False(t, refuses(true, true, ""))
+	assert.True(t, refuses(true, false, ""), "fencing is off")
+}
+
+func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
+	p := adopting(t, "")
+	fakeTool(t, p.Root+"/attrd_updater", `name="version-pgsqld" host="a" value="2"`+"\n"+`name="version-pgsqld" host="b" value="1"`)
+	require.NoError(t, p.checkVersions(t.Context()))
+	require.Len(t, p.Checks, 1)
+	assert.Equal(t, "b has run pgsqlms 1", p.Checks[0].Found)
 }

@@ -79,9 +79,12 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	if p.Refused() || !p.readPlaces(ctx) {
 		return nil
 	}
-	s, err := p.db.Settings(ctx, "port", "archive_command", "restore_command")
+	s, err := p.db.Settings(ctx, "port", "archive_command", "restore_command", "recovery_min_apply_delay")
 	if err == nil && s["port"] != p.Layout.PortText() {
 		p.Refuse("port", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has", "correct it in "+p.Layout.ConfigFile)
+	}
+	if values(s).number("recovery_min_apply_delay") > 0 {
+		p.Refuse(checkData, "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted", "remove that setting; the instance then replays all its WAL")
 	}
 	p.warnOfArchive(s)
 	return err
@@ -159,9 +162,16 @@ func (p *adoptPlanner) addTargetRemoval() {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
 	}
 	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
-	if len(names) > 0 || strings.Contains(text, "'barman-wal-restore -P -U ") { // as barman recover writes it
+	if len(names) > 0 || fetchesPartialWAL(valueIn(strings.Split(text, "\n"), "restore_command")) {
 		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
 	}
+}
+
+// fetchesPartialWAL reports whether a restore_command asks Barman for partial segments.
+func fetchesPartialWAL(restoreCommand string) bool {
+	words := strings.Fields(restoreCommand)
+	n := slices.IndexFunc(words, func(word string) bool { return filepath.Base(word) == "barman-wal-restore" || word == "get-wal" })
+	return n >= 0 && (slices.Contains(words[n:], "-P") || slices.Contains(words[n:], "--partial"))
 }
 
 // addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster deletes that one.

@@ -88,12 +88,17 @@ func (p *planner) checkAgent(name, todo string) {
 	}
 }
 
-// checkFencing adds the findings of `pgsqlms check` about fencing.
+// checkFencing adds the findings of `pgsqlms check` about fencing. While fencing is on, they do not stop an adopt or its rebuilds:
+// the cluster has run that way, and its old data may be overwritten already.
 func (p *planner) checkFencing() {
+	restores := p.adopts || slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return p.cib.HasOldData(r.Clone, p.Node) })
 	found := diagnosis.Fencing(p.cib, p.state, probe.Of(crm.HasQdevice(p.Root+crm.CorosyncFile)))
 	for _, c := range found {
 		if c.Level == diagnosis.LevelUnknown {
 			c.Level = diagnosis.LevelError
+		}
+		if c.Level == diagnosis.LevelError && restores && p.state.Fencing {
+			c.Level = diagnosis.LevelWarning
 		}
 		p.Checks = append(p.Checks, c.Finding)
 	}

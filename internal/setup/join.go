@@ -70,7 +70,7 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	switch {
 	case ours && p.isAdmitted():
 		return p.keepMember(ctx)
-	case ours && p.data.standby && !p.o.DiscardData && !p.hasOldData():
+	case ours && p.data.standby && !p.o.DiscardData && !p.hasOldData() && !p.hasDiverged(ctx):
 		p.Pass(checkData, p.Layout.DataDir+" has a standby of this cluster, which is kept")
 		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	case p.o.Rebuild:

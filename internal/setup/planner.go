@@ -40,6 +40,7 @@ type planner struct {
 	ssl      string // the instance's value of that setting
 
 	requireTLS     bool
+	adopts         bool // the plan is that of adopt
 	ignoresFencing bool // the plan lets Pacemaker start nothing
 }
 

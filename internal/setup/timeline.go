@@ -1,0 +1,155 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/process"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/wal"
+)
+
+const checkHistory = "history"
+
+// lineage returns the history of this node's data, and how far its WAL is known to reach.
+func (p *planner) lineage(ctx context.Context, c datadir.ControlData) (wal.History, wal.Position, error) {
+	var report query.Report
+	if p.withConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err }) != nil {
+		report.End, _ = p.db.ReplayEnd(ctx, c, c.Replayed()) // after an error, how far it got
+	}
+	end := c.ReplayedOr(report.End)
+	end.Timeline = max(end.Timeline, c.LatestTimeline())
+	h, err := p.db.KnownHistory(end.Timeline)
+	return h, end, err
+}
+
+// recordOfData returns the promotion record, if there is one that can be read and is about this node's database.
+func (p *planner) recordOfData() (election.Record, bool) {
+	record, err := election.ParseRecord(p.cib.Record(p.Resource))
+	return record, err == nil && !record.IsOfOtherSystem(p.data.control.SystemIdentifier)
+}
+
+// hasDiverged reports, and warns, if this node has WAL that the cluster has given up, as by a restore.
+func (p *joinPlanner) hasDiverged(ctx context.Context) bool {
+	record, found := p.recordOfData()
+	if !found {
+		return false
+	}
+	h, end, err := p.lineage(ctx, p.data.control)
+	at, left := record.DivergedAt(h, end)
+	if err != nil || !left { // the agent checks again before a start
+		return false
+	}
+	p.Warn(checkHistory, fmt.Sprintf("this standby has diverged from the cluster at %s on timeline %d", at.LSN, at.Timeline), "one that can follow the primary", "")
+	return true
+}
+
+// leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest timeline. The agent
+// starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
+func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
+	record, found := p.recordOfData()
+	if !found {
+		return nil
+	}
+	h, end, err := p.lineage(ctx, p.data.control)
+	s, unread := p.db.Settings(ctx, "restore_command")
+	if err := errors.Join(err, unread); err != nil {
+		return err
+	}
+	p.reportFork(record.History.Shared(h, end), record.History.Timeline)
+	last := election.HighestTimeline(election.Vote{}, nil, &record)
+	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {
+		return nil
+	}
+	p.addRecheck()
+	p.Steps = append(p.Steps, plan.Step{
+		Text: fmt.Sprintf("begin a timeline after %d, unless the data has one by then", last), Timeout: plan.ShutdownWait,
+		ByHand: "# start PostgreSQL as a standby with " + isolated + "current, promote it, and stop it",
+		Do:     plan.WithoutProgress(func(ctx context.Context) error { return p.beginTimeline(ctx, last) }),
+	})
+	return nil
+}
+
+func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
+	const expected, todo = "that you do not need those commits", "otherwise choose another node, or restore with another target timeline"
+	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
+	switch at.Timeline {
+	case latest:
+		p.Pass(checkHistory, fork+", the latest one")
+	case 0:
+		p.Warn(checkHistory, fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest), expected, todo)
+	default:
+		p.Warn(checkHistory, fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest), expected, todo)
+	}
+}
+
+// isolated are the options of a server that neither listens on the network nor replicates. Its timeline follows.
+const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=on -c recovery_target_timeline="
+
+// beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
+// after last, and after those in the archive.
+func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) error {
+	control, err := p.db.Control(ctx)
+	if err != nil {
+		return err
+	}
+	_, end, err := p.lineage(ctx, control)
+	if err != nil || end.Timeline > last {
+		return err
+	}
+	if err := p.db.SetStandby(ctx); err != nil {
+		return err
+	}
+	config := p.db.Config()
+	config.StartOpts += fmt.Sprintf(" %s%d", isolated, end.Timeline)
+	server, err := pg.New(config).Launch(ctx)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.db.Shutdown(ctx, process.Fast))
+	select {
+	case <-server.Done():
+		return err
+	case <-ctx.Done():
+		return errors.Join(err, ctx.Err())
+	}
+}
+
+func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
+	err := p.awaitStatus(ctx, server, func(query.Status) error { return nil })
+	for t := own + 1; t <= last && err == nil; t++ {
+		err = p.db.SkipTimeline(ctx, t)
+	}
+	if err == nil {
+		err = p.db.Promote(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return p.awaitStatus(ctx, server, isInRecovery)
+}
+
+// awaitStatus waits until the server answers, and judge has no objection.
+func (p *adoptPlanner) awaitStatus(ctx context.Context, server *pg.Launched, judge func(query.Status) error) error {
+	const every = 200 * time.Millisecond
+	for {
+		missing := p.withStatus(ctx, judge)
+		if missing == nil {
+			return nil
+		}
+		select {
+		case <-server.Done():
+			_, how := server.Exited()
+			return errors.Join(how, errors.New("PostgreSQL has exited"))
+		case <-ctx.Done():
+			return errors.Join(missing, ctx.Err())
+		case <-time.After(every):
+		}
+	}
+}
