@@ -5,14 +5,20 @@ package pages
 import (
 	"cmp"
 	"os"
+	"slices"
+	"strconv"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/writer"
 )
 
-// PostgreSQL 15 is upgraded to 17 as upgrades.md says, and the cluster goes back. UPGRADE_MB is the size of the data.
+// PostgreSQL 15 is upgraded to 17 as upgrades.md says, and the cluster goes back. UPGRADE_MB is the size of the data for a measurement,
+// which ends after the upgrade: its five copies share one disk, so status may rightly warn of the space.
 func TestMajorUpgradeOnHosts(t *testing.T) {
 	r := newHosts(t, "u", lab.HostsEquipped)
 	c := r.quickStart()
@@ -21,6 +27,11 @@ func TestMajorUpgradeOnHosts(t *testing.T) {
 
 	_, lost := c.during("major upgrade", func() { r.tryTask("upgrades.md", "Upgrade") })
 	assert.Empty(t, lost)
+	c.assertWroteBeforeStandbys()
+	if os.Getenv("UPGRADE_MB") != "" {
+		r.assertVersion("17")
+		return
+	}
 	r.assertAllRun("17")
 	r.asked("n1", 0, "nothing to do", "pgsqlms adopt --pgdata /var/lib/postgresql/17/main --yes")
 
@@ -29,11 +40,31 @@ func TestMajorUpgradeOnHosts(t *testing.T) {
 	r.assertAllRun("15")
 }
 
+// assertWroteBeforeStandbys wants a commit between the start of n1 and the connection of its first standby. All hosts have one clock.
+func (c *clients) assertWroteBeforeStandbys() {
+	history := c.History()
+	at := func(instant string) time.Duration {
+		micros, err := strconv.ParseInt(c.r.sqlOn("n1", "select (extract(epoch from ("+instant+")) * 1e6)::bigint"), 10, 64)
+		require.NoError(c.r.t, err)
+		return history.At(time.UnixMicro(micros))
+	}
+	started, streamed := at("pg_postmaster_start_time()"), at("select min(backend_start) from pg_stat_replication")
+	assert.True(c.r.t, slices.ContainsFunc(history.Attempts, func(a writer.Attempt) bool { return a.Node != "" && a.Sent > started && a.Answered < streamed }),
+		"clients have waited for a standby")
+}
+
 func (r *reader) assertAllRun(major string) {
 	r.t.Helper()
 	r.asked("n1", 0, "all is well", "pgsqlms status")
 	for _, n := range r.Nodes() {
 		r.asked(n.Name, 0, "", "pgsqlms check")
+	}
+	r.assertVersion(major)
+}
+
+func (r *reader) assertVersion(major string) {
+	r.t.Helper()
+	for _, n := range r.Nodes() {
 		assert.Equal(r.t, major, r.sqlOn(n.Name, "select current_setting('server_version_num')::int / 10000 from ballast limit 1"))
 		assert.Equal(r.t, "postgresql-"+major+"-main.log", r.sqlOn(n.Name, "show log_filename"))
 	}

@@ -11,10 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
+	"pgsqlms/test/writer"
 )
 
 // A table is dropped, and comes back with pgBackRest and then with Barman. A promotion lies between each backup and its target. The
 // second one is a failover, whose old primary returns only after the restore, with its data, record and CIB.
+// The first adopt is killed, and that restore is undone by a kept node.
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
@@ -27,14 +29,17 @@ func TestRestoreOnHosts(t *testing.T) {
 
 	r.typeForBackups("pgBackRest", "barman")
 	r.giveRole("n3")
-	c.dropAndRestore("pgBackRest", "barman")
-	r.asked("n1", 0, "all is well", "pgsqlms status")
+	beforeRestore := c.dropAndRestore("pgBackRest", "barman", killedAdopt+"pgsqlms adopt")
+	c.during("undoing the restore", func() { r.typeForBackups("Undo a restore", "barman") })
+	assert.Empty(t, c.lostRows(beforeRestore))
+	r.as("n3", `su - postgres -c 'psql shop -c "create table orders as select 1 as n"'`) // fails unless it is dropped again
+	r.giveRole("n1")
 
 	r.typeForBackups("Barman with rsync", "pgbackrest")
 	r.giveRole("n3")
 	require.NoError(t, r.PullCord(r.ctx, "n3"))
 	require.NotEqual(t, "n3", c.write())
-	c.dropAndRestore("Barman", "pgbackrest")
+	c.dropAndRestore("Barman", "pgbackrest", "pgsqlms adopt")
 	before := c.lostRows(c.History())
 	_, lost := c.during("the return of n3", func() {
 		require.NoError(t, r.PlugCord(r.ctx, "n3"))
@@ -45,8 +50,15 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.asked("n3", 0, "2", `su - postgres -c 'psql shop -Atc "select count(*) from orders"'`)
 }
 
-// dropAndRestore drops a table with a new row, and types the restore. It wants all commits from before the target back.
-func (c *clients) dropAndRestore(tool, otherTool string) {
+// killedAdopt kills an adopt once it has banned n3. The next one must keep that node without being told.
+const killedAdopt = `pgsqlms adopt --keep n3 --yes &
+until cibadmin --query --scope constraints | grep -q pgsqlms-kept-; do kill -0 $!; done
+kill -KILL $!; wait $! || true
+`
+
+// dropAndRestore drops a table with a new row, and types the restore, with adopt as its last step. It wants all commits from before the
+// target back. It returns the commits from before the restore.
+func (c *clients) dropAndRestore(tool, otherTool, adopt string) writer.History {
 	r, primary := c.r, c.write()
 	inShop := func(node, sql string) string { return r.output(node, `su - postgres -c 'psql shop -Atc "`+sql+`"'`) }
 	inShop(primary, "insert into orders values (1)")
@@ -55,13 +67,16 @@ func (c *clients) dropAndRestore(tool, otherTool string) {
 	target := r.sqlOn(primary, "select now()")
 	timeline := r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
 	inShop(primary, "drop table orders")
+	c.write()
+	beforeRestore := c.History()
 	c.during("restore with "+tool, func() {
 		r.typeForBackups("Restore the cluster", otherTool, "2027-01-15 09:30:00+00", target, "timeline=7", "timeline="+timeline, "tli 7", "tli "+timeline,
-			"pgsqlms status", "pgsqlms status || true") // a node may be off
+			"pgsqlms adopt", adopt, "pgsqlms status", "pgsqlms status || true") // a node may be off
 	})
 	r.t.Logf("%d of these rows were lost before", len(earlier))
 	assert.Equal(r.t, rows, inShop("n1", "select count(*) from orders"))
 	assert.Equal(r.t, earlier, c.lostRows(history))
+	return beforeRestore
 }
 
 // typeForBackups types a task of backups.md without the blocks for the other tool. The client is the backup machine.
