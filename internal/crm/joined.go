@@ -17,9 +17,15 @@ const joinBan banKind = "pgsqlms-join-"
 // JoinBanID returns the id of the constraint of BanForJoin.
 func JoinBanID(clone, node string) string { return joinBan.id(clone, node) }
 
+// KeptBanID returns the id of the constraint of BanOldData that orders no rebuild.
+func KeptBanID(clone, node string) string { return keptBan.id(clone, node) }
+
+// HasBanForJoin reports whether the CIB has the constraint of BanForJoin.
+func (c CIB) HasBanForJoin(clone, node string) bool { return c.hasBan(joinBan, clone, node) }
+
 // HasJoinBan reports whether the CIB has a constraint of BanForJoin or BanOldData.
 func (c CIB) HasJoinBan(clone, node string) bool {
-	return c.hasBan(joinBan, clone, node) || c.HasOldData(clone, node)
+	return c.HasBanForJoin(clone, node) || c.HasOldData(clone, node)
 }
 
 // NeedsJoin reports whether a resource runs only on the nodes that have joined it. It is false if an administrator has written

@@ -44,6 +44,9 @@ func (r removal) cleanUpCommands() (commands []string) {
 	if r.needsBan() {
 		ids = append(ids, crm.JoinBanID(r.Resource.Clone, r.node))
 	}
+	if r.CIB.AwaitsRebuild(r.Resource.Clone, r.node) {
+		ids = append(ids, crm.KeptBanID(r.Resource.Clone, r.node))
+	}
 	for _, l := range r.CIB.LocationsOf(r.Resource) {
 		if l.Node == r.node && !l.Rule {
 			ids = append(ids, l.ID)

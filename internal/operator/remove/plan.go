@@ -56,16 +56,18 @@ func (p *planner) refuse(check, node, found, expected, todo string) {
 }
 
 func (p *planner) checkCluster() {
-	for _, one := range p.Select(func(one diagnosis.Case) bool { return slices.Contains(procedure.Blockers, one.Code) }) {
-		p.refuse("cluster", one.Node, one.Found, one.Expected, one.ToDo)
-	}
+	p.plan.Refused = procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(procedure.IsBlocker))
 }
 
 func (p *planner) checkNode() {
 	const check = "node"
 	switch n, _ := p.State.Node(p.node); {
 	case !slices.Contains(p.CIB.NodeNames, p.node):
-		p.refuse(check, "", fmt.Sprintf("the cluster has no node %q", p.node), "one of "+console.OrNone(p.CIB.NodeNames), "pgsqlms status")
+		todo := "pgsqlms status"
+		if id := crm.JoinedID(p.Resource.Clone, p.node); p.CIB.HasID(id) { // Pacemaker would probe a new machine of that name
+			todo = "if pcs has removed it: pcs constraint delete " + shell.Word(id)
+		}
+		p.refuse(check, "", fmt.Sprintf("the cluster has no node %q", p.node), "one of "+console.OrNone(p.CIB.NodeNames), todo)
 	case p.node == p.Primary:
 		p.refuse(check, p.node, "it has the primary", "a standby", "pgsqlms switchover")
 	case p.node == p.Node:
@@ -108,7 +110,7 @@ func (p *planner) checkStandbys() {
 	}
 	left = slices.DeleteFunc(slices.Clone(left), func(name string) bool {
 		row := survey.RowOf(p.ReportOf(p.Primary), name)
-		return name == p.node || row == nil || row.State != "streaming"
+		return name == p.node || p.CIB.HasJoinBan(p.Resource.Clone, name) || row == nil || row.State != "streaming"
 	})
 	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
 	if len(left) < need {
@@ -126,6 +128,9 @@ func (p *planner) planSteps() {
 	}
 	if p.stillNeeded() != nil {
 		step("the primary takes %s out of the synchronous standbys and the promotion record", p.node)
+	}
+	if p.CIB.AwaitsRebuild(p.Resource.Clone, p.node) {
+		step("constraint %s marks the data on %s as given up, and cancels its rebuild", crm.KeptBanID(p.Resource.Clone, p.node), p.node)
 	}
 	for _, id := range p.obsoleteConstraints() {
 		step("constraint %s is deleted", id)
@@ -188,23 +193,23 @@ func (r removal) stillNeeded() error {
 	return nil
 }
 
-// needsBan reports whether the node may have data, and lacks the command's own ban. Any other ban is deleted.
+// needsBan reports whether the node may have data, and lacks the command's own ban.
 func (r removal) needsBan() bool {
-	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasID(crm.JoinBanID(r.Resource.Clone, r.node))
+	return slices.Contains(r.CIB.DatabaseNodes(r.Resource.Name), r.node) && !r.CIB.HasBanForJoin(r.Resource.Clone, r.node)
 }
 
 // obsoleteConstraints returns the constraints to delete, in order. The command's own ban goes last. It stays if Pacemaker would otherwise
-// start the node again, as after a manual setup.
+// start the node again, as after a manual setup. The ban of data that adopt has given up stays too, or a join would keep that data.
 func (r removal) obsoleteConstraints() (ids []string) {
 	clone := r.Resource.Clone
 	ban, joined := crm.JoinBanID(clone, r.node), crm.JoinedID(clone, r.node)
 	if r.CIB.HasID(joined) {
 		ids = append(ids, joined)
 	}
-	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool { return id == ban })...)
+	ids = append(ids, slices.DeleteFunc(r.CIB.OwnBans(clone, r.node), func(id string) bool { return id == ban || id == crm.KeptBanID(clone, r.node) })...)
 	after := r.CIB
 	after.Locations = slices.DeleteFunc(slices.Clone(after.Locations), func(l crm.Location) bool { return l.ID == joined })
-	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasID(ban)) {
+	if after.IsLeftOut(r.Resource, r.node) && (r.needsBan() || r.CIB.HasBanForJoin(clone, r.node)) {
 		ids = append(ids, ban)
 	}
 	return ids

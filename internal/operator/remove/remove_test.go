@@ -113,6 +113,7 @@ func TestANodeIsNeededWhileCommitsMayDependOnIt(t *testing.T) {
 
 func TestRemoveDeletesOnlyItsOwnConstraints(t *testing.T) {
 	const own, admits, rebuild = "pgsqlms-join-pgsqld-clone-on-n3", "pgsqld-clone-joined-by-n3", "pgsqlms-rebuild-pgsqld-clone-on-n3"
+	const kept = "pgsqlms-kept-pgsqld-clone-on-n3"
 	for _, c := range []struct {
 		name, constraints string
 		deleted           []string
@@ -121,9 +122,10 @@ func TestRemoveDeletesOnlyItsOwnConstraints(t *testing.T) {
 		{"after init", allJoined, []string{admits, own}, ""},
 		{"interrupted", joined("n1", "n2") + ban(own, "n3"), []string{own}, ""},
 		{"manual setup", "", nil, "pcs constraint delete " + own},
-		{"manual setup, after adopt", ban(rebuild, "n3"), []string{rebuild}, "pcs constraint delete " + own},
+		{"manual setup, after adopt", ban(rebuild, "n3"), []string{rebuild}, "pcs constraint delete " + own + "; pcs constraint delete " + kept},
+		{"after adopt --keep", allJoined + ban(kept, "n3"), []string{admits, own}, "pcs constraint delete " + kept},
 		{"other bans", ban(own, "n3") + ban(rebuild, "n3") + ban("mine", "n3") + ban(crm.RejoinID("pgsqld-clone", "n2"), "n2") + allJoined,
-			[]string{admits, rebuild, own}, "pcs constraint delete mine"},
+			[]string{admits, rebuild, own}, "pcs constraint delete " + kept + "; pcs constraint delete mine"},
 	} {
 		r := removal{diagnosis.New(cluster(t, c.constraints)), "n3"}
 		assert.Equal(t, c.deleted, r.obsoleteConstraints(), c.name)
@@ -178,4 +180,20 @@ func TestRemoveDeletesNothingBeforeTheNodeIsReleased(t *testing.T) {
 	r.last = before
 	require.NoError(t, r.deleteConstraints(t.Context()))
 	assert.Regexp(t, `admin_epoch\+\+.*\n.*--delete.*joined-by-n3.*\n.*--delete.*pgsqlms-join-`, w.Calls())
+	assert.NotContains(t, w.Calls(), "pgsqlms-kept-")
+
+	r.last = removal{diagnosis.New(cluster(t, allJoined+ban("pgsqlms-rebuild-pgsqld-clone-on-n3", "n3"))), "n3"}
+	require.NoError(t, r.deleteConstraints(t.Context()))
+	assert.Regexp(t, `--create.*pgsqlms-kept-(?s:.*)--delete.*pgsqlms-rebuild-`, w.Calls())
+}
+
+func TestAStandbyThatIsBeingRemovedReplacesNoOther(t *testing.T) {
+	plan := planRemoval(cluster(t, allJoined+crm.BanForJoin("pgsqld-clone", "n2").XML), "n3", false)
+	assert.Contains(t, procedure.ErrorsSincePrompt(plan.Checks), "in place of n3: none")
+}
+
+func TestRemoveNamesTheConstraintOfANodeThatPcsHasRemoved(t *testing.T) {
+	plan := planRemoval(cluster(t, allJoined+joined("n4")), "n4", false)
+	require.True(t, plan.Refused)
+	assert.Contains(t, plan.Checks[0].ToDo, "pcs constraint delete pgsqld-clone-joined-by-n4")
 }

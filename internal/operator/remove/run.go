@@ -98,6 +98,11 @@ func (r *remover) deleteConstraints(ctx context.Context) error {
 	}
 	r.Say("deletes %s", console.OrNone(ids))
 	changes := []procedure.Step{r.s.Cluster.RaiseAdminEpoch}
+	if cib := r.last.CIB; cib.AwaitsRebuild(r.v.Resource, r.v.Node) {
+		for _, keep := range cib.BanOldData(r.v.Resource, r.v.Node, false) {
+			changes = append(changes, func(ctx context.Context) error { return r.s.Cluster.Apply(ctx, keep) })
+		}
+	}
 	for _, id := range ids {
 		changes = append(changes, func(ctx context.Context) error { return r.s.Cluster.DeleteLocation(ctx, id) })
 	}
