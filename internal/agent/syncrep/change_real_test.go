@@ -82,6 +82,32 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.NotContains(t, cluster.Record, "alone=")
 }
 
+// A stopped standby is awaited for a moment, but not one whose data adopt has given up.
+func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
+	for ban, alone := range map[string]bool{"cli-ban-pgsqld-on-a": false, "pgsqlms-rebuild-pgsqld-on-a": true} {
+		a := agenttest.RealAgent(t, "")
+		a.Promoted(t)
+		a.Req.Request, a.Conf.Sync = agenttest.PromotedMonitor(), metadata.SyncPrefer
+		cluster := a.CRM.(*agenttest.FakeCluster)
+		cluster.Attributes["a stored-pgsqld"] = election.Knowledge{}.String()
+		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
+			off(s, false, "c")
+			stoppedOn(s, "a")
+			s.Bans = []crm.Ban{{ID: ban, Resource: "pgsqld", Node: "a", Score: -crm.Infinity}}
+		})
+		history, err := a.Server.History(2)
+		require.NoError(t, err)
+		a.HangingCommit(t) // waits for a
+		for range 2 { // the first monitor writes the record
+			status, err := a.Server.Status(t.Context())
+			require.NoError(t, err)
+			a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt, m.ListStoppedSince = time.Time{}, nil })
+			require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
+		}
+		assert.Equal(t, alone, a.SQL(t, "SHOW synchronous_standby_names") == "", ban)
+	}
+}
+
 // alonePrimary returns a primary that has acknowledged commits alone. monitor runs its next monitor, with standby a caught up.
 func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
 	a = agenttest.RealAgent(t, settings)

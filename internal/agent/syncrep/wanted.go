@@ -72,7 +72,7 @@ func (sy *Keeper) standbySet(
 		c.Others = append(c.Others, node.Name)
 		switch {
 		case !node.IsKnown():
-		case !node.Online:
+		case !node.Online, sy.awaitsClone(s, node.Name):
 			c.Away = append(c.Away, node.Name)
 		case !s.IsStopped(sy.Req.Instance, node.Name):
 			if slices.Contains(ready, node.Name) {
@@ -95,6 +95,11 @@ func (sy *Keeper) standbySet(
 	// Only a valid value of sync lets commits wait for fewer standbys.
 	c.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
 	return c, nil
+}
+
+// awaitsClone reports whether adopt keeps a node's instance stopped, so that no commit needs to wait for its restart.
+func (sy *Keeper) awaitsClone(s crm.State, node string) bool {
+	return s.HasOldData(node) && sy.Peers.IsBanned(s, node) && s.IsStopped(sy.Req.Instance, node)
 }
 
 // standbyNodes returns the other nodes that may run an instance, without those that exist only for the quorum. A listed node counts
