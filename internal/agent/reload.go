@@ -18,7 +18,7 @@ func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(reason.NotRunning.With(a.Conf.DataDir, "reload"))
 	}
 	a.Settings.Write(ctx)
-	if err := a.DB.Reload(ctx); err != nil {
+	if err := a.Settings.Reload(ctx); err != nil {
 		return reason.Refuse(reason.Reload.Because(err, a.Conf.DataDir))
 	}
 	return ocf.Success, nil

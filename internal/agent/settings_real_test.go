@@ -77,3 +77,26 @@ func TestRealDemotionAfterALowering(t *testing.T) {
 		require.NotEqual(t, "120", next["max_connections"], "the lower value waits for a restart")
 	}
 }
+
+func TestRealAnOverwrittenHBAIsNotLoaded(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.CRM.(*agenttest.FakeCluster).Configuration.NodeNames = []string{"203.0.113.1", "203.0.113.2"}
+	path := filepath.Join(a.Conf.DataDir, "pg_hba.conf")
+	require.NoError(t, os.WriteFile(path, []byte("local all all peer\n"), 0o600))
+	for rule, mode := range map[string]os.FileMode{"local a a peer": 0o600, "local b b peer": 0o400} {
+		require.NoError(t, os.Chmod(path, mode))
+		a.Req.Request = agenttest.RecurringMonitor()
+		a.Req.Deadline = time.Now().Add(time.Hour)
+		setForAll(a, "work_mem=5MB pgsqlms.hba='"+rule+"'")
+		a.Settings.Monitor(t.Context())
+		_, err := actionsOn(a.Parts).reload(t.Context())
+		require.NoError(t, err)
+		a.Run(t, "psql", "-d", "replication=true", "-c", "IDENTIFY_SYSTEM")
+	}
+
+	require.NoError(t, os.Chmod(path, 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("local all all peer\nhost replication all 203.0.113.0/24 md5\n"), 0o600))
+	setForAll(a, "work_mem=5MB pgsqlms.hba='local c c peer'")
+	a.Settings.Monitor(t.Context())
+	require.Eventually(t, func() bool { return a.SQL(t, "SHOW work_mem") == "5MB" }, time.Minute, 100*time.Millisecond)
+}

@@ -36,6 +36,9 @@ type SettingsState struct {
 	// When the rules of pg_hba.conf were last applied or refused, and a checksum of the parameter at that time.
 	RulesCheckedAt  time.Time `json:"rulesChecked,omitzero"`
 	RulesCheckedSum uint32    `json:"rulesCheckedSum,omitempty"`
+
+	// That check has found a pg_hba.conf which must not be loaded. Its repair changes a note, which causes the reload that was left out.
+	RulesLockOut bool `json:"rulesLockOut,omitempty"`
 }
 
 // BeforeStart writes the settings with which a standby can start. AfterStart has to follow.
@@ -44,8 +47,18 @@ func (k *SettingsKeeper) BeforeStart(ctx context.Context) { k.apply(ctx, true) }
 // AfterStart writes the values that were too low for the start.
 func (k *SettingsKeeper) AfterStart(ctx context.Context) { k.applyAndReload(ctx) }
 
-// Write writes the settings for a caller that reloads in any case.
+// Write writes the settings for a caller that calls Reload in any case.
 func (k *SettingsKeeper) Write(ctx context.Context) { k.apply(ctx, false) }
+
+// Reload reloads PostgreSQL, unless its pg_hba.conf may lock the cluster out. That is no error, since Pacemaker would restart the
+// instance with that file.
+func (k *SettingsKeeper) Reload(ctx context.Context) error {
+	if k.State.Get().RulesLockOut {
+		k.Log.Warnf("the cluster's settings are not applied here: the reload waits until pg_hba.conf admits the agent and the standbys")
+		return nil
+	}
+	return k.DB.Reload(ctx)
+}
 
 // Monitor makes up for what the other actions have missed, as before an upgrade of the agent or the installation of a library. And
 // Pacemaker sends no reload to an instance whose last action was a demotion. Monitor does nothing while nothing is set, and reads
@@ -60,7 +73,7 @@ func (k *SettingsKeeper) applyAndReload(ctx context.Context) {
 	if !k.apply(ctx, false) {
 		return
 	}
-	if err := k.DB.Reload(ctx); err != nil {
+	if err := k.Reload(ctx); err != nil {
 		k.Log.Warnf("the cluster's settings are not applied here: %v", err)
 	}
 }
@@ -95,6 +108,7 @@ func (k *SettingsKeeper) apply(ctx context.Context, beforeStart bool) bool {
 	if _, set := wanted[settings.Access]; set || change.HasRules {
 		return k.applyAccess(ctx, wanted) || change.Written
 	}
+	k.State.Update(func(s *SettingsState) { s.RulesLockOut = false })
 	return change.Written
 }
 
@@ -114,6 +128,7 @@ func (k *SettingsKeeper) applyAccess(ctx context.Context, wanted settings.List) 
 		if s.RulesCheckedAt, s.RulesCheckedSum = (time.Time{}), 0; err == nil {
 			s.RulesCheckedAt, s.RulesCheckedSum = k.Host.Now(), sum
 		}
+		s.RulesLockOut = change.LocksOut || err != nil && s.RulesLockOut
 	})
 	switch {
 	case err != nil:

@@ -101,3 +101,18 @@ func TestMonitorsPauseAfterRefusedRules(t *testing.T) {
 	assert.Equal(t, []string{"apply", "rules", "reload"}, calls("pgsqlms.hba=b", fakePostgres{rules: settings.Change{Written: true}}))
 	assert.Contains(t, calls("", fakePostgres{change: settings.Change{HasRules: true}}), "rules", "the last rule is removed")
 }
+
+func TestNoReloadWhileTheRulesLockOut(t *testing.T) {
+	var s SettingsState
+	calls := func(wanted string, rules settings.Change) []string {
+		db := fakePostgres{change: settings.Change{Written: true}, rules: rules}
+		monitor(t, wanted, &db, &s, time.Now().Add(time.Hour))
+		return db.calls
+	}
+	lockout := settings.Change{Written: true, LocksOut: true}
+	assert.Equal(t, []string{"apply", "rules"}, calls("pgsqlms.hba=a", lockout))
+	assert.Equal(t, []string{"apply"}, calls("pgsqlms.hba=a", lockout), "during the pause")
+	assert.Contains(t, calls("pgsqlms.hba=b", settings.Change{}), "reload")
+	assert.NotContains(t, calls("pgsqlms.hba=c", lockout), "reload")
+	assert.Contains(t, calls("jit=off", lockout), "reload", "no rule is managed")
+}

@@ -95,11 +95,23 @@ func ApplyAccess(ctx context.Context, c pg.Config, wanted List, nodes Nodes) (ch
 	case ctx.Err() != nil:
 		change.Changed = nil
 	default:
+		if lockout := checkUnchanged(ctx, c, nodes); lockout != nil {
+			change.LocksOut, err = true, lockout
+		}
 		why := rejected([]string{err.Error()}).Error()
 		change.Changed, change.Refused = nil, List{Access: why}
 		err = note(func(n *Notes) { n.refused = n.refused.With(List{Access: request(wanted.asNoted(), Access) + why}) })
 	}
 	return change, err
+}
+
+// checkUnchanged returns an error unless the present pg_hba.conf is known to admit the agent and the standbys.
+func checkUnchanged(ctx context.Context, c pg.Config, nodes Nodes) error {
+	path, err := pg.New(c).Setting(ctx, "hba_file")
+	if err != nil {
+		return err
+	}
+	return accessEdit{Config: c, disk: safefile.Disk{User: c.User}, path: path}.checkLogins(ctx, nodes, path)
 }
 
 // ValidateAccess returns why ApplyAccess would not apply the wanted rules on this node. It changes nothing.

@@ -14,6 +14,7 @@ type Change struct {
 	Written  bool     // the file has changed, so a running server has to reload it
 	Managed  bool     // the file has notes, so a later Apply may have something to remove
 	HasRules bool     // the notes mention rules of pg_hba.conf, so ApplyAccess may have some to remove
+	LocksOut bool     // the rules are refused, and a reload of pg_hba.conf as it is may lock the cluster out
 	Changed  []string // the settings that were set or removed
 	Restored []string // those of them that somebody else had changed on this node
 	Refused  List     // the reasons, by name; only if they are new
