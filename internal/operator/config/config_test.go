@@ -1,7 +1,9 @@
 package config
 
 import (
+	"context"
 	"encoding/json"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -9,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg/query"
@@ -131,13 +134,56 @@ func TestRulesPlan(t *testing.T) {
 }
 
 func TestSSLStaysOnWhileARuleNeedsIt(t *testing.T) {
-	for kind, refused := range map[string]bool{"host": false, "hostssl": true} {
+	for kind, needed := range map[string]bool{"host": false, "hostssl": true} {
 		f := configurable(t)
 		f.Configurations["n3"] = probe.Answered(settings.Snapshot{
 			Settings: map[string]settings.Setting{"ssl": {Value: "on"}}, Rules: probe.Answered([]settings.Rule{{Type: kind}}),
 		})
-		assert.Equal(t, refused, planConfig(f, configOptions{set: settings.List{"ssl": "off"}}).Refused, kind)
+		off, unset := configOptions{set: settings.List{"ssl": "off"}}, configOptions{unset: []string{"ssl"}}
 		f.Resource.Params[metadata.Settings] = "ssl=on"
-		assert.Equal(t, refused, planConfig(f, configOptions{unset: []string{"ssl"}}).Refused, kind)
+		for _, o := range []configOptions{off, unset} {
+			p := planConfig(f, o)
+			assert.False(t, p.Refused, "a node's own rule only causes a warning")
+			assert.Equal(t, needed, strings.Contains(fmt.Sprint(p.Checks), "would admit nobody"), kind)
+		}
+		f.Resource.Params[metadata.Settings] = settings.List{"ssl": "on", settings.Access: kind + " a a all md5"}.String()
+		assert.Equal(t, needed, planConfig(f, off).Refused, kind)
+		assert.False(t, planConfig(f, unset).Refused, "postgresql.conf may turn it on")
 	}
+}
+
+type fakeStore struct {
+	parameter string
+	writes    []string
+}
+
+func (f *fakeStore) CIB(context.Context) (crm.CIB, error) {
+	return crm.CIB{Resources: []crm.Resource{{Name: "pgsqld", Params: map[string]string{metadata.Settings: f.parameter}}}}, nil
+}
+
+func (f *fakeStore) RaiseAdminEpoch(context.Context) error {
+	f.writes = append(f.writes, "admin_epoch")
+	return nil
+}
+
+func (f *fakeStore) SetParameter(_ context.Context, _, _, value string) error {
+	f.writes = append(f.writes, value)
+	return nil
+}
+
+func TestARemovedRuleDoesNotReturn(t *testing.T) {
+	r := configurer{o: configOptions{add: []string{"b"}}, v: View{Resource: "pgsqld"}}
+	r.v.before, r.v.wanted = settings.List{settings.Access: "a"}, settings.List{settings.Access: "a; b"}
+	same, removed := fakeStore{parameter: r.v.before.String()}, fakeStore{}
+	require.NoError(t, r.store(t.Context(), &same))
+	assert.Equal(t, []string{"admin_epoch", r.v.wanted.String()}, same.writes)
+	require.ErrorContains(t, r.store(t.Context(), &removed), "has just changed pg_hba.conf")
+	assert.NotContains(t, removed.writes, r.v.wanted.String())
+}
+
+func TestTheRemedyForRulesShowsRules(t *testing.T) {
+	f := configurable(t).Survey
+	f.Others["n3"] = operatortest.NoAnswer(operatortest.ErrPgHba)
+	nodes := configProgressOf(&f, procedure.RunningNodes(&f), nil, configOptions{remove: []string{"a"}}.names())
+	assert.Contains(t, fmt.Sprint(nodes), "pgsqlms config hba show, on n3")
 }

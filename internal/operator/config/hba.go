@@ -97,8 +97,11 @@ func (p *configPlanner) checkAccess() {
 	p.Checks.Add("rule", p.Node, true, "", "PostgreSQL accepts the rules, and they lock out neither the agent nor replication", "", "")
 }
 
-// checkTLS refuses to turn TLS off, or to leave it to each node, while a rule demands it.
+// checkTLS warns of turning TLS off, or leaving it to each node, while a rule demands it. It refuses ssl=off beside such a rule for all
+// nodes, as it refuses that rule beside ssl=off.
 func (p *configPlanner) checkTLS() {
+	managed, _ := p.before.AccessRules() // no node applies unreadable rules
+	demanded := slices.ContainsFunc(managed, func(rule string) bool { return strings.HasPrefix(rule, "hostssl ") })
 	for _, node := range p.NodeNames() {
 		snapshot := p.Snapshots(node)[node]
 		value, set := p.o.set["ssl"]
@@ -110,7 +113,11 @@ func (p *configPlanner) checkTLS() {
 			p.Checks.Add("setting", node, false, diagnosis.LevelWarning, "pg_hba.conf cannot be read: "+console.FirstLine(err),
 				"no hostssl rule", "make sure that it has none: without ssl, such a rule admits nobody")
 		} else if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
-			p.fail("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
+			report := p.warn
+			if set && demanded {
+				report = p.fail
+			}
+			report("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
 				"first change those rules, and sslmode in primary_conninfo")
 		}
 	}

@@ -7,8 +7,8 @@ import (
 	"maps"
 	"slices"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
@@ -90,26 +90,64 @@ func (r *configurer) Execute(ctx context.Context) (cli.ExitCode, error) {
 
 // change sets the parameter, and waits until each running node has applied or refused the change.
 func (r *configurer) change(ctx context.Context) procedure.Outcome {
-	setting, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait) // an interrupt must not leave it unknown
-	defer cancel()
-	if err := r.s.Cluster.SetParameter(setting, r.v.Resource, metadata.Settings, r.v.wanted.String()); err != nil {
-		r.v.Reason, r.v.ToDo = "the parameter could not be set: "+console.FirstLine(err), "pgsqlms config show"
+	show := showCommand(r.o.names())
+	if err := r.store(ctx, r.s.Cluster); err != nil {
+		r.v.Reason, r.v.ToDo = "the parameter could not be set: "+console.FirstLine(err), show
 		return procedure.OutcomeFailed
 	}
 	r.Say("the parameter %s is changed", metadata.Settings)
 	missing, fatal := r.Await(ctx, procedure.ApplyWait, r.applied)
 	switch {
 	case fatal != nil:
-		r.v.Reason, r.v.ToDo = fatal.Error(), "pgsqlms config show; then run the command again"
+		r.v.Reason, r.v.ToDo = fatal.Error(), show+"; then run the command again"
 		return procedure.OutcomeFailed
 	case missing != nil && ctx.Err() != nil:
-		r.v.Reason, r.v.ToDo = "interrupted; the nodes apply the change nevertheless", "pgsqlms config show"
+		r.v.Reason, r.v.ToDo = "interrupted; the nodes apply the change nevertheless", show
 		return procedure.OutcomeInterrupted
 	case missing != nil && len(r.v.Nodes) == 0:
-		r.v.Reason, r.v.ToDo = "the parameter is set, and it is not known which nodes have applied it: "+console.FirstLine(missing), "pgsqlms config show"
+		r.v.Reason, r.v.ToDo = "the parameter is set, and it is not known which nodes have applied it: "+console.FirstLine(missing), show
 		return procedure.OutcomeTimeout
 	}
 	return r.v.conclude()
+}
+
+// showCommand returns the command that shows the named changes.
+func showCommand(names []string) string {
+	if slices.Contains(names, settings.Access) {
+		return "pgsqlms config hba show"
+	}
+	return "pgsqlms config show"
+}
+
+// parameterStore is the part of crm.Cluster that store uses.
+type parameterStore interface {
+	CIB(ctx context.Context) (crm.CIB, error)
+	RaiseAdminEpoch(ctx context.Context) error
+	SetParameter(ctx context.Context, resource, name, value string) error
+}
+
+// store writes the whole parameter, unless it has changed during the plan's trial starts. For rules it raises admin_epoch first, so that
+// the CIB of a returning node brings back none that was removed.
+func (r *configurer) store(ctx context.Context, cluster parameterStore) error {
+	var steps []procedure.Step
+	if slices.Contains(r.o.names(), settings.Access) {
+		steps = append(steps, cluster.RaiseAdminEpoch)
+	}
+	unchanged := func(ctx context.Context) error {
+		cib, err := cluster.CIB(ctx)
+		if err != nil {
+			return err
+		}
+		resource, _ := cib.Resource(r.v.Resource) // without it, the write fails
+		now, err := settings.Parse(survey.Parameters(resource).Settings)
+		if err == nil && !maps.Equal(now, r.v.before) && !maps.Equal(now, r.v.wanted) {
+			return errors.New("somebody else has just changed " + settings.Described(now.Differing(r.v.before)...))
+		}
+		return err
+	}
+	return procedure.Change(ctx, append(steps, unchanged, func(ctx context.Context) error {
+		return cluster.SetParameter(ctx, r.v.Resource, metadata.Settings, r.v.wanted.String())
+	})...)
 }
 
 // applied is the condition that no running node has still to apply the change.
@@ -145,7 +183,7 @@ func configProgressOf(f *survey.Survey, running []string, wanted settings.List, 
 		case report != nil:
 			all = append(all, progressByNotes(node, settings.NotesOf(report), wanted, names))
 		case slices.Contains(running, node):
-			all = append(all, configProgress{node, configUnknown, "PostgreSQL has not answered", "pgsqlms config show, on " + node})
+			all = append(all, configProgress{node, configUnknown, "PostgreSQL has not answered", showCommand(names) + ", on " + node})
 		case f.KeptOffBy(node) == "":
 			all = append(all, configProgress{Node: node, State: configDown})
 		}
