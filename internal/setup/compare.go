@@ -126,15 +126,26 @@ func (p *joinPlanner) isUncomparedClone() bool {
 
 // differences names what a server with these files has otherwise than the primary's files.
 func (p *joinPlanner) differences(primarys sourceConfig, files conftext.Files, roots conftext.Roots) ([]string, error) {
-	theirs, err := conftext.Load(plan.Edited{Files: primarys.files, Edits: p.compared.rules}, primarys.roots)
+	theirs, err := conftext.Load(withoutManagedRules(plan.Edited{Files: primarys.files, Edits: p.compared.rules}, primarys.roots), primarys.roots)
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.source.node, err)
 	}
-	own, err := conftext.Load(files, roots)
+	own, err := conftext.Load(withoutManagedRules(files, roots), roots)
 	if err != nil {
 		return nil, fmt.Errorf("on %s, %w", p.Node, err)
 	}
 	return slices.Concat(p.differingSettings(own, theirs, primarys.running), p.differingLine(own.Rules, theirs.Rules), p.differingLine(own.Maps, theirs.Maps)), nil
+}
+
+// withoutManagedRules hides the rules of pgsqlms config hba, which the agent writes before a start. Other lines keep their numbers.
+func withoutManagedRules(files conftext.Files, roots conftext.Roots) conftext.Files {
+	return plan.Edited{Files: files, Edits: []plan.Edit{{Path: roots.HBA, Change: func(text string) (string, error) {
+		block, err := conftext.Managed.Find(text)
+		if err != nil || !block.Exists {
+			return text, err
+		}
+		return block.Replace(make([]string, len(block.Lines)), conftext.Top), nil
+	}}}}
 }
 
 // differingSettings names the settings that should be the same on all nodes and are not, each with its file. It leaves out

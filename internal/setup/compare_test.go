@@ -37,3 +37,20 @@ func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
 		}
 	}
 }
+
+func TestManagedRulesAreNotCompared(t *testing.T) {
+	p, roots := &joinPlanner{planner: *newPlanner(t)}, conftext.Roots{HBA: "/hba"}
+	primarys := sourceConfig{roots: roots, files: texts{"/hba": conftext.Managed.Text([]string{"local a a peer"}) + "local all all peer\n"}}
+	for _, block := range []string{"", conftext.Managed.Text([]string{"local b b peer", "local c c peer"})} {
+		found, err := p.differences(primarys, texts{"/hba": block + "local all all peer\n"}, roots)
+		require.NoError(t, err)
+		assert.Empty(t, found)
+
+		other := texts{"/hba": block + "local all all trust\n"}
+		whole, err := conftext.Load(other, roots)
+		require.NoError(t, err)
+		found, err = p.differences(primarys, other, roots)
+		require.NoError(t, err)
+		assert.Equal(t, []string{"the rule at " + whole.Rules[len(whole.Rules)-1].Place()}, found)
+	}
+}
