@@ -149,7 +149,7 @@ func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
 	more := earlier.Shared()
 	if p.requireTLS {
-		more["sslmode"] = cmp.Or(more["sslmode"], "require")
+		more["sslmode"] = "require"
 	}
 	return p.conninfoWith(address, more)
 }

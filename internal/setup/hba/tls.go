@@ -10,8 +10,8 @@ import (
 // withTLS returns the rules as hostssl rules if that is required.
 func withTLS(rules []conftext.Rule, required bool) []conftext.Rule {
 	rules = slices.Clone(rules)
-	for n := range rules {
-		if required {
+	if required {
+		for n := range rules {
 			rules[n].Type = "hostssl"
 		}
 	}
