@@ -3,11 +3,13 @@
 package setup
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -187,6 +189,32 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 		i.sql("postgres", "table later")
 		i.ctl("stop")
 	}
+}
+
+// Another node's adopt has deleted the record. The subtransactions keep this standby from accepting connections.
+func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
+	i, fork := keptAfterRestore(t)
+	clear(i.cib.Properties)
+	i.cib.Locations = []crm.Location{banOf("kept", "a")}
+	require.NoError(t, os.WriteFile(i.Root+"/00000002.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
+	require.NoError(t, here.Configure(i.Layout.ConfigFile, "max_prepared_transactions = 1\nrestore_command = 'cp "+i.Root+"/%f %p'"))
+	i.ctl("start")
+	i.sql("postgres", "create unlogged table cache ()")
+	i.sql("postgres", `begin; do $$begin for n in 1..100 loop begin insert into t default values; exception when others then null; end; end loop; end$$;
+		prepare transaction 'job'`)
+	i.sql("postgres", "checkpoint")
+	i.ctl("stop", "-m", "immediate")
+	require.NoError(t, i.db.SetStandby(t.Context()))
+
+	made := i.adoption(nil)
+	assert.Contains(t, fmt.Sprint(made.Checks), "empties all unlogged tables")
+	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 1") })
+	require.Positive(t, n, refusalsIn(made))
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	require.NoError(t, made.Steps[n].Do(ctx, nil))
+	require.NoError(t, i.lookAtData(t.Context()))
+	assert.EqualValues(t, 3, i.data.control.Timeline)
 }
 
 func TestRealJoinRecognizesDataFromBeforeARestore(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
-	"pgsqlms/internal/pg/process"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/wal"
 )
@@ -54,7 +54,7 @@ func (p *joinPlanner) hasDiverged(ctx context.Context) bool {
 // starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
 func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	record, found := p.recordOfData()
-	if !found {
+	if !found && !p.cib.HasOldData(p.resource.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
 		return nil
 	}
 	h, end, err := p.lineage(ctx, p.data.control)
@@ -62,10 +62,16 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	if err := errors.Join(err, unread); err != nil {
 		return err
 	}
-	p.reportFork(record.History.Shared(h, end), record.History.Timeline)
-	last := election.HighestTimeline(election.Vote{}, nil, &record)
+	last := end.Timeline
+	if found {
+		p.reportFork(record.History.Shared(h, end), record.History.Timeline)
+		last = election.HighestTimeline(election.Vote{}, nil, &record)
+	}
 	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {
 		return nil
+	}
+	if exist, err := unlogged.Exist(ctx, p.db); exist || err != nil {
+		p.Warn("unlogged", "the new timeline empties all unlogged tables", "none whose rows are needed", "docs/operations.md, Unlogged tables")
 	}
 	p.addRecheck()
 	p.Steps = append(p.Steps, plan.Step{
@@ -90,7 +96,7 @@ func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
 }
 
 // isolated are the options of a server that neither listens on the network nor replicates. Its timeline follows.
-const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=on -c recovery_target_timeline="
+const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=off -c recovery_target_timeline="
 
 // beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
 // after last, and after those in the archive.
@@ -112,7 +118,7 @@ func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) err
 	if err != nil {
 		return err
 	}
-	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.db.Shutdown(ctx, process.Fast))
+	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.db.Shutdown(ctx, pg.Fast))
 	select {
 	case <-server.Done():
 		return err
@@ -122,7 +128,7 @@ func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) err
 }
 
 func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
-	err := p.awaitStatus(ctx, server, func(query.Status) error { return nil })
+	err := awaitWhileRunning(ctx, server, func() error { return p.checkPromotable(ctx) })
 	for t := own + 1; t <= last && err == nil; t++ {
 		err = p.db.SkipTimeline(ctx, t)
 	}
@@ -132,14 +138,25 @@ func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own
 	if err != nil {
 		return err
 	}
-	return p.awaitStatus(ctx, server, isInRecovery)
+	return awaitWhileRunning(ctx, server, func() error { return p.withStatus(ctx, isInRecovery) })
 }
 
-// awaitStatus waits until the server answers, and judge has no objection.
-func (p *adoptPlanner) awaitStatus(ctx context.Context, server *pg.Launched, judge func(query.Status) error) error {
+// checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a standby may
+// accept none without a primary.
+func (p *adoptPlanner) checkPromotable(ctx context.Context) error {
+	started := p.db.PostmasterStatus() == pg.StatusStandby
+	control, err := p.db.Control(ctx)
+	if err == nil && (!started || control.State != datadir.StateArchiveRecovery) {
+		return errors.New("PostgreSQL is not in standby mode yet")
+	}
+	return err
+}
+
+// awaitWhileRunning waits until check returns no error, or the server exits.
+func awaitWhileRunning(ctx context.Context, server *pg.Launched, check func() error) error {
 	const every = 200 * time.Millisecond
 	for {
-		missing := p.withStatus(ctx, judge)
+		missing := check()
 		if missing == nil {
 			return nil
 		}
