@@ -224,3 +224,31 @@ func TestRealJoinRecognizesDataFromBeforeARestore(t *testing.T) {
 	i.cib.Properties["pgsqlms-pgsqld"] = "serial=1 timeline=3 from=1@1/0 node=b"
 	assert.False(t, i.hasDiverged(t.Context()), "it is only behind")
 }
+
+// This follows "Restore without an archive" in docs/backups.md, with an idle source.
+func TestRealAdoptTakesABaseBackup(t *testing.T) {
+	for _, ofStandby := range []bool{false, true} {
+		from, i := withTable(t), newInstance(t)
+		if ofStandby {
+			require.NoError(t, from.db.SetStandby(t.Context()))
+		}
+		from.ctl("start")
+		require.NoError(t, os.RemoveAll(i.Layout.DataDir))
+		require.NoError(t, here.Tool("pg_basebackup", "-h", from.Root, "-D", i.Layout.DataDir, "-c", "fast", "--no-sync"))
+		require.NoError(t, here.Tool("pg_verifybackup", i.Layout.DataDir))
+		require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'"))
+		require.NoError(t, i.db.SetStandby(t.Context()))
+		i.Node, i.cib = from.Node, from.cib
+		i.cib.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@1/0 node=b"}
+		assert.NotEmpty(t, refusalsIn(i.adoption(nil)), "it is not consistent yet")
+		i.ctl("start")
+		made := i.adoption(nil)
+		require.Empty(t, refusalsIn(made))
+		i.ctl("stop")
+		n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+		require.Positive(t, n)
+		require.NoError(t, made.Steps[n].Do(t.Context(), nil))
+		i.ctl("start")
+		i.sql("postgres", "insert into t default values")
+	}
+}

@@ -14,12 +14,15 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// A table is dropped, and comes back with pgBackRest and then with Barman. A promotion lies between each backup and its target. The
+// A table is dropped, and comes back with pg_basebackup, pgBackRest and Barman. With the last two, a promotion follows the backup. The
 // second one is a failover, whose old primary returns only after the restore, with its data, record and CIB.
-// The first adopt is killed, and that restore is undone by a kept node.
+// The adopt after pgBackRest is killed, and that restore is undone by a kept node.
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
+	c.dropAndRestoreBaseBackup()
+	givenUp := c.lostRows(c.History())
+
 	r.shareRootsKey()
 	for _, n := range r.Nodes() {
 		r.as(n.Name, "echo \"archive_command = 'true'\" >>"+r.PGConf()+"/postgresql.conf")
@@ -31,7 +34,7 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.giveRole("n3")
 	beforeRestore := c.dropAndRestore("pgBackRest", "barman", killedAdopt+"pgsqlms adopt")
 	c.during("undoing the restore", func() { r.typeForBackups("Undo a restore", "barman") })
-	assert.Empty(t, c.lostRows(beforeRestore))
+	assert.ElementsMatch(t, givenUp, c.lostRows(beforeRestore))
 	r.as("n3", `su - postgres -c 'psql shop -c "create table orders as select 1 as n"'`) // fails unless it is dropped again
 	r.giveRole("n1")
 
@@ -48,6 +51,18 @@ func TestRestoreOnHosts(t *testing.T) {
 	assert.Equal(t, before, lost)
 	r.asked("n3", 0, "all is well", "pgsqlms status")
 	r.asked("n3", 0, "2", `su - postgres -c 'psql shop -Atc "select count(*) from orders"'`)
+}
+
+// dropAndRestoreBaseBackup gets a table back from a backup of n3. As a standby, n1 must then use its own slot instead of the backup's.
+func (c *clients) dropAndRestoreBaseBackup() {
+	r := c.r
+	r.giveRole("n1")
+	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
+	r.as("n1", `su - postgres -c 'psql shop -c "drop table orders"'`)
+	c.during("restore with pg_basebackup", func() { r.typeForBackups("Restore without an archive", "barman") })
+	r.giveRole("n3")
+	r.as("n3", `su - postgres -c 'psql shop -c "table orders"'`)
+	r.asked("n1", 0, "pgsqlms_n1", `su - postgres -c 'psql -Atc "select slot_name from pg_stat_wal_receiver"'`)
 }
 
 // killedAdopt kills an adopt once it has banned n3. The next one must keep that node without being told.
