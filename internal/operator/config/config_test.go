@@ -187,3 +187,22 @@ func TestTheRemedyForRulesShowsRules(t *testing.T) {
 	nodes := configProgressOf(&f, procedure.RunningNodes(&f), nil, configOptions{remove: []string{"a"}}.names())
 	assert.Contains(t, fmt.Sprint(nodes), "pgsqlms config hba show, on n3")
 }
+
+func TestRiskyRulesCauseAWarning(t *testing.T) {
+	f := configurable(t)
+	f.validateAccess = func(settings.List) error { return nil }
+	for rule, want := range map[string]string{
+		"host all all 0.0.0.0/0 reject":              "lock out applications",
+		"host all all all trust":                     "without a password",
+		"host all all 127.0.0.1/0 trust":             "without a password",
+		"host all all 192.0.2.0 255.255.255.0 trust": "without a password",
+		"host all all ::1/128 trust":                 "",
+		"local all all trust":                        "",
+		"host trust reject all md5":                  "",
+	} {
+		p := planConfig(f, configOptions{add: []string{rule}})
+		assert.False(t, p.Refused, rule)
+		assert.Contains(t, fmt.Sprint(p.Checks), want, rule)
+		assert.Equal(t, want != "", strings.Contains(fmt.Sprint(p.Checks), rule), rule)
+	}
+}

@@ -3,6 +3,7 @@ package config
 import (
 	"context"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/survey"
 )
@@ -72,6 +74,7 @@ func (p *configPlanner) planRules() {
 		at = p.o.before - 1
 	}
 	for _, rule := range p.o.add {
+		p.warnOfMethod(conftext.Rules(rule)[0])
 		if n := slices.Index(rules, rule); n < 0 {
 			rules, at = slices.Insert(rules, at, rule), at+1
 		} else if p.o.before > 0 {
@@ -85,6 +88,19 @@ func (p *configPlanner) planRules() {
 	}
 	p.Rules = slices.DeleteFunc(rules, func(rule string) bool { return slices.Contains(p.o.remove, rule) })
 	p.wanted = p.before.WithAccessRules(p.Rules)
+}
+
+// warnOfMethod warns of a rule that locks clients out, or admits other machines without authentication.
+func (p *configPlanner) warnOfMethod(r conftext.Rule) {
+	network, _ := netip.ParsePrefix(r.Address) // invalid for a name
+	isLocal := r.Type == "local" || r.Address == "localhost" || r.Address == "samehost" || network.Masked().Addr().IsLoopback()
+	switch {
+	case r.Method == "reject":
+		p.warn("rule", "", fmt.Sprintf("%q overrides the rules below it, including init's rule for clients, and can lock out applications", r.Text), "",
+			"if it matches your applications, first admit them with pgsqlms config hba add")
+	case r.Method == "trust" && !isLocal:
+		p.warn("rule", "", fmt.Sprintf("%q admits other machines without a password", r.Text), "", "use scram-sha-256 instead of trust")
+	}
 }
 
 // checkAccess tries the new rules with this node's pg_hba.conf.
