@@ -25,7 +25,7 @@ func (p *planner) planPcs(qdevice bool) {
 	next := []string{remove}
 	if p.CIB.HasWatchdog() && !qdevice && len(others)%2 == 0 { // pcs sets auto_tie_breaker, which Corosync reads only at its start
 		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, p.node+" can leave Corosync only while Pacemaker and Corosync are stopped on all nodes",
-			"an sbd that recognizes a clean stop", "pgsqlms check, on every node; correct its warnings about the watchdog first")
+			"", "first run pgsqlms check on every node; go on if it has no warning about the watchdog")
 		if len(others) == 2 {
 			next = append(next, "pcs quorum update wait_for_all=1") // without it, sync=prefer waits for a lost standby
 			p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning,

@@ -2,6 +2,7 @@ package remove
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"strings"
 	"testing"
@@ -196,4 +197,10 @@ func TestRemoveNamesTheConstraintOfANodeThatPcsHasRemoved(t *testing.T) {
 	plan := planRemoval(cluster(t, allJoined+joined("n4")), "n4", false)
 	require.True(t, plan.Refused)
 	assert.Contains(t, plan.Checks[0].ToDo, "pcs constraint delete pgsqld-clone-joined-by-n4")
+}
+
+func TestRemoveLeavesJudgingSBDToCheck(t *testing.T) {
+	checks := fmt.Sprint(planRemoval(cluster(t, allJoined), "n3", false).Checks)
+	assert.Contains(t, checks, "pgsqlms check")
+	assert.NotContains(t, checks, "sbd")
 }
