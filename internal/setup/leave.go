@@ -78,7 +78,8 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
 	}
 	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
-		otherwise := "to keep this server: pgsqlms switchover " + shell.Word(p.Node)
+		otherwise := "to keep this server: pgsqlms switchover " + shell.Word(p.Node) +
+			"; to take out only this node: pgsqlms remove " + shell.Word(p.Node) + ", on another node"
 		if p.primary() == "" {
 			otherwise = "otherwise see docs/install.md#leave-without-a-primary"
 		}

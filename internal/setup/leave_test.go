@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"fmt"
 	"net/netip"
 	"os"
 	"testing"
@@ -190,4 +191,11 @@ func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, found.Refused())
 	assert.Equal(t, "pgsqlms leave --resource second", found.Checks[0].ToDo)
+}
+
+func TestLeaveOnAStandbySuggestsRemove(t *testing.T) {
+	p := leaving(t, "")
+	p.state.Instances[0].Node = "n2"
+	require.NoError(t, p.checkLeaving(t.Context()))
+	assert.Contains(t, fmt.Sprint(p.Checks), "pgsqlms remove n1")
 }
