@@ -174,7 +174,14 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 	if last < 0 || !c.all[last].From.After(after) {
 		return Change{}, false
 	}
-	return c.change(c.between(last, after, primary), true), true
+	if r, err := election.ParseRecord(c.CIB.Record(c.Resource.Name)); err == nil && primary == "" {
+		primary = r.Node // a fencing erases the node's operation history
+	}
+	steps := c.between(last, after, primary)
+	first := slices.IndexFunc(steps, func(s Step) bool { // the primary served until something happened to it
+		return s.announcesDemotionOf(primary) || s.Node == primary && c.triggers(s, primary)
+	})
+	return c.change(steps[max(first, 0):], true), true
 }
 
 // triggers reports whether a step may begin a role change, or be part of one. from is the node that had the role, or empty

@@ -104,3 +104,18 @@ func TestScoresBeforeAChange(t *testing.T) {
 		assert.Equal(t, c.want, s.Changes([]Promotion{promotion("n2", "n1", 20, election.CauseFenced)}, false)[0].Scores, name)
 	}
 }
+
+func TestAVacancyDoesNotBeginWithTheTroubleOfAStandby(t *testing.T) {
+	failed := entry("monitor", seconds(30))
+	failed.Code, failed.Text = codeNotRunning, "it is stopped"
+	s := onN1(failed)
+	s.State.Fencings = []crm.Fencing{{Action: "reboot", Target: "n2", Status: "success", Completed: noon.Add(seconds(60))}}
+	changes := s.Changes([]Promotion{promotion("n1", "n2", 2, election.CauseMoved)}, true)
+	assert.Equal(t, noon.Add(seconds(60)), changes[0].From)
+
+	voted := entry("notify", seconds(1))
+	voted.Phase = "pre-promote"
+	s.Journal = []past.Entry{voted, failed}
+	s.CIB.Properties = map[string]string{crm.PropertyName("pgsqld"): "serial=1 timeline=2 node=n2 from=1@0/10 sync=n2:0"}
+	assert.Equal(t, noon.Add(seconds(60)), s.Changes(nil, true)[0].From, "the promotion of n2 is not known")
+}
