@@ -1,6 +1,8 @@
 package diagnosis
 
 import (
+	"slices"
+
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/survey"
 )
@@ -53,4 +55,12 @@ func promotionScores(d *Diagnosis) map[string]int {
 		}
 	}
 	return scores
+}
+
+// NoVoteToDo returns the remedy for an election in which no node has voted.
+func (d *Diagnosis) NoVoteToDo() string {
+	if slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.runs && !v.member.Standby }) {
+		return "wait for the next monitor; if the election still waits, " + d.BringBack(nil)
+	}
+	return d.BringBack(nil)
 }

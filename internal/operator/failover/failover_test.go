@@ -59,7 +59,7 @@ func TestRefusals(t *testing.T) {
 		"no promotion record":           func(f *facts, _ *options) { delete(f.CIB.Properties, crm.PropertyName("pgsqld")) },
 		"and may be the primary":        func(f *facts, _ *options) { operatortest.BanRole(&f.Survey, "n3") },
 		`has no node "n9"`:              func(_ *facts, o *options) { o.node = "n9" },
-		"n2 has less WAL than n3":       func(_ *facts, o *options) { o.node = "n2" },
+		"n2 has not voted, and may":     func(_ *facts, o *options) { o.node = "n2" },
 		"to do: pgsqlms switchover n2":  func(f *facts, o *options) { f.Survey, o.node = operatortest.HealthyCluster(t), "n2" },
 	} {
 		f, o := waiting(t), options{allowLoss: true}
@@ -162,4 +162,14 @@ func TestAnInterruptedCommandGivesNoPermit(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, procedure.OutcomeInterrupted, r.v.Outcome)
 	assert.NotContains(t, w.Calls(), "--update")
+}
+
+func TestANodeInStandbyModeIsToBeBroughtBack(t *testing.T) {
+	f := waiting(t)
+	text := says(makePlan(f, options{node: "n2", allowLoss: true}))
+	assert.Regexp(t, "may have more WAL than n3.*pcs node unstandby n2", text)
+	assert.NotContains(t, text, "failover n3")
+
+	f.Votes, f.State.Nodes[2].Standby = probe.Answered(map[string]string{}), true
+	assert.Regexp(t, "no node has voted.*pcs node unstandby n2 n3", says(makePlan(f, options{})))
 }

@@ -83,7 +83,8 @@ func (p *planner) planElection(v election.Vacancy) {
 		p.refuse("election", "the cluster has no promotion record that can be read", "an election that waits", "pgsqlms explain")
 		return
 	case len(v.Votes) == 0:
-		p.refuse("election", "no node has voted", "a running standby, which votes in its second monitor at the latest", "run the command again; pgsqlms explain")
+		p.refuse("election", "no node has voted", "a running standby, which votes in its second monitor at the latest",
+			p.NoVoteToDo()+"; then run the command again")
 		return
 	case n.Node != "" && !slices.ContainsFunc(waits, p.Has):
 		p.plan.needless = "the election does not wait, and " + n.Node + " wins it"
@@ -129,6 +130,9 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 	switch {
 	case best.Winner == "":
 		p.refuse("target", v.Forced(v.Votes[0]).String(), "a running standby that has the cluster's data, and may be the primary", "pgsqlms explain --verbose")
+	case p.o.node != "" && !slices.Contains(election.NodesOf(v.Votes), p.o.node):
+		p.refuse("target", fmt.Sprintf("%s has not voted, and may have more WAL than %s", p.o.node, best.Winner), "a running standby that has voted",
+			"to lose nothing, "+p.BringBack(append([]string{p.o.node}, p.plan.Awaited...)))
 	case p.o.node != "" && p.o.node != best.Winner:
 		p.refuse("target", fmt.Sprintf("%s has less WAL than %s, or cannot be promoted", p.o.node, best.Winner), "the standby with the most WAL",
 			"pgsqlms failover "+shell.Word(best.Winner)+"; afterwards pgsqlms switchover "+shell.Word(p.o.node))
