@@ -35,6 +35,7 @@ type Promotion struct {
 	Cause    election.Cause
 	Subject  string // what Cause refers to
 	Command  string // of pgsqlms, if one has asked for it
+	Forced   bool   // by pgsqlms failover
 	Replaced string // the node that began the parent timeline, which From need not be; empty if unknown
 	Lost     election.Loss
 	LostOn   string // the node that came back with the lost WAL
@@ -143,6 +144,7 @@ func (h *builder) fromRecord(text string, came time.Time) {
 
 func (p *Promotion) take(told election.Promotion) {
 	p.From, p.To = cmp.Or(told.From, p.From), cmp.Or(told.To, p.To)
+	p.Forced = p.Forced || told.Forced
 	if told.Time != 0 {
 		p.Time, p.AtMost = time.Unix(told.Time, 0), false
 	}

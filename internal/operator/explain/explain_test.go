@@ -311,3 +311,26 @@ func TestExplainShowsAScoreOnceAndOnlyWhereItCounts(t *testing.T) {
 	operatortest.BanRole(&f, "n3")
 	assert.Zero(t, times(f), "never the primary")
 }
+
+func TestAWaitThatNoAgentHasReported(t *testing.T) {
+	for _, ballot := range []string{"", "serial=5 lsn=0/1774488 timeline=4 from=3@0/1742430,2@0/1742318,1@0/1742110"} {
+		f := capturedWithJournal(t, "guard", "n3", "")
+		record := f.CIB.Record("pgsqld")
+		f.CIB = operatortest.Captured(t, "healthy", "n3").CIB // with scores, and without a status
+		f.CIB.Properties[crm.PropertyName("pgsqld")] = record
+		f.Votes = probe.Answered(map[string]string{"n3": ballot})
+		require.False(t, diagnosis.Of(f.Survey).Has(diagnosis.ElectionWaits))
+		assert.Regexp(t, "(?s)waits.*pcs node unstandby n2.*pgsqlms failover", ViewOf(f, "", 0).text(console.Style{Columns: 200}))
+	}
+}
+
+func TestAForcedPromotionIsNotCreditedToTheVotes(t *testing.T) {
+	f := explanations(t)["failover"]
+	r, err := election.ParseRecord(f.CIB.Record("pgsqld"))
+	require.NoError(t, err)
+	r.Past = []election.Promotion{{Timeline: r.History.Timeline, To: r.Node, Forced: true}}
+	f.CIB.Properties[crm.PropertyName("pgsqld")] = r.String()
+	why := ViewOf(f, "", 1).Changes[0].Why
+	require.Len(t, why, 1)
+	assert.Contains(t, why[0], "pgsqlms failover forced it")
+}

@@ -80,6 +80,8 @@ func reasonsForTarget(c history.Change) []string {
 	why := []string{}
 	if p := c.Promotion; p != nil {
 		switch {
+		case p.Forced: // the votes and the scores have not decided it
+			return []string{diagnosis.ForceCommand + " forced it: a node that the election waited for may have more WAL"}
 		case p.Command != "":
 			why = append(why, "pgsqlms "+p.Command+" asked for it")
 		case p.Cause == election.CauseMoved:

@@ -151,11 +151,8 @@ func (e *explainer) causes() []cli.Remark {
 	if n.CatchUp.Node != "" {
 		return append(causes, cli.Remark{Text: "the promotion " + n.Reason, ToDo: "wait some seconds; then pgsqlms explain"})
 	}
-	if n.Reason != "" {
-		causes = append(causes, cli.Remark{Text: "the present votes say: " + n.Reason, ToDo: e.votesToDo(n)})
-	}
-	if len(n.Awaits) > 0 {
-		causes = append(causes, lastResort)
+	if causes = append(causes, e.votesSay(n)...); len(causes) == 0 {
+		causes = e.unreportedWait()
 	}
 	switch {
 	case len(causes) > 0:
@@ -164,6 +161,33 @@ func (e *explainer) causes() []cli.Remark {
 		return []cli.Remark{{Text: "no reason is known; a transition may be about to begin", ToDo: "crm_resource --wait; then pgsqlms explain"}}
 	}
 	return []cli.Remark{noneCanBePromoted}
+}
+
+// votesSay returns why the votes have no winner, and the last resort if they wait.
+func (e *explainer) votesSay(n election.Nomination) (said []cli.Remark) {
+	if n.Reason != "" {
+		said = append(said, cli.Remark{Text: "the present votes say: " + n.Reason, ToDo: e.votesToDo(n)})
+	}
+	if len(n.Awaits) > 0 {
+		said = append(said, lastResort)
+	}
+	return said
+}
+
+// unreportedWait returns the wait of an election that no agent has reported yet. Like pgsqlms failover it ignores the promotion
+// scores, since a score does not end that wait.
+func (e *explainer) unreportedWait() []cli.Remark {
+	v := diagnosis.Vacancy(e.Diagnosis)
+	if v.Record == nil {
+		return nil
+	}
+	if len(v.Votes) == 0 {
+		return []cli.Remark{{Text: "the election waits: no node has voted", ToDo: e.NoVoteToDo()}, lastResort}
+	}
+	if n := election.Nominate(v); len(n.Awaits) > 0 {
+		return e.votesSay(n)
+	}
+	return nil
 }
 
 var lastResort = cli.Remark{Text: diagnosis.CanBeForced, ToDo: diagnosis.ForceCommand}
