@@ -33,9 +33,10 @@ func TestMain(m *testing.M) {
 // interrupted ends with Ctrl-C, so that a stopped run takes its cluster down.
 var interrupted context.Context
 
+const testBound = time.Hour
+
 // Bounds, several times what things take on a quiet machine.
 const (
-	testBound     = time.Hour
 	stateBound    = 3 * time.Minute
 	askBound      = time.Minute
 	terminalBound = 15 * time.Minute // the installation of the packages is the longest
@@ -59,17 +60,24 @@ func newDebian(t *testing.T, suffix string, packages ...string) *reader {
 	return r
 }
 
-// reader does what pages tell, in a lab of its own.
-type reader struct {
+// Reader does what pages tell, in a lab.
+type Reader struct {
 	*lab.Lab
-	t    *testing.T
 	ctx  context.Context
+	root string // of the source tree
+	log  func(string)
 	here *strings.Replacer // this lab's names for those of the pages
-	pair []string          // of which it is made: a name on a page, and what it is here
 	said string            // the output of the last block
 	last step              // that block
 
 	faults map[string]func(context.Context, string) error // those of one page alone
+}
+
+// reader is a Reader in a lab of its own, which fails a test.
+type reader struct {
+	*Reader
+	t    *testing.T
+	pair []string // of which here is made: a name on a page, and what it is here
 }
 
 // inLab is a reader in a lab of its own, which ends with the test.
@@ -84,7 +92,7 @@ func inLab(t *testing.T, suffix string, config lab.Config) *reader {
 	config.Tied = os.Getenv("KEEP") == ""
 	l, err := lab.Up(ctx, config, nil)
 	require.NoError(t, err)
-	r := &reader{Lab: l, t: t, ctx: ctx}
+	r := &reader{Reader: &Reader{Lab: l, ctx: ctx, root: root, log: func(text string) { t.Log(text) }}, t: t}
 	t.Cleanup(r.end)
 	return r
 }
@@ -204,21 +212,41 @@ func (r *reader) perform(k task) {
 // tryAbout goes through those parts of a page whose heading it is told to.
 func (r *reader) tryAbout(page string, about func(task string) bool) {
 	r.t.Helper()
-	steps, err := parse(read(r.t, "docs/"+page))
-	require.NoError(r.t, err)
-	steps = slices.DeleteFunc(steps, func(s step) bool { return !about(s.task) })
-	require.NotEmpty(r.t, steps, "docs/%s has no such task with steps", page)
-	for _, s := range steps {
-		start := time.Now()
-		err := r.do(s)
-		if err == nil && s.kind != "shows" {
-			r.t.Logf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "), time.Since(start).Seconds())
-		}
-		require.NoError(r.t, err, "docs/%s:%d\n%s", page, s.line, s.script)
-	}
+	require.NoError(r.t, r.follow(page, about))
 }
 
-func (r *reader) do(s step) error {
+// follow does the steps under those headings of a page that about accepts.
+func (r *Reader) follow(page string, about func(task string) bool) error {
+	text, err := r.page(page)
+	if err != nil {
+		return err
+	}
+	steps, err := parse(text)
+	if err != nil {
+		return fmt.Errorf("docs/%s: %w", page, err)
+	}
+	steps = slices.DeleteFunc(steps, func(s step) bool { return !about(s.task) })
+	if len(steps) == 0 {
+		return fmt.Errorf("docs/%s has no such task with steps", page)
+	}
+	for _, s := range steps {
+		start := time.Now()
+		if err := r.do(s); err != nil {
+			return fmt.Errorf("docs/%s:%d\n%s%w", page, s.line, s.script, err)
+		}
+		if s.kind != "shows" {
+			r.log(fmt.Sprintf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "), time.Since(start).Seconds()))
+		}
+	}
+	return nil
+}
+
+func (r *Reader) page(name string) (string, error) {
+	text, err := os.ReadFile(filepath.Join(r.root, "docs", name))
+	return string(text), err
+}
+
+func (r *Reader) do(s step) error {
 	switch s.kind {
 	case "on":
 		return r.run(s)
@@ -229,7 +257,11 @@ func (r *reader) do(s step) error {
 	case "fault":
 		return r.fault(s.words[0], s.words[1])
 	case "same":
-		return r.run(step{words: s.words[:1], script: blockUnder(read(r.t, "docs/"+s.words[1]), strings.Join(s.words[2:], " "))})
+		text, err := r.page(s.words[1])
+		if err != nil {
+			return err
+		}
+		return r.run(step{words: s.words[:1], script: blockUnder(text, strings.Join(s.words[2:], " "))})
 	default:
 		return r.copy(s.words[0], s.words[1], s.words[2:])
 	}
@@ -237,7 +269,7 @@ func (r *reader) do(s step) error {
 
 // shows wants a text in the last block's output. A question is asked again for that, too: HAProxy takes every server for
 // good until its first check.
-func (r *reader) shows(text string) error {
+func (r *Reader) shows(text string) error {
 	for end := time.Now().Add(askBound); !strings.Contains(r.said, text); {
 		if !r.last.asks || time.Now().After(end) {
 			return fmt.Errorf("expected %q in\n%s", text, r.said)
@@ -250,7 +282,7 @@ func (r *reader) shows(text string) error {
 }
 
 // run runs a block. A question is asked again for a while: on a busy machine Pacemaker's tools may take longer than it waits.
-func (r *reader) run(s step) error {
+func (r *Reader) run(s step) error {
 	r.said, r.last = "", s
 	if s.together {
 		return r.runTogether(s)
@@ -268,7 +300,7 @@ func (r *reader) run(s step) error {
 	return nil
 }
 
-func (r *reader) runTogether(s step) error {
+func (r *Reader) runTogether(s step) error {
 	said, errs := make([]string, len(s.words)), make([]error, len(s.words))
 	var all sync.WaitGroup
 	for i, node := range s.words {
@@ -279,7 +311,7 @@ func (r *reader) runTogether(s step) error {
 	return errors.Join(errs...)
 }
 
-func (r *reader) block(node string, s step) (string, error) {
+func (r *Reader) block(node string, s step) (string, error) {
 	o := lab.ExecOptions{Dir: "/root", Stdin: strings.NewReader(s.typed), Env: []string{"HOME=/root", "COLUMNS=120"}}
 	res, err := r.enter(node, o, s.answers, "/bin/sh", "-ec", r.here.Replace(s.script))
 	if err == nil && res.Code != s.code {
@@ -289,7 +321,7 @@ func (r *reader) block(node string, s step) (string, error) {
 }
 
 // enter runs a command, on a terminal if it has prompts to be answered. A prompt that nobody answers waits until the bound.
-func (r *reader) enter(node string, o lab.ExecOptions, answers []answer, argv ...string) (lab.Result, error) {
+func (r *Reader) enter(node string, o lab.ExecOptions, answers []answer, argv ...string) (lab.Result, error) {
 	if len(answers) == 0 {
 		return r.Exec(r.ctx, node, o, argv...)
 	}
@@ -302,7 +334,7 @@ func (r *reader) enter(node string, o lab.ExecOptions, answers []answer, argv ..
 	return r.Converse(ctx, node, o, typed, argv...)
 }
 
-func (r *reader) copy(from, path string, to []string) error {
+func (r *Reader) copy(from, path string, to []string) error {
 	text, err := r.ReadFile(from, path)
 	for _, node := range to {
 		if err == nil {
@@ -314,7 +346,7 @@ func (r *reader) copy(from, path string, to []string) error {
 
 // fault lets something befall a node. "busy" is none, but what a lab needs: each node takes the whole machine's load for its
 // own, and would do one thing after the other. Nor is "home": it gives the node the primary's role, for a second fault.
-func (r *reader) fault(what, node string) error {
+func (r *Reader) fault(what, node string) error {
 	faults := map[string]func(context.Context, string) error{"cut": r.cut, "heal": r.Heal, "busy": r.standsLoad, "home": r.takesRole, "lose": r.KillNode,
 		"pull": r.PullCord, "plug": r.PlugCord, "freeze": r.Freeze}
 	maps.Copy(faults, r.faults)
@@ -326,7 +358,7 @@ func (r *reader) fault(what, node string) error {
 }
 
 // cut cuts the primary's node off, and has it write WAL that nobody gets: in a cluster without clients there may be none.
-func (r *reader) cut(ctx context.Context, node string) error {
+func (r *Reader) cut(ctx context.Context, node string) error {
 	if err := r.Cut(ctx, node); err != nil {
 		return err
 	}
@@ -334,7 +366,7 @@ func (r *reader) cut(ctx context.Context, node string) error {
 	return err
 }
 
-func (r *reader) standsLoad(ctx context.Context, node string) error {
+func (r *Reader) standsLoad(ctx context.Context, node string) error {
 	_, err := r.Run(ctx, node, "crm_attribute", "--name", "load-threshold", "--update", "10000%")
 	return err
 }
@@ -359,13 +391,13 @@ func (r *reader) firstIsPrimary() {
 	require.NoError(r.t, r.WaitWhole(ctx))
 }
 
-func (r *reader) takesRole(ctx context.Context, node string) error {
+func (r *Reader) takesRole(ctx context.Context, node string) error {
 	_, err := r.Run(ctx, node, "pgsqlms", "switchover", node, "--yes")
 	return err
 }
 
 // await waits until all states hold at one look.
-func (r *reader) await(states []string) error {
+func (r *Reader) await(states []string) error {
 	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
 	defer cancel()
 	for {
@@ -381,7 +413,7 @@ func (r *reader) await(states []string) error {
 	}
 }
 
-func (r *reader) hold(ctx context.Context, states []string) error {
+func (r *Reader) hold(ctx context.Context, states []string) error {
 	status, err := r.Status(ctx)
 	if err != nil {
 		return err
@@ -406,7 +438,7 @@ func (r *reader) hold(ctx context.Context, states []string) error {
 }
 
 // fenced holds when the last fencing was the node's, and so long ago that the others have noticed.
-func (r *reader) fenced(node string) error {
+func (r *Reader) fenced(node string) error {
 	all, err := r.Fencings()
 	if err != nil {
 		return err
