@@ -12,8 +12,8 @@
 //	<!-- on n1, answering "Password:" secret, "yes or no:" yes -->
 //	                                   on a terminal, where each line is typed when its prompt has appeared
 //	<!-- shows some text -->           the last block's output had this in it
-//	<!-- until ready; primary n2 -->   what is waited for: see states in lab_test.go
-//	<!-- fault cut n1 -->              what befalls the cluster: see faults in lab_test.go
+//	<!-- until ready; primary n2 -->   what is waited for: see states in reader.go
+//	<!-- fault cut n1 -->              what befalls the cluster: see faults in reader.go
 //	<!-- same n1 page.md Heading -->   the first block under that heading of another page is run there
 //	<!-- copy n1 /some/file n2 n3 -->  stands for scp, where the lab has no sshd
 //
