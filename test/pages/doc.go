@@ -17,7 +17,7 @@
 //	<!-- same n1 page.md Heading -->   the first block under that heading of another page is run there
 //	<!-- copy n1 /some/file n2 n3 -->  stands for scp, where the lab has no sshd
 //
-// On hosts that boot systemd (hosts_lab_test.go) a block is typed as it stands, but for the version in a package's name. The other
+// On hosts that boot systemd (hosts.go) a block is typed as it stands, but for the version in a package's name. The other
 // nodes have stand-ins for systemd and the fence device (lab_test.go).
 //
 // A block without a comment is not run. "make check" reads the pages, and looks where their links lead.

@@ -16,8 +16,6 @@ import (
 	"pgsqlms/test/lab"
 )
 
-const fencingPage = "fencing.md"
-
 // fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one before.
 func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
@@ -39,15 +37,14 @@ func TestFencingOnHosts(t *testing.T) {
 	r.awaitWhole()
 
 	t.Log("IPMI, then the watchdog")
-	r.tryTask(fencingPage, "IPMI")
-	r.tryTask(fencingPage, "The watchdog as the second level")
+	require.NoError(t, r.AddIPMI())
 	assert.NotContains(t, r.output("n1", "cibadmin --query"), lab.BMCPassword)
 	r.tryTask(fencingPage, "Try it")
 	assert.Equal(t, lab.BMC("n3"), r.lastReset("n3").By)
 	r.awaitWhole()
 	unplugged := c.failOver("pull")
 	require.NoError(t, r.PlugCord(r.ctx, unplugged))
-	r.tryTask(fencingPage, "After a power loss")
+	require.NoError(t, r.AfterPowerLoss())
 	r.awaitWhole()
 
 	t.Log("IPMI alone")

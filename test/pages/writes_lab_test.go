@@ -21,22 +21,13 @@ type clients struct {
 	config writer.Config
 }
 
-// startClients lets an application into a cluster that is ready, as an administrator would, and returns when it writes. Its role is a
-// superuser, to read the name of the node that answers.
+// startClients lets an application into a cluster that is ready, and returns when it writes.
 func (r *reader) startClients() *clients {
-	primary, err := r.Primary(r.ctx)
+	login, err := r.AdmitClient()
 	require.NoError(r.t, err)
-	_, err = r.SQL(r.ctx, primary, "create role app superuser login password '"+password+"'")
-	require.NoError(r.t, err)
-	for _, n := range r.Nodes() {
-		r.as(n.Name, "echo 'host postgres app client scram-sha-256' >>"+r.PGConf()+"/pg_hba.conf")
-		_, err = r.SQL(r.ctx, n.Name, "select pg_reload_conf()")
-		require.NoError(r.t, err)
-	}
 	c := &clients{r: r, config: writer.Config{
-		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: "app", Password: password,
-		NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`,
-		Every:   20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
+		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: login.User, Password: login.Password, NodeSQL: login.NodeSQL,
+		Every: 20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
 		ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
 	}}
 	c.Writer, err = writer.Start(c.config)

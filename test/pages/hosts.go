@@ -1,0 +1,76 @@
+package pages
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"runtime"
+	"strings"
+
+	"pgsqlms/test/lab"
+	"pgsqlms/test/writer"
+)
+
+// packageOnPages is what the pages call the built package.
+const packageOnPages = "pgsqlms_VERSION_amd64.deb"
+
+const fencingPage = "fencing.md"
+
+// Package returns the path of the package that was built in a source tree.
+func Package(root string) (string, error) {
+	pattern := filepath.Join(root, "dist", "pgsqlms_*_"+runtime.GOARCH+".deb")
+	found, _ := filepath.Glob(pattern) // a malformed pattern finds none
+	if len(found) != 1 {
+		return "", fmt.Errorf(`found %d files %s, expected one: run "make packages"`, len(found), pattern)
+	}
+	return found[0], nil
+}
+
+// OnHosts returns a reader of a source tree's pages at three hosts that boot systemd. The first of the lab's files is the Package.
+func OnHosts(ctx context.Context, l *lab.Lab, root string, log func(string)) *Reader {
+	return &Reader{Lab: l, ctx: ctx, root: root, log: log, here: strings.NewReplacer(packageOnPages, filepath.Base(l.Config().Files[0]))}
+}
+
+// InstallPackage does what step 1 of the quick start leaves to do on hosts that have Debian's packages.
+func (r *Reader) InstallPackage() error {
+	return r.onAll("dpkg --install " + packageOnPages + "; echo hacluster:" + password + " | chpasswd")
+}
+
+func (r *Reader) onAll(script string) error {
+	return r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: script})
+}
+
+// QuickStart types the quick start from its second step on.
+func (r *Reader) QuickStart() error {
+	return r.follow("quickstart.md", func(heading string) bool { return heading != "1. Packages" })
+}
+
+// AddIPMI makes IPMI the first fencing level of a cluster with watchdogs.
+func (r *Reader) AddIPMI() error {
+	if err := r.fencingTask("IPMI"); err != nil {
+		return err
+	}
+	return r.fencingTask("The watchdog as the second level")
+}
+
+// AfterPowerLoss types what is to be done when a BMC has power again.
+func (r *Reader) AfterPowerLoss() error { return r.fencingTask("After a power loss") }
+
+func (r *Reader) fencingTask(task string) error {
+	return r.follow(fencingPage, func(heading string) bool { return heading == task })
+}
+
+// AdmitClient lets an application into a cluster that is ready, as an administrator would, and returns how it logs in. Its role is a
+// superuser, to read the name of the node that answers.
+func (r *Reader) AdmitClient() (writer.Config, error) {
+	login := writer.Config{User: "app", Password: password, NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`}
+	primary, err := r.Primary(r.ctx)
+	if err != nil {
+		return login, err
+	}
+	if _, err := r.SQL(r.ctx, primary, "create role app superuser login password '"+password+"'"); err != nil {
+		return login, err
+	}
+	return login, r.onAll("echo 'host postgres app client scram-sha-256' >>" + r.PGConf() + "/pg_hba.conf; " +
+		`su - postgres -c "psql -c 'select pg_reload_conf()'"`)
+}
