@@ -30,7 +30,7 @@ VERSION ?= $(shell tools/version.sh)
 BUILD := $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w'
 
 # Behind these build tags are the tests that need PostgreSQL and the cluster.
-TAGS := lab,realpg,cookbook,matrix
+TAGS := lab,realpg,cookbook,matrix,soak
 
 # How long each fuzz target runs in "make test-full". A number of executions and not a time, because "go test" sometimes
 # takes the end of the time for a failure.
@@ -209,6 +209,10 @@ matrix: root host-tools build failpoint-agent ## the tests on other releases of 
 .PHONY: cookbook
 cookbook: root host-tools build ## type the procedures of the manual (operations, recovery, backups, migration and more) in the lab (root, 20 min)
 	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(if $(TASKS),^TestCookbook$$,.)' -skip 'OnHosts$$' ./test/pages
+
+.PHONY: soak
+soak: root host-tools packages ## run pgbench on busy CPUs in the quick start's cluster, where no node may be fenced (root, 25 min)
+	$(GO) test -tags lab,soak -count=1 -v -timeout $(TEST_TIMEOUT) -run '^TestLoadFencesNoNodeOnHosts$$' ./test/pages
 
 # For tests alone: it can be told to die at a named step.
 .PHONY: failpoint-agent
