@@ -118,11 +118,11 @@ func (l *Lab) runInit(ctx context.Context) error {
 			return err
 		}
 	}
-	return l.noteParams(ctx)
+	return l.NoteParams(ctx)
 }
 
-// noteParams adds the parameters that init has chosen to the plan.
-func (l *Lab) noteParams(ctx context.Context) error {
+// NoteParams adds the parameters that init has chosen to the plan, so that WaitReady knows what to expect.
+func (l *Lab) NoteParams(ctx context.Context) error {
 	text, err := l.Run(ctx, l.Nodes()[0].Name, "cibadmin", "--query", "--xpath", "//primitive[@id='"+Resource+"']")
 	if err != nil {
 		return err

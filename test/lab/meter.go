@@ -3,6 +3,7 @@ package lab
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -17,6 +18,14 @@ type Spent struct {
 	Agents   time.Duration // the part of CPU that resource agents took, with the programs that they waited for
 	Programs Executed
 	Tasks    int // processes and threads that were made
+
+	events string    // of the tracer
+	zero   time.Time // of its clock
+}
+
+// ProgramsBetween returns those of the programs that were executed between two instants.
+func (s Spent) ProgramsBetween(from, to time.Time) Executed {
+	return executed(s.events, from.Sub(s.zero), to.Sub(s.zero))
 }
 
 // Executed are the programs that were executed, and how often, by the resource agent that executed them, itself included.
@@ -58,12 +67,17 @@ func (m *Meter) Stop() (Spent, error) {
 	for pid, used := range m.nodes.agentsUsed() {
 		agents += used - m.agents[pid]
 	}
+	var clock unix.Timespec
+	clockErr := unix.ClockGettime(unix.CLOCK_MONOTONIC, &clock)
+	zero := time.Now().Add(-time.Duration(clock.Nano()))
 	return Spent{
 		CPU:      now - m.cpu,
 		Agents:   agents,
-		Programs: executed(events),
+		Programs: executed(events, 0, math.MaxInt64),
 		Tasks:    strings.Count(events, ": sched_process_fork: "),
-	}, errors.Join(err, readErr)
+		events:   events,
+		zero:     zero,
+	}, errors.Join(err, readErr, clockErr)
 }
 
 // executor is the part of Pacemaker that executes agents, as the kernel shortens its name.
@@ -71,7 +85,8 @@ const executor = "pacemaker-execd"
 
 // executed counts the programs in lines as "x-9 [000] ..... 1.2: sched_process_exec: filename=/bin/ls pid=9 old_pid=9".
 // Those of "sched_process_fork: comm=sh pid=9 child_comm=sh child_pid=10" tell on whose behalf.
-func executed(events string) Executed {
+// Only programs between two times of the tracer's clock count.
+func executed(events string, from, to time.Duration) Executed {
 	programs := Executed{}
 	agents := map[string]string{} // by process; empty until it has executed the agent
 	for line := range strings.Lines(events) {
@@ -82,7 +97,7 @@ func executed(events string) Executed {
 			}
 			continue
 		}
-		_, exec, found := strings.Cut(line, ": sched_process_exec: filename=")
+		head, exec, found := strings.Cut(line, ": sched_process_exec: filename=")
 		if !found {
 			continue
 		}
@@ -90,6 +105,9 @@ func executed(events string) Executed {
 		pid, program := field(exec, " pid="), filepath.Base(path)
 		if agent, known := agents[pid]; known && agent == "" {
 			agents[pid] = program
+		}
+		if at, err := time.ParseDuration(head[strings.LastIndex(head, " ")+1:] + "s"); err != nil || at < from || at > to {
+			continue
 		}
 		agent := agents[pid]
 		if programs[agent] == nil {
@@ -162,7 +180,7 @@ func (m *Meter) startTrace(lab string) (err error) {
 		return err
 	}
 	for _, set := range [][2]string{
-		{"buffer_size_kb", "8192"}, {"options/event-fork", "1"}, {"set_event_pid", strings.Join(pids, " ")},
+		{"buffer_size_kb", "8192"}, {"trace_clock", "mono"}, {"options/event-fork", "1"}, {"set_event_pid", strings.Join(pids, " ")},
 		{"events/sched/sched_process_exec/enable", "1"}, {"events/sched/sched_process_fork/enable", "1"},
 	} {
 		if err := os.WriteFile(filepath.Join(m.trace, set[0]), []byte(set[1]), 0o600); err != nil {

@@ -21,7 +21,10 @@ func TestExecuted(t *testing.T) {
 `
 	assert.Equal(t, Executed{
 		"pgsqlms": {"pgsqlms": 1, "crm_attribute": 1}, "IPaddr2": {"IPaddr2": 1}, "": {"sh": 2},
-	}, executed(events))
+	}, executed(events, 0, 2*time.Hour))
+	spent := Spent{events: events, zero: time.Unix(0, 0)}
+	assert.Equal(t, Executed{"pgsqlms": {"crm_attribute": 1}}, spent.ProgramsBetween(time.UnixMilli(5207250), time.UnixMilli(5207450)),
+		"its agent began earlier")
 }
 
 func TestExecutorsChildren(t *testing.T) {

@@ -1,6 +1,7 @@
 package scenario
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -28,9 +29,11 @@ type Runner struct {
 	Prepare    time.Duration // bound for Scenario.Prepare: 5 minutes
 	Turn       time.Duration // bound for the cluster to deal with the fault: 120 s
 	Settle     time.Duration // bound for all nodes to stream after that: 180 s
-	// CPU is how many percent of the machine's processors all nodes have together from the writing on; 0 for all. What
-	// prepares the fault has all.
+	// CPU is how many percent of the machine's processors all nodes have together from the writing on, until the cluster
+	// has dealt with the fault; 0 for all.
 	CPU int
+	// Login has the user, the password and NodeSQL for a cluster that the lab has not set up.
+	Login writer.Config
 	// Pinned adds a writer to every node's own address, with a session opened beforehand, to look for two primaries.
 	// They cost some load: not for measuring.
 	Pinned bool
@@ -83,7 +86,7 @@ func (r Runner) Run(ctx context.Context, s Scenario) (Result, error) {
 		return result, fmt.Errorf("%s: before: %w", s.Name, err)
 	}
 	result.Coordinator = status.DC
-	clients, err := startClients(r.Lab.Dialer(lab.Client), r.pinned())
+	clients, err := startClients(r.Lab.Dialer(lab.Client), r.Login, r.pinned())
 	if err != nil {
 		return result, fmt.Errorf("%s: %w", s.Name, err)
 	}
@@ -215,6 +218,11 @@ func (r Runner) turned(ctx context.Context, s Scenario, play *Play, injected tim
 }
 
 func (r Runner) settled(ctx context.Context, s Scenario, play *Play, result *Result) error {
+	if r.CPU > 0 {
+		if err := r.Lab.LimitCPU(100); err != nil {
+			return err
+		}
+	}
 	if s.Mend != nil {
 		if err := s.Mend(ctx, play); err != nil {
 			return fmt.Errorf("mend: %w", err)
@@ -248,7 +256,7 @@ func (r Runner) judge(ctx context.Context, play *Play, c *clients, result *Resul
 		return err
 	}
 	result.Fencings = since(fencings, play.fault)
-	if len(result.Fencings) > 0 {
+	if result.Fenced() || r.Lab.Config().Systemd != "" { // the wait for a watchdog does not reach the power switch
 		result.Phases = phasesOf(ctx, r.Lab, play.Primary, play.fault)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.Ready)
@@ -286,12 +294,13 @@ type clients struct {
 // stagger is how soon the client at the VIP notices that the address is back: a gap is no more exact than that.
 const stagger = 20 * time.Millisecond
 
-func startClients(dial writer.Dial, pinned []lab.Node) (*clients, error) {
+func startClients(dial writer.Dial, login writer.Config, pinned []lab.Node) (*clients, error) {
 	// Ids count up from the clock's microseconds: far more than there are rows, so plays never share one.
 	epoch := time.Now()
 	c := &clients{firstID: epoch.UnixMicro()}
 	c.config = writer.Config{
-		Name: "vip", Address: net.JoinHostPort("vip", port), Dial: dial, NodeSQL: NodeSQL,
+		Name: "vip", Address: net.JoinHostPort("vip", port), Dial: dial,
+		User: login.User, Password: login.Password, NodeSQL: cmp.Or(login.NodeSQL, NodeSQL),
 		IDs: writer.IDsAfter(c.firstID), Epoch: epoch, Stagger: stagger,
 	}
 	var err error

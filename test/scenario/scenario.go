@@ -56,6 +56,15 @@ func KillNode() Scenario {
 	}
 }
 
+// PullCord takes the power from the primary's host and its BMC, and gives it back once another node writes.
+func PullCord() Scenario {
+	return Scenario{
+		Name:   "power loss of the primary's host",
+		Inject: func(ctx context.Context, p *Play) error { return p.Lab.PullCord(ctx, p.Primary) },
+		Mend:   func(ctx context.Context, p *Play) error { return p.Lab.PlugCord(ctx, p.Primary) },
+	}
+}
+
 // CutNetwork pulls the primary's cable, and plugs it in again once another node writes.
 func CutNetwork() Scenario {
 	return Scenario{
