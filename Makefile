@@ -108,7 +108,7 @@ test-full: root host-tools build ## test, with fuzzing and all tests with a clus
 OUT ?= bench-out/$(shell date -u +%Y%m%dT%H%M%SZ)
 
 .PHONY: bench
-bench: root host-tools build ## measure the agent against its peers and the floor, on this machine (root, 55 min); BENCHFLAGS are given to bin/bench, OUT is where its figures go
+bench: root host-tools build packages ## measure the agent against its peers and the floor, on this machine (root, an hour); BENCHFLAGS are given to bin/bench, OUT is where its figures go
 	$(BUILD) -o bin/bench ./test/cmd/bench
 	out='$(OUT)'; bin/bench -json "$$out/bench.json" -markdown "$$out/bench.md" -svg "$$out/bench.svg" -logs "$$out/logs" $(BENCHFLAGS)
 

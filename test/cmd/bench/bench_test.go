@@ -112,7 +112,7 @@ func TestParse(t *testing.T) {
 		{"-cpu", "0"}, {"-cpu", "101"}, {"-settings", "other"}, {"-instances", "0"}, {"-detection", "2s"}, {"-detection", "3500ms"}, {"-dirty-mb", "0"},
 		{"-repair-mb", "500,0"},
 		{"-agents", "patroni", "-settings", "equal", "-suite", "trixie"},
-		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-what", ""}, {"rest"}, {"-unknown"},
+		{"-agents", "paf,paf"}, {"-agents", "/nonexistent/agent"}, {"-n", "0"}, {"-repeat", "-1"}, {"-what", ""}, {"rest"}, {"-unknown"},
 	} {
 		_, err := parse(args, io.Discard)
 		assert.Error(t, err, "%v", args)
@@ -134,7 +134,9 @@ func sampleReport() *report {
 	corosync := &corosyncFigures{Token: 1, Consensus: 1.2}
 	r.Faults = []faultFigures{
 		{What: whatSwitchover, Agent: "pgsqlms", Measured: true, Gap: 0.5,
-			Split: map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2},
+			Split: map[string]float64{"stop": 0.2, "client": 0.1, "standby": 0.2}, Transitions: 2,
+			Spent: &spentFigures{CPU: 4, Agents: 1, Tasks: 300, Programs: lab.Executed{"pgsqlms": {"crm_mon": 97}},
+				InGap: lab.Executed{"pgsqlms": {"crm_mon": 2, "pgsqlms": 5}, "": {"sh": 1}}}},
 		{What: whatSwitchover, Agent: floorName, Measured: true, Gap: 0.25, Before: "n1", Dirty: map[string]float64{"n2": 7, "n1": 9}},
 		{What: whatSwitchover, Agent: "paf", Measured: true, Gap: 2},
 		{What: whatKillPG, Agent: "pgsqlms", Measured: true, Gap: 2.04, Interval: 15, Split: map[string]float64{"start": 1.04, "detection": 0.04}},
@@ -152,6 +154,7 @@ func sampleReport() *report {
 		{Agent: "pgsqlms", Role: "primary", CPU: 0.004, Wall: 0.020, PeakMB: 10},
 		{Agent: "paf", Role: "primary", CPU: 0.100, Wall: 0.200, PeakMB: 20, Forks: 32},
 	}
+	r.Idle = []idleFigure{{Agent: "pgsqlms", Share: 0.03}, {Agent: "pgsqlms", Share: 0.05}}
 	r.Instances = []instancesFigure{{Agent: "pgsqlms", Instances: 5, Without: 0.01, With: 0.05}}
 	for i := range r.Faults {
 		r.Faults[i].Turn = max(1, r.Faults[i].Turn)
@@ -210,9 +213,9 @@ func TestEqualSettings(t *testing.T) {
 			intervals[op.Interval] = true
 		}
 	}
-	assert.Equal(t, map[time.Duration]bool{time.Second: true, 1100 * time.Millisecond: true}, intervals)
+	assert.Equal(t, map[time.Duration]bool{time.Second: true, 2 * time.Second: true}, intervals)
 	assert.Nil(t, o.configOf(agent{Name: "x", Path: "/x", Settings: recommended}).Ops, "its own")
-	assert.False(t, c.Init)
+	assert.True(t, c.Init)
 	assert.True(t, o.configOf(agent{Path: "/x", Settings: recommended}).Init)
 	assert.False(t, o.configOf(agent{Path: lab.AgentPAF, Settings: recommended}).Init)
 }

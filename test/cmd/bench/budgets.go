@@ -42,25 +42,14 @@ func judged(what string, a agent, found float64, ok bool, format string, args ..
 	return b
 }
 
-// budgets are those of the agents under test, with their recommended settings. Detection has to be equal only for the
-// comparison with Patroni, which notices the loss of a node by other means.
+// budgets are those of the agents under test, with their recommended settings. They are for PAF at its own intervals, which the
+// published figures do not have.
 func (r *report) budgets() []budget {
 	var all []budget
 	for _, a := range r.Agents {
-		switch {
-		case !a.ours(), a.Name == a.peer(releasedName):
-		case a.Settings == recommended:
-			all = append(all, r.monitorBudgets(a)...)
-			all = append(all, r.gapBudgets(a)...)
-			all = append(all, r.programBudgets(a)...)
-			all = append(all, r.cpuBudgets(a)...)
-		case a.Settings == migrated:
-			all = append(all, r.ratioBudget(a, whatSwitchover, lab.AgentPAF, 0.3))
-			continue
-		default:
-			all = append(all, r.patroniBudgets(a)...)
+		if a.ours() && a.Settings == recommended && !r.Run.Published {
+			all = slices.Concat(all, r.monitorBudgets(a), r.gapBudgets(a), r.repairBudgets(a))
 		}
-		all = append(all, r.repairBudgets(a)...)
 	}
 	return all
 }
@@ -126,9 +115,6 @@ func (r *report) gaps(what, agent string) summary {
 // ratioBudget limits an agent's write gap by that of another system.
 func (r *report) ratioBudget(a agent, what, of string, below float64) budget {
 	text := fmt.Sprintf("%s: below %.1f of %s", what, below, of)
-	if of == lab.AgentPatroni {
-		text = fmt.Sprintf("%s: below %g of Patroni at equal detection settings", what, below)
-	}
 	q := ratio(r.gaps(what, a.Name), r.gaps(what, a.peer(of)))
 	return r.all(judged(text, a, q, q < below, "%.2f", q), what)
 }
@@ -181,37 +167,6 @@ func (r *report) fencedBudget(a agent) budget {
 	return r.all(judged(what, a, after, after <= limit, "%.2f s", after), whatKillNode)
 }
 
-// programBudgets are half of what the agent of commit 43b5798 started, the address's programs included: medians of three turns.
-func (r *report) programBudgets(a agent) []budget {
-	var all []budget
-	for _, goal := range []struct {
-		what     string
-		released int
-	}{{whatSwitchover, 165}, {whatKillPG, 117}, {whatKillNode, 150}} {
-		counts := r.spent(goal.what, a.Name, func(f faultFigures) float64 { return float64(f.Spent.others() + f.Spent.programs(address)) })
-		n := median(counts)
-		all = append(all, judged(fmt.Sprintf("%s: %d programs at most", goal.what, goal.released/2), a, n, n <= float64(goal.released/2), "%.0f", n))
-	}
-	return all
-}
-
-// releasedName is what the file of the agent of commit 43b5798 has to be called, to be compared with.
-const releasedName = "released"
-
-// cpuBudgets are half of what the nodes spend with the first release. Unlike a count of programs, that has to be measured on
-// the same machine.
-func (r *report) cpuBudgets(a agent) []budget {
-	var all []budget
-	for _, what := range []string{whatSwitchover, whatKillPG, whatKillNode} {
-		cpu := func(agent string) summary {
-			return r.spent(what, agent, func(f faultFigures) float64 { return f.Spent.CPU })
-		}
-		q := ratio(cpu(a.Name), cpu(a.peer(releasedName)))
-		all = append(all, judged(what+": at most half of the first release's CPU", a, q, q <= 0.5, "%.2f", q))
-	}
-	return all
-}
-
 // all does not let a budget be met where one of the faults it is of was never over.
 func (r *report) all(b budget, whats ...string) budget {
 	failed := 0
@@ -250,35 +205,20 @@ func (r *report) over(what, agent string, of func(faultFigures) (float64, bool))
 	return figures
 }
 
-func (r *report) patroniBudgets(a agent) []budget {
-	var all []budget
-	for _, what := range slices.Concat(light, heavy) {
-		if what == whatMonitor {
-			continue
-		}
-		below := 0.9
-		switch {
-		case what == whatSwitchover && a.CPU > 0:
-			below = 1
-		case what == whatSwitchover:
-			below = 0.45
-		case what == whatSwitchoverLoad:
-			below = 0.8
-		}
-		all = append(all, r.ratioBudget(a, what, lab.AgentPatroni, below))
-	}
-	return all
+func (r *report) budgetsText() string {
+	return r.verdictsText("Budgets. Ratios and differences are of medians; what each fault has to keep is told of the worst.", "budget", r.Budgets)
 }
 
-// budgetsText tells which budgets are met.
-func (r *report) budgetsText() string {
-	if len(r.Budgets) == 0 {
+// verdictsText is a table of verdicts. What was not measured is shown only among the published figures, where it is missing.
+func (r *report) verdictsText(title, kind string, all []budget) string {
+	var cells [][]string
+	for _, b := range all {
+		if b.Verdict != notMeasured || r.Run.Published {
+			cells = append(cells, []string{b.What, b.System, strings.TrimSpace(b.Found), b.Verdict})
+		}
+	}
+	if len(cells) == 0 {
 		return ""
 	}
-	var cells [][]string
-	for _, b := range r.Budgets {
-		cells = append(cells, []string{b.What, b.System, strings.TrimSpace(b.Found), b.Verdict})
-	}
-	return "\nBudgets. Ratios and differences are of medians; what each fault has to keep is told of the worst.\n\n" +
-		scenario.Table([]string{"budget", "system", "found", "verdict"}, cells)
+	return "\n" + title + "\n\n" + scenario.Table([]string{kind, "system", "found", "verdict"}, cells)
 }

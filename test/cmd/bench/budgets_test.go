@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-
-	"pgsqlms/test/lab"
 )
 
 // verdicts are a report's budgets by what they are about.
@@ -39,13 +37,7 @@ func TestBudgets(t *testing.T) {
 		"node lost: the first commit within 0.5 s of the fencing's answer":          "not met: 0.90 s",
 		"watching a primary at the recommended interval: CPU below 0.1 of PAF's":    "not measured: -",
 		"node lost with dirty buffers on the voters: within 1 s of the one without": "not met: +1.50 s, 2048 MB dirty at least",
-		"switchover: 82 programs at most":                                           "not measured: -",
 		"postmaster killed: acted on within 50 ms":                                  "met: 40 ms at most",
-		"switchover: at most half of the first release's CPU":                       "not measured: -",
-		"kill-pg: at most half of the first release's CPU":                          "not measured: -",
-		"kill-node: at most half of the first release's CPU":                        "not measured: -",
-		"kill-pg: 58 programs at most":                                              "not measured: -",
-		"kill-node: 75 programs at most":                                            "not measured: -",
 	}, verdicts(sampleReport()))
 }
 
@@ -71,45 +63,10 @@ func TestWatchingIsComparedAtEachAgentsInterval(t *testing.T) {
 	assert.Equal(t, "not met: 0.50", verdicts(r)["watching a primary at the recommended interval: CPU below 0.1 of PAF's"])
 }
 
-func TestPatroniIsComparedAtEqualSettings(t *testing.T) {
-	r := sampleReport()
-	const ahead = "kill-node: below 0.9 of Patroni at equal detection settings"
-	r.Agents = append(r.Agents, agent{Name: "pgsqlms equal", Path: "/x/pgsqlms", Settings: equal}, agent{Name: "patroni equal", Path: lab.AgentPatroni, Settings: equal},
-		agent{Name: "patroni", Path: lab.AgentPatroni, Settings: recommended})
-	r.Faults = append(r.Faults, faultFigures{What: whatKillNode, Agent: "pgsqlms equal", Measured: true, Gap: 5},
-		faultFigures{What: whatKillNode, Agent: "patroni", Measured: true, Gap: 25})
-	assert.Equal(t, "not measured: -", verdicts(r)[ahead])
-	r.Faults = append(r.Faults, faultFigures{What: whatKillNode, Agent: "patroni equal", Measured: true, Gap: 4})
-	assert.Equal(t, "not met: 1.25", verdicts(r)[ahead])
-	assert.Equal(t, "not measured: -", verdicts(r)["switchover-load: below 0.8 of Patroni at equal detection settings"])
-}
-
 func TestTheCoordinatorsShare(t *testing.T) {
 	f := faultFigures{Before: "n1", Coordinator: "n1"}
 	assert.True(t, f.coordinatorLost())
 	f.Coordinator = "n2"
 	assert.False(t, f.coordinatorLost())
 	assert.False(t, faultFigures{}.coordinatorLost())
-}
-
-func TestTheAddressCountsForTheBudgetOfPrograms(t *testing.T) {
-	for own, want := range map[int]string{36: "met: 58", 37: "not met: 59"} {
-		r := sampleReport()
-		r.Faults = append(r.Faults, faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true,
-			Spent: &spentFigures{Programs: lab.Executed{"pgsqlms": {"crm_mon": own}, address: {"ip": 22}}}})
-		assert.Equal(t, want, verdicts(r)["kill-pg: 58 programs at most"])
-	}
-}
-
-func TestCPUIsComparedWithTheFirstRelease(t *testing.T) {
-	for cpu, want := range map[float64]string{2: "met: 0.50", 3: "not met: 0.75"} {
-		r := sampleReport()
-		r.Agents = append(r.Agents, agent{Name: releasedName, Path: "/x/released", Settings: recommended})
-		r.Faults = append(r.Faults,
-			faultFigures{What: whatKillPG, Agent: "pgsqlms", Measured: true, Spent: &spentFigures{CPU: cpu}},
-			faultFigures{What: whatKillPG, Agent: releasedName, Measured: true, Transitions: 2, Rounds: 7,
-				Spent: &spentFigures{CPU: 4, Agents: 1, Tasks: 300, Programs: lab.Executed{"pgsqlms": {"crm_mon": 97}, address: {"ip": 22}}}})
-		assert.Equal(t, want, verdicts(r)["kill-pg: at most half of the first release's CPU"])
-		assert.Regexp(t, `kill-pg[ |]+released[ |]+97[ |]+22[ |]+300[ |]+4\.00[ s|]+1\.00[ s|]+2[ |]+7`, r.spentText())
-	}
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"os"
@@ -11,10 +12,10 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// configOf is the lab that an agent is measured in. This agent's recommended settings are those of init.
+// configOf is the lab that an agent is measured in. This agent's cluster is made by init.
 func (o options) configOf(a agent) lab.Config {
 	c := o.manualConfigOf(a)
-	if c.Init = a.ours() && a.Settings == recommended; !o.sync {
+	if c.Init = a.ours(); !o.sync {
 		return asynchronous(c)
 	}
 	return c
@@ -27,9 +28,8 @@ func (o options) manualConfigOf(a agent) lab.Config {
 	if name, value, set := strings.Cut(a.Param, "="); set {
 		c.Params = map[string]string{name: value}
 	}
-	if a.Settings == migrated {
-		c.Ops = lab.RecommendedOps(lab.AgentPAF)
-		return c
+	if a.Settings == equal || o.published != nil {
+		c.Ops = atOurIntervals(lab.RecommendedOps(a.Path))
 	}
 	if a.Settings != equal {
 		return c
@@ -37,7 +37,6 @@ func (o options) manualConfigOf(a agent) lab.Config {
 	c.ExactToken = true
 	// Corosync forms a membership without a dead node after its token and a consensus of 1.2 times that.
 	c.Token = time.Duration(float64(o.detection) / 2.2).Truncate(time.Millisecond)
-	c.Ops = everySecond(lab.RecommendedOps(a.Path))
 	// Patroni wants loop_wait + 2 * retry_timeout to be at most the ttl.
 	c.Patroni = lab.PatroniConfig{TTL: o.detection, LoopWait: time.Second,
 		RetryTimeout: ((o.detection - time.Second) / 2).Truncate(time.Second)}
@@ -54,15 +53,11 @@ func asynchronous(c lab.Config) lab.Config {
 	return c
 }
 
-// everySecond has the monitors run every second, and leaves the rest of an agent's own operations as it is. Pacemaker wants the intervals of the two roles to differ.
-func everySecond(ops []lab.Op) []lab.Op {
-	for i := range ops {
-		switch {
-		case ops[i].Name != "monitor":
-		case ops[i].Role == "Promoted":
-			ops[i].Interval = time.Second
-		default:
-			ops[i].Interval = 1100 * time.Millisecond
+// atOurIntervals has the monitors run as often as this agent's, and leaves the rest of an agent's own operations as it is.
+func atOurIntervals(ops []lab.Op) []lab.Op {
+	for i, op := range ops {
+		if op.Name == "monitor" {
+			ops[i].Interval = lab.MonitorInterval(lab.RecommendedOps(metadata.Name), cmp.Or(op.Role, "Unpromoted"))
 		}
 	}
 	return ops

@@ -7,10 +7,13 @@
 // A figure taken while the machine does something else is worth nothing; on two CPUs that goes for a build, too. All
 // results are on standard output as Markdown, progress on standard error.
 //
-//   - make bench: the light four (monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the repairs,
-//     three turns; no turn begins after 90 min (-for); 55 min, 3 min more the first time, and 18 GB of disk
-//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md in one run; 40 min, 18 GB of disk
-//   - bin/bench -what repairs -settings equal -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb); 15 min
+//   - make bench: the light five (idle, monitor, switchover, kill-pg, kill-node) for all systems and the floor, and the repairs,
+//     three turns; no turn begins after 90 min (-for); about an hour, and 18 GB of disk
+//   - bin/bench -suite testing -published bin/pgsqlms: all figures of docs/performance.md, and the targets; 35 min, 18 GB of disk. Run it in
+//     the source tree, after make packages. With -what it measures only some
+//   - bin/bench -what switchover -cpu 25 -n 1 -repeat 6 -swap -agents old,new: what a change gains; a minute for the cluster, and
+//     one for each file. The spread is the distance between the extremes, as a share of the median
+//   - bin/bench -what repairs -agents bin/pgsqlms,patroni: only the repairs, at 0.5 and 5 GB (-repair-mb)
 //   - bin/bench -what heavy -n 3 -for 2h: switchover-load, kill-pg-dirty, kill-node-clean, kill-node-dirty, kill-node-backlog; 100
 //     min, 10 GB of disk, 13 GB of memory (-dirty-mb scales both)
 //   - bin/bench -what light -settings equal -n 3: once more with detection made equal; 40 min
@@ -24,13 +27,8 @@
 // # On slower machines
 //
 // -cpu 100,50,25 plays everything with all of the machine's processors, with half and with a quarter of them, for all nodes
-// together, from the writing before a fault until all nodes stream again. What prepares a fault, the client and the lab have
-// all. The systems take turns within each share. The names in the report end with the share, and so does the system that each
-// is compared with. These three runs, one after the other, give all ratios that the budgets are about:
-//
-//	bin/bench -what switchover,kill-pg,kill-node -settings equal -cpu 100,50,25 -n 2 -agents bin/pgsqlms,patroni -json out/patroni.json
-//	bin/bench -what switchover,kill-pg,kill-node -cpu 100,50,25 -n 1 -agents bin/pgsqlms,paf,hand -json out/paf.json
-//	bin/bench -what switchover-load,kill-pg-dirty -settings equal -cpu 100,25 -n 1 -agents bin/pgsqlms,patroni -json out/load.json
+// together, from the writing before a fault until the gap's end. What prepares a fault, the client and the lab have
+// all. The names in the report end with the share, and so does the system that each is compared with.
 //
 // FILE:NAME=VALUE among the agents is that file with a parameter set, as in bin/pgsqlms:after_crash=recover.
 //
@@ -45,6 +43,9 @@
 //     ever, private attributes) is there when the other one is measured, which swapping the file in one running
 //     cluster would not give,
 //   - only one cluster is up at a time, so nobody else's monitors run while something is measured.
+//
+// -repeat gives up some of that for time: it plays several rounds on each cluster. The light things also use one cluster for
+// all shares of -cpu and, with -swap, for all files, one after the other. Do not swap files whose init makes different clusters.
 //
 // The heavy things have a cluster of their own in each turn, with larger buffers and without any checkpoint that no
 // agent asks for.
@@ -64,16 +65,15 @@
 //   - Patroni: ttl 20, loop_wait 1, retry_timeout 3, the least that its documentation has. With synchronous
 //     replication primary_start_timeout is 0: it fails over instead of waiting for a crash recovery.
 //
-// With -settings equal this agent has the manual setup too.
-// All then notice a failure at the same time: monitors run every second (loop_wait 1), with each
+// With -published, PAF's monitors run as often as this agent's.
+//
+// With -settings equal, all notice a failure at the same time: monitors run as often as this agent's (loop_wait 1), with each
 // agent's own operations and time-outs besides, and a lost node is waited for as long as -detection says, 5 s by
 // default. That is the leader key's ttl for Patroni, with retry_timeout as large as its rule (loop_wait + 2
 // retry_timeout at most ttl) allows; under Pacemaker it is corosync's token together with its consensus. Patroni's
 // later documentation has 20 s as the least ttl; 3.0.2 takes what it is given, and etcd grants leases from 2 s on.
 // Those of later Debian releases do not, so -suite trixie needs -detection 20s.
 // Patroni renews the key every loop_wait, so what it really waits is between the ttl less a second and the ttl.
-//
-// With -settings recommended,migrated this agent's switchover is also measured with PAF's operations.
 //
 // Patroni has no address of its own. Its users put haproxy in front, or have the address moved by vip-manager or by
 // Patroni's callbacks. The lab uses the callbacks: on_role_change is called right after pg_ctl promote, before Patroni
@@ -113,6 +113,9 @@
 //     the turns put the fault at evenly spread phases of its interval, the same for every system
 //   - kill-node: the primary's link goes down, then all its processes are killed; fencing confirms it and boots it
 //     again. Where nobody fences, the lab gives the power back once somebody else writes
+//   - kill-node-watchdog: the primary's host and its BMC lose power. The hosts boot systemd, run sbd, and are set up by the text
+//     of docs/quickstart.md (test/pages), whatever -suite and -sync say. It is compared with Patroni's kill-node
+//   - kill-node-ipmi: the same after docs/fencing.md has made IPMI the first level, which has to time out
 //   - stop-node: the primary's node stops Pacemaker and corosync cleanly, as for a reboot, on a fresh cluster. It is noted
 //     whether that node was the DC
 //   - switchover-load: a switchover while pgbench writes with 8 clients beside the nodes,
@@ -186,6 +189,9 @@
 // that it and its descendants made; these two are taken with ptrace in one run more. What the kernel says of an ended
 // child's peak has that of whoever started it in it, so the peak is read (VmHWM) when a process is about to end.
 //
+// -what idle reads from the cgroup of the primary's node what all of it uses in 10 s without a client: PostgreSQL, and
+// Pacemaker, Corosync and the agents, or Patroni and etcd. -cpu does not limit it.
+//
 // -what instances runs 1 to 20 primaries on one node under Pacemaker, first without monitors and then with one every
 // second for each, and reads from the node's cgroup what CPU time all of it used in 20 s. The difference is what
 // monitoring costs, Pacemaker's and PostgreSQL's share included.
@@ -193,11 +199,12 @@
 // # Repairs
 //
 // -what repair measures the time until all nodes stream again after a lost primary that has diverged. This agent has
-// repair=rewind and repair_in_place=true, and Patroni has use_pg_rewind. -what rejoin measures pgsqlms rejoin --in-place
+// the defaults of init, and Patroni has use_pg_rewind. -what rejoin measures pgsqlms rejoin --in-place
 // beside its floor. -what repairs is both. They are played only with all processors.
 //
-// Each loss is the same. After a checkpoint on all nodes, the primary's cable is pulled, it commits 1000 rows locally, and it
-// loses its power. It gets the power back as soon as its successor has committed 1000 other rows.
+// Each loss is the same. After a checkpoint on all nodes, pgbench runs for 10 s. It leaves dirty buffers, so the successor's first
+// checkpoint, which pg_rewind needs, takes minutes unless it is hastened. Then the primary's cable is pulled, it commits 1000 rows
+// locally, and it loses its power. It gets the power back as soon as its successor has committed 1000 other rows.
 //
 //   - by itself: the clock starts with the power, so the start of Pacemaker, or of Patroni and etcd, counts. The time from
 //     the loss is printed, too; it compares only with -settings equal
@@ -208,26 +215,24 @@
 //
 // The clock stops when the primary streams to all nodes, and the old primary shows its successor's rows in place of its own.
 // A file of the big table must be untouched then: otherwise the data were copied, and the turn fails. The extra disk space is
-// what the data directory has grown by, and the most that was added beside it; the bench looks every 50 ms.
+// what the data directory has grown by, and the most that was added beside it; the bench looks every 200 ms.
 //
-// pg_rewind copies all of the primary's pg_wal, which takes most of its time. So the bench switches segments before each loss,
-// with wal_recycle off: pg_wal then has the same size for every system, turn and database, and that size is printed.
+// pg_rewind copies all of the primary's pg_wal. Each system keeps what it does by default, and that size is printed.
 //
 // Filling a database takes longer than repairing it. So the systems do not take turns here: each gets one cluster, after the
 // last turn, which grows from size to size and plays all turns at each. The big table has one row on each page.
 //
-// # Budgets
+// # Targets and budgets
 //
-// What this agent may cost is judged from the figures, with the recommended settings, as met, not met or not measured:
+// The targets (targets.go) are what a user of the manual is to get, mostly beside Patroni. -published judges only those.
+//
+// What this agent may cost is judged from the figures, with the recommended settings, where it was measured:
 // a healthy monitor at most 1/20 of PAF's CPU, no forked process, less than 25 MB; one every second less than 1 % of a
 // core; a switchover below 1.4 times the floor and 0.3 of PAF's; a killed postmaster below 0.2 of PAF's, acted on within
 // 50 ms (detection, in the split: until the new postmaster logs), and at most the crash recovery (start) and 1.5 s; a lost node below 0.6 of PAF's, and at most
 // corosync's token and consensus, the fencing and 0.7 s, of which at most 0.5 s follow the fencing's answer;
 // dirty buffers 1 s more than clean ones;
 // a primary's monitors below 0.1 of the CPU that PAF's take, each at its own interval (from -what instances);
-// half of the programs that the agent of commit 43b5798 started, and half of its CPU, where it is among the agents as a file named released;
-// and with equal settings below 0.45 of Patroni in a switchover (1 with less CPU, 0.8 under load) and 0.9 in the rest. With PAF's
-// operations a switchover stays below 0.3 of PAF's. With any settings, a repair ends sooner than
-// Patroni's, a rejoin takes at most 1.5 times its floor, and neither puts more than two WAL segments beside the data.
+// a rejoin takes at most 1.5 times its floor, and no repair puts more than two WAL segments beside the data.
 // Ratios are of medians; what each fault has to keep is judged by the worst one.
 package main

@@ -25,7 +25,8 @@ const (
 )
 
 // instancesTurn measures with more and more instances on one node. What it finds hangs on no chance, so once is enough.
-func (s *series) instancesTurn(ctx context.Context, turn int, a agent, _ []string) []error {
+func (s *series) instancesTurn(ctx context.Context, turn int, tasks []task) []error {
+	a := tasks[0].agent
 	if turn > 0 || a.Settings == equal {
 		return nil
 	}
@@ -47,7 +48,7 @@ func (s *series) instancesTurn(ctx context.Context, turn int, a agent, _ []strin
 					return err
 				}
 				var err error
-				if *one.share, err = coreShare(ctx, c.Lab); err != nil {
+				if *one.share, err = coreShare(ctx, c.Lab, c.Nodes()[0].Name, calm, watched); err != nil {
 					return err
 				}
 			}
@@ -62,22 +63,21 @@ func (s *series) instancesTurn(ctx context.Context, turn int, a agent, _ []strin
 	return nil
 }
 
-// coreShare watches the first node's use of the CPU for a while.
-func coreShare(ctx context.Context, l *lab.Lab) (float64, error) {
-	if err := lab.Pause(ctx, calm); err != nil {
+// coreShare watches a node's use of the CPU for a while, after a pause.
+func coreShare(ctx context.Context, l *lab.Lab, node string, after, length time.Duration) (float64, error) {
+	if err := lab.Pause(ctx, after); err != nil {
 		return 0, err
 	}
-	node := l.Nodes()[0].Name
 	before, err := l.CPUTime(node)
 	if err != nil {
 		return 0, err
 	}
 	began := time.Now()
-	if err := lab.Pause(ctx, watched); err != nil {
+	if err := lab.Pause(ctx, length); err != nil {
 		return 0, err
 	}
-	after, err := l.CPUTime(node)
-	return (after - before).Seconds() / time.Since(began).Seconds(), err
+	used, err := l.CPUTime(node)
+	return (used - before).Seconds() / time.Since(began).Seconds(), err
 }
 
 // instancesText tells what monitors every second cost.

@@ -33,7 +33,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 		return 0
 	}
 	if err == nil {
-		err = options.mayWrite() // and not after hours
+		err = errors.Join(options.mayWrite(), options.hasPackage()) // and not after hours
 	}
 	if err != nil {
 		return fail(2, err)

@@ -17,6 +17,7 @@ import (
 
 // What can be measured, in the order in which a turn does it: the gentle things first.
 const (
+	whatIdle            = "idle"
 	whatMonitor         = "monitor"
 	whatSwitchover      = "switchover"
 	whatKillPG          = "kill-pg"
@@ -26,6 +27,8 @@ const (
 	whatKillNodeClean   = "kill-node-clean"
 	whatKillNodeDirty   = "kill-node-dirty"
 	whatKillNodeBacklog = "kill-node-backlog"
+	whatWatchdog        = "kill-node-watchdog"
+	whatIPMI            = "kill-node-ipmi"
 	whatStopNode        = "stop-node"
 	whatInstances       = "instances"
 	whatRepair          = "repair"
@@ -35,22 +38,22 @@ const (
 var (
 	// light are the things that one turn does on one cluster, heavy those for which it brings up another one, with memory
 	// for what they make dirty.
-	light = []string{whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
+	light = []string{whatIdle, whatMonitor, whatSwitchover, whatKillPG, whatKillNode}
 	heavy = []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}
 	// apart are what needs clusters of its own kind.
 	apart      = []string{whatStopNode, whatInstances}
+	onHosts    = []string{whatWatchdog, whatIPMI}
 	repairs    = []string{whatRepair, whatRejoin}
-	everything = slices.Concat(light, heavy, apart, repairs)
+	everything = slices.Concat(light, heavy, onHosts, apart, repairs)
 )
 
 // groups are the short names for several things.
-var groups = map[string][]string{"light": light, "heavy": heavy, "repairs": repairs, "all": everything}
+var groups = map[string][]string{"light": light, "heavy": heavy, "hosts": onHosts, "repairs": repairs, "all": everything}
 
 // Settings that an agent is measured with.
 const (
 	recommended = "recommended" // what its own documentation recommends for a quick failover
 	equal       = "equal"       // the same time until a failure is noticed, for all
-	migrated    = "migrated"    // for this agent only: PAF's operations, as a cluster has them that comes from PAF
 )
 
 // agent is one of those compared.
@@ -82,11 +85,19 @@ const floorName = "floor"
 
 // can says whether there is such a thing with an agent.
 func (a agent) can(what string) bool {
-	if a.Settings == migrated {
-		return what == whatSwitchover
+	if slices.Contains(onHosts, what) {
+		return a.ours() && a.Settings == recommended && a.CPU == 0 && a.Param == ""
 	}
+	if a.CPU > 0 && slices.Contains(repairs, what) {
+		return false
+	}
+	return a.has(what)
+}
+
+// has says whether there is such a thing with an agent's product.
+func (a agent) has(what string) bool {
 	if slices.Contains(repairs, what) {
-		return a.CPU == 0 && (a.ours() || a.Path == lab.AgentPatroni && what == whatRepair)
+		return a.ours() || a.Path == lab.AgentPatroni && what == whatRepair
 	}
 	switch a.Path {
 	case lab.AgentHand:
@@ -103,11 +114,13 @@ func (a agent) can(what string) bool {
 type options struct {
 	what      []string
 	n         int
+	repeat    int // 0 unless it is given
+	swap      bool
 	monitors  int
 	agents    []agent
-	only      map[string][]string // by an agent's name: the part of what that is measured with it; all if it has no entry
-	sooner    time.Duration       // after this no further turn begins
-	detection time.Duration       // of equal settings
+	published map[string]samples // by the name of an agent; nil without -published
+	sooner    time.Duration      // after this no further turn begins
+	detection time.Duration      // of equal settings
 	dirtyMB   int
 	loadMB    int
 	backlogMB int
@@ -129,13 +142,15 @@ func parse(args []string, stderr io.Writer) (options, error) {
 	flags := flag.NewFlagSet("bench", flag.ContinueOnError)
 	flags.SetOutput(stderr)
 	flags.StringVar(&what, "what", "light,repairs", "comma-separated, of "+strings.Join(everything, ", ")+
-		"; or light (the first four), heavy (the next five), repairs (repair and rejoin), all")
-	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent; excludes -what, -agents, -settings, -cpu and -detection")
-	flags.IntVar(&o.n, "n", 3, "turns for each agent: so many of each fault")
+		"; or light (the first five), heavy (the next five), hosts (the next two), repairs (repair and rejoin), all")
+	flags.StringVar(&published, "published", "", "measure all figures of docs/performance.md, with this file as the agent; -what chooses some of them; excludes -agents, -settings, -cpu and -detection")
+	flags.IntVar(&o.n, "n", 3, "turns for each agent, each on a fresh cluster; 1 with -published")
+	flags.IntVar(&o.repeat, "repeat", 0, "samples of each figure in a turn (default 1; -published has its own numbers)")
+	flags.BoolVar(&o.swap, "swap", false, "measure all files of -agents on one cluster, which the first one makes; for the light figures")
 	flags.IntVar(&o.monitors, "monitors", 10, "monitors in each turn, for each role")
 	flags.StringVar(&agents, "agents", "bin/pgsqlms,"+strings.Join(lab.PackagedAgents(), ","),
 		"comma-separated: files, also as FILE:NAME=VALUE with a parameter, or of "+strings.Join(lab.PackagedAgents(), ", ")+" ("+lab.AgentHand+": by hand, the floor)")
-	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal+", "+migrated)
+	flags.StringVar(&settings, "settings", recommended, "comma-separated: "+recommended+", "+equal)
 	flags.StringVar(&cpus, "cpu", "100", "comma-separated: how many percent of the machine's processors all nodes have together from a fault on")
 	flags.DurationVar(&o.detection, "detection", 5*time.Second, "with equal settings, how long a lost node is waited for; monitors are run every second")
 	flags.DurationVar(&o.sooner, "for", 90*time.Minute, "begin no further turn after this time")
@@ -156,11 +171,11 @@ func parse(args []string, stderr io.Writer) (options, error) {
 		return o, err
 	}
 	var errs [6]error
+	o.what, errs[0] = chosen(what)
 	if published != "" {
-		errs[0] = o.choosePublished(published, flags)
+		errs[1] = o.choosePublished(published, flags)
 	} else {
 		var shares []int
-		o.what, errs[0] = chosen(what)
 		shares, errs[5] = numbers("cpu", cpus, 5, 100)
 		o.agents, errs[1] = agentsOf(agents, settings, o.suite, shares)
 	}
@@ -188,6 +203,9 @@ func (o *options) outputFlags(flags *flag.FlagSet) {
 func (o options) bounds() error {
 	if min(o.n, o.monitors, o.dirtyMB, o.loadMB, o.backlogMB, o.replayMB) < 1 {
 		return errors.New("-n, -monitors, -dirty-mb, -load-mb, -backlog-mb, -replay-mb: want at least 1")
+	}
+	if o.repeat < 0 {
+		return fmt.Errorf("-repeat %d: want at least 1", o.repeat)
 	}
 	if o.detection < 3*time.Second || o.detection%time.Second != 0 {
 		return fmt.Errorf("-detection %s: want whole seconds, at least 3: Patroni and etcd take no less", o.detection)
@@ -240,7 +258,7 @@ func chosen(list string) ([]string, error) {
 		case slices.Contains(everything, name):
 			names = append(names, name)
 		default:
-			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, repairs, all", name, strings.Join(everything, ", "))
+			return nil, fmt.Errorf("-what %q: want some of %s, or light, heavy, hosts, repairs, all", name, strings.Join(everything, ", "))
 		}
 	}
 	return among(everything, names), nil
@@ -263,8 +281,8 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 	var agents []agent
 	for _, share := range shares {
 		for _, kind := range strings.Split(settings, ",") {
-			if !slices.Contains([]string{recommended, equal, migrated}, kind) {
-				return nil, fmt.Errorf("-settings %q: want %s, %s or %s", kind, recommended, equal, migrated)
+			if kind != recommended && kind != equal {
+				return nil, fmt.Errorf("-settings %q: want %s or %s", kind, recommended, equal)
 			}
 			for _, named := range strings.Split(list, ",") {
 				a, err := agentOf(named, kind, suite, share)
@@ -272,7 +290,6 @@ func agentsOf(list, settings, suite string, shares []int) ([]agent, error) {
 					return nil, err
 				}
 				switch {
-				case kind == migrated && !a.ours():
 				case !slices.ContainsFunc(agents, func(b agent) bool { return b.Name == a.Name }):
 					agents = append(agents, a)
 				case a.Path != lab.AgentHand || kind == recommended:
@@ -299,9 +316,6 @@ func agentOf(named, settings, suite string, share int) (agent, error) {
 		a.Suite = suite
 	}
 	name := strings.TrimSpace(filepath.Base(path) + " " + param)
-	if settings == migrated {
-		name += " " + migrated
-	}
 	if found == lab.AgentHand {
 		name, a.Settings = floorName, recommended
 	}

@@ -21,9 +21,10 @@ const (
 
 // plotted are the scenarios of the plot. The tables have all others.
 var plotted = []struct{ what, title string }{
+	{whatWatchdog, "Loss of the primary's node, with the quick start's watchdog"},
 	{whatSwitchover, "Switchover"},
 	{whatKillPG, "Crash of the primary's PostgreSQL"},
-	{whatKillNode, "Loss of the primary's node"},
+	{whatKillNode, "Loss of the primary's node, with simulated fencing"},
 }
 
 // product is a system in the plot.
@@ -55,7 +56,11 @@ func (r *report) products() []product {
 func (r *report) bars(what string) []bar {
 	var bars []bar
 	for _, p := range r.products() {
-		if one, _ := r.faultRow(what, p.agent); one.Stats.N > 0 {
+		own := what
+		if len(bars) > 0 { // a counterpart alone compares nothing
+			own = counterpart(what, p.agent.Path)
+		}
+		if one, _ := r.faultRow(own, p.agent); one.Stats.N > 0 {
 			bars = append(bars, bar{p, one.Stats})
 		}
 	}
@@ -86,7 +91,7 @@ func (p *plotter) bar(b bar) {
 	p.y += plotRow
 }
 
-// plot draws the median write gaps of three scenarios and three products, all on one scale.
+// plot draws the median write gaps of the scenarios and three products, all on one scale.
 func (r *report) plot() string {
 	p := &plotter{y: plotMargin}
 	for _, s := range plotted {

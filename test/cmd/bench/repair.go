@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -29,54 +28,61 @@ const (
 	// repairBound ends each wait for a failover or a repair.
 	repairBound = 3 * time.Minute
 	// repairPoll is the pause between two looks during a repair, and so the precision of its figures.
-	repairPoll = 50 * time.Millisecond
+	repairPoll = 200 * time.Millisecond
 )
 
-// repairConfig is the lab in which an agent repairs. pg_rewind copies all of pg_wal, so every system keeps the same WAL, and
-// no spare segments, nor any for a slot: see renewWAL.
+// repairConfig is the lab in which an agent repairs. Each system keeps as much WAL as it does by default.
 func (o options) repairConfig(a agent) lab.Config {
 	c := o.configOf(a)
 	c.FenceReboot = -1 // the bench gives the power back
-	c.PGConf = map[string]string{"wal_keep_size": fmt.Sprintf("%dMB", keptSegments*segmentMB), "wal_recycle": "off"}
-	if a.ours() {
-		params := map[string]string{metadata.Repair: metadata.RepairRewind, metadata.RepairInPlace: "true", metadata.RepairAttempts: "1000", metadata.Slots: "false"}
-		maps.Copy(params, c.Params)
-		c.Params = params
+	if !c.Init {
+		c.PGConf = map[string]string{"shared_buffers": "128MB"} // as in the instance that init finds
 	}
 	return c
 }
 
 // repairTurns plays all turns at all sizes on one cluster, because filling it takes longer than they do. It acts in the last turn.
-func (s *series) repairTurns(ctx context.Context, turn int, a agent, what []string) []error {
+func (s *series) repairTurns(ctx context.Context, turn int, tasks []task) []error {
+	a := tasks[0].agent
 	if turn+1 != s.options.n {
 		return nil
 	}
-	err := s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
-		c.say = func(text string) { s.progress(a.Name + ": " + text) }
-		for _, mb := range slices.Sorted(slices.Values(s.options.repairMB)) {
-			if err := c.fill(ctx, mb); err != nil {
-				return fmt.Errorf("fill the database to %d MB: %w", mb, err)
+	return untilDone(ctx, slices.Sorted(slices.Values(s.options.repairMB)), func(sizes []int) (done int, err error) {
+		err = s.withLab(ctx, turn, a, s.options.repairConfig(a), func(c *cluster) error {
+			c.say = func(text string) { s.progress(a.Name + ": " + text) }
+			err := c.pgbench(ctx, "--initialize", "--quiet", "--scale", pgbenchScale)
+			for ; err == nil && done < len(sizes); done++ {
+				err = s.repairsAt(ctx, c, sizes[done])
 			}
-			for _, one := range what {
-				if err := s.repairsOf(ctx, c, one, mb); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
+			return err
+		})
+		return done, err
 	})
-	if err != nil {
-		return []error{err}
+}
+
+// repairsAt grows the database to a size, and plays all repairs.
+func (s *series) repairsAt(ctx context.Context, c *cluster, mb int) error {
+	if err := c.fill(ctx, mb); err != nil {
+		return fmt.Errorf("fill the database to %d MB: %w", mb, err)
+	}
+	for _, what := range repairs {
+		if err := s.repairsOf(ctx, c, what, mb); err != nil {
+			return err
+		}
 	}
 	return nil
 }
 
 // repairsOf plays all turns of one thing at one size. The first failure ends them.
 func (s *series) repairsOf(ctx context.Context, c *cluster, what string, mb int) error {
+	turns := s.options.n * s.options.samplesOf(c.agent, what)
+	if turns == 0 {
+		return nil
+	}
 	if err := c.allowRepair(ctx, what == whatRepair); err != nil {
 		return err
 	}
-	for turn := 1; turn <= s.options.n; turn++ {
+	for turn := 1; turn <= turns; turn++ {
 		for _, way := range waysOf[what] {
 			f := repairFigures{Agent: c.agent.Name, Turn: turn, Way: way, MB: mb}
 			err := c.playRepair(ctx, &f)
@@ -101,7 +107,7 @@ func (c *cluster) allowRepair(ctx context.Context, may bool) error {
 	}
 	mode := metadata.RepairOff
 	if may {
-		mode = c.Config().Params[metadata.Repair]
+		mode = c.ResourceParams()[metadata.Repair]
 	}
 	_, err := c.Run(ctx, c.Nodes()[0].Name, "crm_resource", "--resource", lab.Resource, "--set-parameter", metadata.Repair, "--parameter-value", mode)
 	if err != nil {

@@ -39,12 +39,12 @@ func repairVerdicts(r *report) (verdicts []string) {
 
 func TestRepairBudgets(t *testing.T) {
 	r := repairReport()
-	assert.Equal(t, []string{"0.80: met", "1.50: met", "16 MB: met", "1.20: not met", "2.00: not met", "5000 MB: not met"}, repairVerdicts(r))
+	assert.Equal(t, []string{"1.50: met", "16 MB: met", "2.00: not met", "5000 MB: not met"}, repairVerdicts(r))
 	assert.Empty(t, r.repairBudgets(r.Agents[1]))
 	assert.Regexp(t, `500 MB +\| by itself +\| pgsqlms \| 1 \| +0 \| 4.00 s .* 11.00 s \| +64 kB \| +160 MB \| +0 MB \| +16 MB`, r.text())
 
 	r.Repairs = append(r.Repairs, repairFigures{Turn: 2, Agent: "pgsqlms", Way: bySystem, MB: 500, Error: "no failover"})
-	assert.Equal(t, "0.80, and 1 without an end: not met", repairVerdicts(r)[0])
+	assert.Equal(t, "16 MB, and 1 without an end: not met", repairVerdicts(r)[1])
 	assert.Contains(t, r.text(), "pgsqlms, 500 MB, by itself, turn 2: no failover")
 }
 

@@ -67,16 +67,14 @@ func (c *cluster) fillBatch(ctx context.Context, mb int) (full bool, err error) 
 	return false, c.checkpointAll(ctx, primary)
 }
 
-// Patroni keeps 128 MB of WAL, whatever postgresql.conf says.
-const keptSegments, segmentMB = 8, 16
+// pgbench has 75 MB of tables, and runs for so many seconds before each loss. It gets a rate that every system reaches, so that all
+// have as much to recover and to rewind.
+const pgbenchScale, pgbenchSeconds, pgbenchRate = "5", "10", "200"
 
-// renewWAL gives pg_wal the same size before each loss, whatever the fill and the earlier timelines have left there.
-func (c *cluster) renewWAL(ctx context.Context, primary string) error {
-	const sql = "select pg_switch_wal(), pg_logical_emit_message(false, '', '') from generate_series(0, %d)"
-	if _, err := c.SQL(ctx, primary, fmt.Sprintf(sql, keptSegments)); err != nil {
-		return err
-	}
-	return c.checkpointAll(ctx, primary)
+func (c *cluster) pgbench(ctx context.Context, args ...string) error {
+	ctx, cancel := context.WithTimeout(ctx, repairBound)
+	defer cancel()
+	return c.RunOnClient(ctx, "pgbench", append(args, c.DSN(c.VIP()))...)
 }
 
 // checkpointAll leaves no node anything to write or to replay.
@@ -110,7 +108,7 @@ type divergence struct {
 	ballast      string // a file that neither has changed since the fork, below the data directory
 }
 
-// diverge cuts the primary off, commits rows on it, and takes its power. It returns when another node has committed other rows.
+// diverge runs pgbench, cuts the primary off, commits rows on it, and takes its power. It returns when another node has committed other rows.
 func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	if d.old, err = c.Primary(ctx); err != nil {
 		return d, err
@@ -118,7 +116,10 @@ func (c *cluster) diverge(ctx context.Context) (d divergence, err error) {
 	if d.ballast, err = c.SQL(ctx, d.old, "truncate sides; select pg_relation_filepath('ballast')"); err != nil {
 		return d, err
 	}
-	if err := c.renewWAL(ctx, d.old); err != nil {
+	if err := c.checkpointAll(ctx, d.old); err != nil {
+		return d, err
+	}
+	if err := c.pgbench(ctx, "--no-vacuum", "--client", "4", "--rate", pgbenchRate, "--time", pgbenchSeconds); err != nil {
 		return d, err
 	}
 	d.lost = time.Now()

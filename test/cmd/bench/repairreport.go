@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
 
@@ -127,11 +126,9 @@ func (r *report) repairBudgets(a agent) []budget {
 	for _, mb := range r.repairSizes() {
 		itself, command := r.repairPlays(a.Name, bySystem, mb), r.repairPlays(a.Name, byCommand, mb)
 		both := slices.Concat(itself, command)
-		toPatroni := ratio(itself.took(), r.repairPlays(a.peer(lab.AgentPatroni), bySystem, mb).took())
 		toFloor := ratio(command.took(), r.repairPlays(a.Name, byHand, mb).took())
 		beside, at := most(both.beside()), fmt.Sprintf(", at %d MB", mb)
 		all = append(all,
-			itself.all(judged("repair: sooner than Patroni after the node's return"+at, a, toPatroni, toPatroni < 1, "%.2f", toPatroni)),
 			command.all(judged("rejoin: at most 1.5 times pg_rewind and a start by hand"+at, a, toFloor, toFloor <= 1.5, "%.2f", toFloor)),
 			both.all(judged("repair and rejoin: at most two WAL segments beside the data"+at, a, beside, beside <= mostBeside, "%s", megabytes(beside))))
 	}

@@ -19,9 +19,11 @@ type report struct {
 	Settings  map[string]map[string]string `json:"settings"` // by system
 	Agents    []agent                      `json:"agents"`
 	Rows      []row                        `json:"summary"`
+	Targets   []budget                     `json:"targets"`
 	Budgets   []budget                     `json:"budgets"`
 	Faults    []faultFigures               `json:"faults"`
 	Monitors  []monitorFigures             `json:"monitors"`
+	Idle      []idleFigure                 `json:"idle,omitempty"`
 	Instances []instancesFigure            `json:"instances,omitempty"`
 	Repairs   []repairFigures              `json:"repairs,omitempty"`
 }
@@ -36,13 +38,14 @@ type row struct {
 	RatioToPAF     *float64 `json:"ratio_to_paf,omitempty"`
 	RatioToPatroni *float64 `json:"ratio_to_patroni,omitempty"`
 	RatioToFloor   *float64 `json:"ratio_to_floor,omitempty"`
+	RatioToFirst   *float64 `json:"ratio_to_first,omitempty"` // of the files among the agents
 	Failed         int      `json:"failed"`
 	Lost           int      `json:"lost"`
 }
 
 func newReport(args []string, o options) *report {
 	run := runFigures{Command: strings.Join(args, " "), Begun: time.Now().UTC().Truncate(time.Second), Machine: thisMachine(),
-		Suite: o.suite, Sync: o.sync, Versions: map[string]string{}}
+		Suite: o.suite, Sync: o.sync, RepairMB: o.repairMB, Published: o.published != nil, Versions: map[string]string{}}
 	for _, a := range o.agents {
 		if a.ours() {
 			run.Versions[a.Name] = versionOf(a.Path)
@@ -53,22 +56,33 @@ func newReport(args []string, o options) *report {
 
 // summary gives a row for each figure and agent that there is something of.
 func (r *report) summary() []row {
-	var rows []row
+	rows := r.rowsOf("idle CPU of the primary's node", "%", r.idle)
 	for _, what := range everything {
 		if what == whatMonitor {
 			rows = append(rows, r.monitorRows()...)
 			continue
 		}
 		rows = append(rows, r.compared(func(a agent) (row, bool) { return r.faultRow(what, a) })...)
+		rows = append(rows, r.rowsOf(what+", programs in the gap", "", func(agent string) summary {
+			return r.spent(what, agent, func(f faultFigures) float64 { return total(f.Spent.InGap) })
+		})...)
 	}
 	return rows
+}
+
+// rowsOf gives a figure's row for each agent that has samples of it.
+func (r *report) rowsOf(figure, unit string, of func(agent string) summary) []row {
+	return r.compared(func(a agent) (row, bool) {
+		stats := of(a.Name)
+		return row{Figure: figure, Agent: a.Name, Unit: unit, Stats: stats}, stats.N > 0
+	})
 }
 
 func (r *report) monitorRows() []row {
 	var rows []row
 	for _, role := range []string{"primary", "standby"} {
 		for _, kind := range monitorKinds {
-			rows = append(rows, r.compared(func(a agent) (row, bool) { return r.monitorRow(role, kind, a) })...)
+			rows = append(rows, r.rowsOf("monitor, "+role+", "+kind.name, kind.unit, func(agent string) summary { return r.monitorStats(role, agent, kind.of) })...)
 		}
 	}
 	return rows
@@ -87,6 +101,9 @@ func (r *report) compared(of func(agent) (row, bool)) []row {
 		rows[i].RatioToPAF = ratioTo(rows, one, a.peer(lab.AgentPAF))
 		rows[i].RatioToFloor = ratioTo(rows, one, a.peer(floorName))
 		rows[i].RatioToPatroni = ratioTo(rows, one, a.peer(lab.AgentPatroni))
+		if first := slices.IndexFunc(r.Agents, func(b agent) bool { return b.ours() && b.peer("") == a.peer("") }); first >= 0 && a.ours() {
+			rows[i].RatioToFirst = ratioTo(rows, one, r.Agents[first].Name)
+		}
 	}
 	return rows
 }
@@ -134,11 +151,6 @@ func (r *report) faultRow(what string, a agent) (row, bool) {
 	return one, found
 }
 
-func (r *report) monitorRow(role string, kind monitorKind, a agent) (row, bool) {
-	stats := r.monitorStats(role, a.Name, kind.of)
-	return row{Figure: fmt.Sprintf("monitor, %s, %s", role, kind.name), Agent: a.Name, Unit: kind.unit, Stats: stats}, stats.N > 0
-}
-
 // monitorStats are of one figure of a system's monitors in a role.
 func (r *report) monitorStats(role, agent string, of func(monitorFigures) float64) summary {
 	var figures []float64
@@ -167,16 +179,16 @@ var monitorKinds = []monitorKind{
 
 // text is the report for a reader.
 func (r *report) text() string {
-	r.Rows, r.Budgets = r.summary(), r.budgets()
+	r.Rows, r.Targets, r.Budgets = r.summary(), r.targets(), r.budgets()
 	var b strings.Builder
 	b.WriteString(r.Run.text())
-	header := []string{"figure", "system", "n", "median", "min", "max", "ratio to PAF", "to Patroni", "to floor", "failed", "lost rows"}
+	header := []string{"figure", "system", "n", "median", "min", "max", "spread", "ratio to the first file", "to PAF", "to Patroni", "to floor", "failed", "lost rows"}
 	var cells [][]string
 	for _, one := range r.Rows {
 		cells = append(cells, one.cells())
 	}
 	b.WriteString("\n" + scenario.Table(header, cells))
-	for _, text := range []func() string{r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.spentText, r.instancesText,
+	for _, text := range []func() string{r.targetsText, r.budgetsText, r.lossText, r.coordinatorText, r.splitText, r.inGapText, r.spentText, r.instancesText,
 		r.repairsText, r.settingsText, r.versionsText, r.preparedText, r.complaintsText, r.repairComplaints} {
 		b.WriteString(text())
 	}
@@ -204,7 +216,7 @@ func (o row) cells() []string {
 		}
 	}
 	return []string{o.Figure, o.Agent, fmt.Sprint(o.Stats.N), figure(o.Stats.Median), figure(o.Stats.Min), figure(o.Stats.Max),
-		q(o.RatioToPAF), q(o.RatioToPatroni), q(o.RatioToFloor), fmt.Sprint(o.Failed), fmt.Sprint(o.Lost)}
+		o.Stats.spread(), q(o.RatioToFirst), q(o.RatioToPAF), q(o.RatioToPatroni), q(o.RatioToFloor), fmt.Sprint(o.Failed), fmt.Sprint(o.Lost)}
 }
 
 // settingsText tells what decides how soon each system acts.

@@ -19,13 +19,15 @@ import (
 
 // runFigures is one run of the bench: how it was called, and under which conditions it measured.
 type runFigures struct {
-	Command  string            `json:"command"`
-	Begun    time.Time         `json:"begun"`
-	Suite    string            `json:"suite"`
-	Sync     bool              `json:"synchronous"`
-	Machine  machine           `json:"machine"`
-	Versions map[string]string `json:"versions"` // of Debian's packages in the nodes, and of each agent that is a file
-	Load     []loadFigure      `json:"load"`
+	Command   string            `json:"command"`
+	Begun     time.Time         `json:"begun"`
+	Suite     string            `json:"suite"`
+	Sync      bool              `json:"synchronous"`
+	Published bool              `json:"published"`
+	RepairMB  []int             `json:"repair_mb"`
+	Machine   machine           `json:"machine"`
+	Versions  map[string]string `json:"versions"` // of Debian's packages in the nodes, and of each agent that is a file
+	Load      []loadFigure      `json:"load"`
 }
 
 // machine is what a run was made on.

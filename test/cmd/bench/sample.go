@@ -50,28 +50,8 @@ type spentFigures struct {
 	CPU      float64      `json:"cpu"`
 	Agents   float64      `json:"agents_cpu,omitempty"` // the part of it that Pacemaker's resource agents took
 	Programs lab.Executed `json:"programs"`
+	InGap    lab.Executed `json:"programs_in_gap"`
 	Tasks    int          `json:"tasks"` // processes and threads made
-}
-
-// address is the agent of the virtual address.
-const address = "IPaddr2"
-
-// programs counts those that were executed by an agent.
-func (s spentFigures) programs(agent string) (n int) {
-	for _, times := range s.Programs[agent] {
-		n += times
-	}
-	return n
-}
-
-// others counts the programs of everybody but the address's agent.
-func (s spentFigures) others() (n int) {
-	for agent := range s.Programs {
-		if agent != address {
-			n += s.programs(agent)
-		}
-	}
-	return n
 }
 
 // lossFigure is when, after the fault, Pacemaker logged the steps of a node's loss. Negative: it did not.
@@ -96,13 +76,14 @@ func faultSample(what string, r scenario.Result, err error) faultFigures {
 		Acknowledged: r.Verdict.Acknowledged, InDoubt: r.Verdict.InDoubt, Lost: len(r.Verdict.Lost),
 		Fencings: len(r.Fencings), Rebuilt: r.Repaired, Streaming: r.Streaming.Seconds(), Story: writer.Story(r.History, r.Gap),
 	}
-	if losesNode(what) && r.Fenced() {
+	if losesNode(what) && (r.Fenced() || r.Phases.Fencing() > 0) {
 		f.Loss = lossOf(r)
 	}
 	f.Dirty, f.Backlog = r.Dirty, r.Backlog
 	f.Transitions, f.Rounds, f.Coordinator = r.Transitions, r.Rounds, r.Coordinator
 	if r.Spent != nil {
-		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Agents: r.Spent.Agents.Seconds(), Programs: r.Spent.Programs, Tasks: r.Spent.Tasks}
+		f.Spent = &spentFigures{CPU: r.Spent.CPU.Seconds(), Agents: r.Spent.Agents.Seconds(), Programs: r.Spent.Programs, Tasks: r.Spent.Tasks,
+			InGap: r.Spent.ProgramsBetween(r.History.Epoch.Add(r.Gap.From), r.History.Epoch.Add(r.Gap.To))}
 	}
 	if r.Split != nil {
 		f.Split = map[string]float64{}

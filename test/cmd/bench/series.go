@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/scenario"
 )
@@ -26,21 +27,17 @@ func (s *series) run(ctx context.Context) error {
 	began := time.Now()
 	parts := []struct {
 		what []string
-		do   func(context.Context, int, agent, []string) []error
-	}{{light, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {[]string{whatInstances}, s.instancesTurn},
-		{repairs, s.repairTurns}}
+		do   func(context.Context, int, []task) []error
+	}{{light, s.turn}, {[]string{whatStopNode}, s.turn}, {heavy, s.heavyTurn}, {onHosts, s.hostsTurn},
+		{[]string{whatInstances}, s.instancesTurn}, {repairs, s.repairTurns}}
 	for turn := 1; turn <= s.options.n; turn++ {
 		for _, part := range parts {
-			for _, a := range s.options.agents {
-				what := slices.DeleteFunc(among(part.what, s.options.what), func(what string) bool { return !s.options.measures(a, what) })
-				if len(what) == 0 {
-					continue
-				}
+			for _, tasks := range s.options.clustersOf(part.what) {
 				if time.Since(began) > s.options.sooner {
 					s.progress("the time is over: see -for")
 					return errors.Join(append(failures, errTime)...)
 				}
-				failures = append(failures, s.told(turn, a, part.do(ctx, turn-1, a, what))...)
+				failures = append(failures, s.told(turn, tasks[0].agent, part.do(ctx, turn-1, tasks))...)
 				s.save()
 				if ctx.Err() != nil {
 					return ctx.Err()
@@ -74,36 +71,42 @@ func (s *series) save() {
 // errTime says that not all turns were played.
 var errTime = errors.New("not all turns were played within the time given by -for")
 
-// turn measures light things once, on a fresh cluster.
-func (s *series) turn(ctx context.Context, turn int, a agent, what []string) []error {
-	return s.onClusters(ctx, turn, a, s.options.configOf(a), what)
+// turn measures light things on a fresh cluster.
+func (s *series) turn(ctx context.Context, turn int, tasks []task) []error {
+	return s.onClusters(ctx, turn, s.options.configOf, tasks)
 }
 
-// heavyTurn measures heavy things once, on a fresh cluster with memory for them.
-func (s *series) heavyTurn(ctx context.Context, turn int, a agent, what []string) []error {
+// heavyTurn measures heavy things on a fresh cluster with memory for them.
+func (s *series) heavyTurn(ctx context.Context, turn int, tasks []task) []error {
 	if err := enoughMemory(s.options.largest(), meminfo()); err != nil {
 		return []error{err}
 	}
-	config := s.options.configOf(a)
-	config.PGConf = heavyConf(s.options.largest())
-	return s.onClusters(ctx, turn, a, config, what)
+	return s.onClusters(ctx, turn, func(a agent) lab.Config {
+		config := s.options.configOf(a)
+		config.PGConf = heavyConf(s.options.largest())
+		return config
+	}, tasks)
 }
 
-// cluster is a lab that is up, for one agent in one turn.
+// cluster is a lab that is up, in one turn.
 type cluster struct {
 	*lab.Lab
-	turn     int // from 0
-	agent    agent
+	turn     int              // from 0
+	agent    agent            // that is being measured
 	corosync *corosyncFigures // nil without corosync
 	say      func(string)
+	hosts    hosts // zero unless the nodes boot systemd
 }
 
-// onClusters brings a cluster up with one agent, measures each thing once, and takes it down.
-func (s *series) onClusters(ctx context.Context, turn int, a agent, config lab.Config, what []string) []error {
-	return untilDone(ctx, what, func(left []string) (done int, err error) {
-		err = s.withLab(ctx, turn, a, config, func(c *cluster) error {
-			for _, one := range left {
+// onClusters brings a cluster up, does the tasks, and takes it down.
+func (s *series) onClusters(ctx context.Context, turn int, configOf func(agent) lab.Config, tasks []task) []error {
+	return untilDone(ctx, tasks, func(left []task) (done int, err error) {
+		err = s.withLab(ctx, turn, left[0].agent, configOf(left[0].agent), func(c *cluster) error {
+			for _, one := range untilSecondCrash(left) {
 				done++
+				if err := s.handOver(ctx, c, one.agent); err != nil {
+					return err
+				}
 				if err := s.measure(ctx, c, one); err != nil {
 					return err
 				}
@@ -114,9 +117,20 @@ func (s *series) onClusters(ctx context.Context, turn int, a agent, config lab.C
 	})
 }
 
+// handOver gives a cluster to an agent. After a change of the file, the next monitors replace the old one's background processes.
+func (s *series) handOver(ctx context.Context, c *cluster, a agent) error {
+	before := c.agent
+	c.agent = a
+	s.report.configured(a, s.report.Settings[before.Name])
+	if a.Path == before.Path {
+		return nil
+	}
+	return errors.Join(c.InstallAgent(a.Path), lab.Pause(ctx, calm))
+}
+
 // untilDone has a cluster measure what is left, until nothing is. Whatever ends badly takes its cluster with it, and not the
 // figures of what comes after it: that gets a fresh one. Where not even the first thing was begun, nothing more is tried.
-func untilDone(ctx context.Context, what []string, onCluster func(left []string) (done int, err error)) []error {
+func untilDone[T any](ctx context.Context, what []T, onCluster func(left []T) (done int, err error)) []error {
 	var failed []error
 	for len(what) > 0 && ctx.Err() == nil {
 		done, err := onCluster(what)
@@ -133,8 +147,10 @@ func untilDone(ctx context.Context, what []string, onCluster func(left []string)
 
 // withLab does something with a fresh lab, keeps its logs, and takes it down.
 func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Config, do func(*cluster) error) error {
-	c := &cluster{turn: turn, agent: a,
-		say: func(text string) { s.progress(fmt.Sprintf("turn %d of %d, %s: %s", turn+1, s.options.n, a.Name, text)) }}
+	c := &cluster{turn: turn, agent: a}
+	c.say = func(text string) {
+		s.progress(fmt.Sprintf("turn %d of %d, %s: %s", turn+1, s.options.n, c.agent.Name, text))
+	}
 	c.say("bringing the cluster up")
 	s.report.loaded(turn+1, a)
 	err := replaced(func() (err error) { c.Lab, err = lab.Up(ctx, config, nil); return err },
@@ -149,7 +165,11 @@ func (s *series) withLab(ctx context.Context, turn int, a agent, config lab.Conf
 			c.say("take the cluster down: " + err.Error())
 		}
 	}()
-	err = s.describe(ctx, c)
+	if config.Systemd != "" {
+		err = c.quickStart(ctx)
+	} else {
+		err = s.describe(ctx, c)
+	}
 	if err == nil {
 		err = do(c)
 	}
@@ -209,9 +229,12 @@ func (s *series) keepLogs(c *cluster) error {
 }
 
 // measure measures one thing, and saves what there is then.
-func (s *series) measure(ctx context.Context, c *cluster, what string) error {
+func (s *series) measure(ctx context.Context, c *cluster, t task) error {
 	defer s.save()
-	if what == whatMonitor {
+	if t.what == whatIdle {
+		return s.measureIdle(ctx, c, t)
+	}
+	if t.what == whatMonitor {
 		c.say("monitor")
 		samples, err := monitorCosts(ctx, c.Lab, s.options.monitors)
 		for _, sample := range samples {
@@ -220,25 +243,28 @@ func (s *series) measure(ctx context.Context, c *cluster, what string) error {
 		}
 		return err
 	}
-	sample, err := s.play(ctx, c, what)
+	sample, err := s.play(ctx, c, t)
 	s.report.Faults = append(s.report.Faults, sample)
 	return err
 }
 
 // play injects one fault. What an agent did wrong after its gap was measured is a finding.
-func (s *series) play(ctx context.Context, c *cluster, what string) (faultFigures, error) {
+func (s *series) play(ctx context.Context, c *cluster, t task) (faultFigures, error) {
+	what, rounds := t.what, s.options.samplesOf(t.agent, t.what)
+	number := c.turn*rounds + t.round
 	c.say(what)
-	runner := scenario.Runner{Lab: c.Lab, Settle: settle, Metered: true, Repair: c.Rebuild, CPU: c.agent.CPU,
-		SteadyFrom: func(ctx context.Context) time.Duration { return steady(ctx, c.Lab, what, c.turn, s.options.n) }}
-	if c.agent.Settings == migrated { // until then the standbys of a fresh cluster have not stored the record
-		runner.SteadyFrom = func(context.Context) time.Duration { return slowestMonitor + leastSteady }
-	}
-	if slices.Contains(heavy, what) {
+	runner := scenario.Runner{Lab: c.Lab, Settle: settle, Metered: true, Repair: c.Rebuild, CPU: c.agent.CPU, Login: c.hosts.login,
+		SteadyFrom: func(ctx context.Context) time.Duration { return steady(ctx, c.Lab, what, number, s.options.n*rounds) }}
+	if slices.Contains(heavy, what) || slices.Contains(onHosts, what) {
 		runner.Settle *= 3
 	}
-	result, err := runner.Run(ctx, s.options.fault(what))
+	fault := s.options.fault(what)
+	if what == whatIPMI {
+		fault = c.hosts.withIPMI(fault)
+	}
+	result, err := runner.Run(ctx, fault)
 	sample := faultSample(what, result, err)
-	sample.Agent, sample.Turn = c.agent.Name, c.turn+1
+	sample.Agent, sample.Turn = c.agent.Name, number+1
 	sample.Corosync, sample.Interval = c.corosync, lookInterval(c.Lab).Seconds()
 	c.say(fmt.Sprintf("%s: write gap %s", what, seconds(sample.Gap)))
 	if err != nil && sample.Measured {
@@ -256,10 +282,12 @@ func (o options) fault(what string) scenario.Scenario {
 		return scenario.Switchover("")
 	case whatSwitchoverLoad:
 		return scenario.WithLoad(scenario.Switchover(""), o.loadMB)
+	case whatWatchdog, whatIPMI:
+		return scenario.PullCord()
 	case whatStopNode:
 		return scenario.StopNode()
 	case whatKillPG:
-		return scenario.WithDirty(scenario.KillPostgres(), crashMB)
+		return afterCheckpoint(scenario.WithDirty(scenario.KillPostgres(), crashMB))
 	case whatKillPGDirty:
 		return scenario.WithDirty(scenario.KillPostgres(), o.replayMB)
 	case whatKillNodeClean:
@@ -271,6 +299,18 @@ func (o options) fault(what string) scenario.Scenario {
 	default:
 		return scenario.KillNode()
 	}
+}
+
+// afterCheckpoint keeps the WAL of earlier rounds out of a crash recovery.
+func afterCheckpoint(s scenario.Scenario) scenario.Scenario {
+	prepare := s.Prepare
+	s.Prepare = func(ctx context.Context, p *scenario.Play) error {
+		if _, err := p.Lab.SQL(ctx, p.Primary, "checkpoint"); err != nil {
+			return err
+		}
+		return prepare(ctx, p)
+	}
+	return s
 }
 
 // crashMB is the WAL that a killed PostgreSQL has to replay at least, unless there is to be much.
@@ -288,7 +328,7 @@ const leastSteady = 2 * time.Second
 // steady is the writing before the fault. What a crash of PostgreSQL costs hangs on how far away the next look at it is:
 // the turns spread over the interval, in the same way for every agent.
 func steady(ctx context.Context, l *lab.Lab, what string, turn, turns int) time.Duration {
-	if what != whatKillPG && what != whatKillPGDirty {
+	if !crashes(what) {
 		return leastSteady
 	}
 	interval := lookInterval(l)
@@ -309,6 +349,9 @@ func lookInterval(l *lab.Lab) time.Duration {
 	c := l.Config()
 	if c.Agent == lab.AgentPatroni {
 		return c.Patroni.LoopWait
+	}
+	if c.Systemd != "" {
+		c.Ops = lab.RecommendedOps(metadata.Name)
 	}
 	return cmp.Or(lab.MonitorInterval(c.Ops, "Promoted"), slowestMonitor)
 }

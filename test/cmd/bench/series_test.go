@@ -81,7 +81,7 @@ func TestKillNodeWithoutMoreComesFirst(t *testing.T) {
 	assert.Equal(t, []string{whatSwitchoverLoad, whatKillPGDirty, whatKillNodeClean, whatKillNodeDirty, whatKillNodeBacklog}, heavy)
 	o := options{dirtyMB: 10, loadMB: 20, backlogMB: 30, replayMB: 40}
 	names := map[string]string{}
-	for _, what := range append(light[1:], heavy...) {
+	for _, what := range append(light[2:], heavy...) {
 		names[o.fault(what).Name] = what
 	}
 	assert.Len(t, names, 8, "%v", names)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math"
 	"slices"
 )
@@ -28,4 +29,17 @@ func ratio(a, b summary) float64 {
 		return math.NaN()
 	}
 	return a.Median / b.Median
+}
+
+// spread is the distance between the extremes, as a share of the median.
+func (s summary) spread() string {
+	if s.N < 2 || s.Median == 0 {
+		return "-"
+	}
+	return fmt.Sprintf("%.0f %%", 100*(s.Max-s.Min)/s.Median)
+}
+
+// text is the median with the extremes.
+func (s summary) text(unit string) string {
+	return fmt.Sprintf("%.2f %s (%.2f to %.2f, n=%d)", s.Median, unit, s.Min, s.Max, s.N)
 }

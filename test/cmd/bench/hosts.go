@@ -1,0 +1,75 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/test/lab"
+	"pgsqlms/test/pages"
+	"pgsqlms/test/scenario"
+	"pgsqlms/test/writer"
+)
+
+// sourceTree has the pages and the built package.
+const sourceTree = "."
+
+// hosts is what the manual's text has made of hosts that boot systemd.
+type hosts struct {
+	reader *pages.Reader
+	login  writer.Config
+	ipmi   bool
+}
+
+// hasPackage returns an error if hosts are to be measured, and their package is not built.
+func (o options) hasPackage() error {
+	if len(o.clustersOf(onHosts)) == 0 {
+		return nil
+	}
+	_, err := pages.Package(sourceTree)
+	return err
+}
+
+// hostsTurn measures power losses in the quick start's cluster. Its hosts run the lab's default release, as in the pages' tests.
+func (s *series) hostsTurn(ctx context.Context, turn int, tasks []task) []error {
+	file, err := pages.Package(sourceTree)
+	if err != nil {
+		return []error{err}
+	}
+	return s.onClusters(ctx, turn, func(agent) lab.Config {
+		return lab.Config{Name: s.options.name, Systemd: lab.HostsInstalled, Files: []string{file}}
+	}, tasks)
+}
+
+// quickStart types the quick start, with the measured file in place of the package's binary.
+func (c *cluster) quickStart(ctx context.Context) error {
+	r := pages.OnHosts(ctx, c.Lab, sourceTree, c.say)
+	if err := errors.Join(r.InstallPackage(), c.InstallAgent(c.agent.Path)); err != nil {
+		return err
+	}
+	if err := r.QuickStart(); err != nil {
+		return err
+	}
+	login, loginErr := r.AdmitClient()
+	corosync, err := corosyncOf(ctx, c.Lab)
+	c.hosts, c.corosync = hosts{reader: r, login: login}, &corosync
+	return errors.Join(loginErr, err, c.NoteParams(ctx))
+}
+
+// withIPMI gives a scenario IPMI as the first fencing level.
+func (h *hosts) withIPMI(s scenario.Scenario) scenario.Scenario {
+	if !h.ipmi {
+		h.ipmi = true
+		s.Prepare = func(context.Context, *scenario.Play) error { return h.reader.AddIPMI() }
+	}
+	s.TidyUp = func(context.Context, *scenario.Play) error { return h.reader.AfterPowerLoss() }
+	return s
+}
+
+// counterpart returns the fault of another system that one of this agent's is compared with. Patroni does not fence.
+func counterpart(what, system string) string {
+	if system == lab.AgentPatroni && slices.Contains(onHosts, what) {
+		return whatKillNode
+	}
+	return what
+}
