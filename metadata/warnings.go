@@ -191,6 +191,8 @@ var warnings = []Warning{
 		"A score could not be written. See with `pgsqlms status` which node is the primary, and check pacemaker-attrd"},
 	{[]string{"the CIB does not show this node's promotion yet"},
 		"The next monitor writes the promotion record. If it stays, check pacemaker-based"},
+	{[]string{"the virtual IP may not be announced on"},
+		"Clients may reach the new primary only when their neighbor cache expires. Repair the cause, or [use IPaddr2](setup.md#the-virtual-ip)"},
 	{[]string{"the old primary is not up as a standby"},
 		"After a switchover. If it does not come up, Pacemaker restarts it. PostgreSQL's log says why"},
 	{[]string{"it is not known whether a node should be promoted", "it is not known whether this node should be promoted first"},

@@ -18,22 +18,34 @@ Replication itself is set up by the administrator, with a primary_conninfo whose
 )
 
 // XML renders the meta-data. version is the version of the agent's own software.
+func XML(version string) string {
+	return resourceAgent{Name, shortDescription, longDescription, parameters, actions}.xml(version)
+}
+
+// resourceAgent is what the meta-data say of an agent.
+type resourceAgent struct {
+	name, short, long string
+	parameters        []Parameter
+	actions           []Action
+}
+
+// xml renders the meta-data.
 //
 // The order of the elements, and what is left out, is the part on which ra-api-1.dtd, the schema of resource-agents,
 // the one of OCF 1.1 and those of pcs agree.
-func XML(version string) string {
+func (r resourceAgent) xml(version string) string {
 	var b strings.Builder
 	b.WriteString("<?xml version=\"1.0\"?>\n") // an encoding here, and crmsh takes it for no XML at all
 	b.WriteString("<!DOCTYPE resource-agent SYSTEM \"ra-api-1.dtd\">\n")
-	fmt.Fprintf(&b, "<resource-agent name=\"%s\" version=\"%s\">\n", escape(Name), escape(version))
+	fmt.Fprintf(&b, "<resource-agent name=\"%s\" version=\"%s\">\n", escape(r.name), escape(version))
 	fmt.Fprintf(&b, "<version>%s</version>\n", ocfVersion)
-	writeDescriptions(&b, longDescription, shortDescription)
+	writeDescriptions(&b, r.long, r.short)
 	b.WriteString("<parameters>\n")
-	for _, p := range parameters {
+	for _, p := range r.parameters {
 		writeParameter(&b, p)
 	}
 	b.WriteString("</parameters>\n<actions>\n")
-	for _, a := range actions {
+	for _, a := range r.actions {
 		writeAction(&b, a)
 	}
 	b.WriteString("</actions>\n</resource-agent>\n")

@@ -1,5 +1,6 @@
 // Command pgsqlms is the resource agent ocf:heartbeat:pgsqlms. Pacemaker runs it with an action as its only argument, and
 // everything else in the environment. An administrator runs the same program with a command, such as status.
+// Under the name pgsqlms-ip, it is the agent of a virtual IP.
 package main
 
 import (
@@ -7,17 +8,31 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 
 	"pgsqlms/internal/agent"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator"
 	"pgsqlms/internal/operator/alert"
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/virtualip"
+	"pgsqlms/metadata"
 )
 
 func main() {
+	if filepath.Base(os.Args[0]) == metadata.AddressAgent {
+		os.Exit(runAddressAgent())
+	}
 	os.Exit(run(os.Args[1:], os.Environ(), os.Stdout, os.Stderr))
+}
+
+func runAddressAgent() int {
+	req := ocf.ParseRequest(os.Args[1:], os.Environ(), time.Now())
+	log := ocf.NewLogger(metadata.AddressAgent, req.Instance, os.Environ(), os.Stderr, isTerminal(os.Stderr))
+	defer log.Close()
+	return int(virtualip.Agent{Req: req, Log: log, Stdout: os.Stdout, Version: version()}.Run(context.Background()))
 }
 
 func run(args, environ []string, stdout, stderr io.Writer) int {

@@ -22,4 +22,5 @@ const (
 	StoreRecord      Name = "store-record"
 	RepairStandby    Name = metadata.RepairProcess
 	KeepPools        Name = "keep-pools"
+	AnnounceAddress  Name = "announce-address" // of the agent of the virtual IP
 )

@@ -17,8 +17,10 @@ const module = "pgsqlms"
 var mayImport = map[string][]string{
 	"cmd/pgsqlms": {
 		"internal/agent", "internal/operator", "internal/operator/alert", "internal/operator/cli", "internal/ocf", "internal/pg", "internal/crm",
-		"internal/election", "internal/wal", "internal/command", "metadata",
+		"internal/election", "internal/wal", "internal/command", "internal/virtualip", "metadata",
 	},
+
+	"internal/virtualip": {"internal/background", "internal/ocf", "internal/command", "metadata"},
 
 	"internal/health": {
 		"internal/survey", "internal/topology", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "internal/command",
@@ -28,7 +30,7 @@ var mayImport = map[string][]string{
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
-		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan",
+		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
 	},
 	"internal/setup/hba": {
 		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/query", "internal/console",
@@ -136,6 +138,7 @@ var onlyIn = map[string][]string{
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
 	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/query", "internal/pg/remote", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
+	"github.com/vishvananda":          {"internal/virtualip"},
 	"github.com/spf13":                {"internal/operator"},
 	"github.com/stretchr/testify":     {agentTest, operatorTest},
 	"github.com/rogpeppe/go-internal": nil,

@@ -1,0 +1,104 @@
+// Package virtualip is the resource agent ocf:heartbeat:pgsqlms-ip, which manages one IPv4 or IPv6 address. Clients wait for its
+// start, so it asks the kernel directly, where IPaddr2 starts dozens of processes.
+package virtualip
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/netip"
+
+	"pgsqlms/internal/background"
+	"pgsqlms/internal/command"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+)
+
+// Agent runs one action.
+type Agent struct {
+	Req     ocf.Request
+	Log     *ocf.Logger
+	Stdout  io.Writer
+	Version string
+}
+
+// Run runs the action, and returns its exit code. It logs no success: Pacemaker does, and a line costs a process.
+func (a Agent) Run(ctx context.Context) ocf.ExitCode {
+	ctx, cancel := context.WithDeadline(ctx, a.Req.Deadline)
+	defer cancel()
+	err := a.act(ctx)
+	if errors.Is(err, errAbsent) {
+		return ocf.NotRunning
+	}
+	if err != nil {
+		a.Log.ExitReason(ocf.Explain(err))
+	}
+	return ocf.CodeOf(err)
+}
+
+// act runs the action. Only a start and a validation refuse a wrong parameter, because a failed stop has the node fenced.
+func (a Agent) act(ctx context.Context) error {
+	ip, bits, wrong := a.parameters()
+	switch a.Req.Action {
+	case metadata.MetaData:
+		fmt.Fprint(a.Stdout, metadata.AddressXML(a.Version))
+		return nil
+	case metadata.ValidateAll:
+		return wrong
+	case metadata.Start:
+		if wrong != nil {
+			return wrong
+		}
+		return a.start(ctx, ip, bits)
+	case metadata.Stop:
+		return remove(ctx, ip)
+	case metadata.Monitor:
+		_, err := holder(ctx, ip)
+		return err
+	case string(background.AnnounceAddress):
+		return repeatAnnouncement(ctx, ip)
+	}
+	return &ocf.Error{Code: ocf.ErrUnimplemented, Text: fmt.Sprintf("unknown action %q, expected one of start, stop, monitor, meta-data, validate-all", a.Req.Action)}
+}
+
+// parameters returns the address, which is zero if it is wrong, and the length of its prefix, which is 0 if it is not set.
+func (a Agent) parameters() (ip netip.Addr, bits int, err error) {
+	text, _ := a.Req.Param(metadata.AddressIP)
+	if ip, err = netip.ParseAddr(text); err != nil || !ip.IsGlobalUnicast() || ip.Zone() != "" || ip.Is4In6() {
+		return netip.Addr{}, 0, wrongParameter(metadata.AddressIP, text, "a unicast address such as 192.0.2.10 or 2001:db8::10")
+	}
+	text, set := a.Req.Param(metadata.AddressBits)
+	if !set {
+		return ip, 0, nil
+	}
+	prefix, err := netip.ParsePrefix(ip.String() + "/" + text)
+	if err != nil || prefix.Bits() == 0 {
+		return ip, 0, wrongParameter(metadata.AddressBits, text, fmt.Sprintf("a number from 1 to %d", ip.BitLen()))
+	}
+	return ip, prefix.Bits(), nil
+}
+
+func wrongParameter(name, found, expected string) error {
+	return &ocf.Error{
+		Code: ocf.ErrConfigured, Text: fmt.Sprintf("parameter %s: found %q, expected %s", name, found, expected), Help: "correct it with pcs resource update",
+	}
+}
+
+// start adds the address unless this node has it, and announces it. Without an announcement the neighbors find it later, so that
+// is no failure.
+func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
+	link, err := holder(ctx, ip)
+	if errors.Is(err, errAbsent) {
+		link, err = add(ctx, ip, bits)
+	}
+	if err != nil {
+		return err
+	}
+	self, _ := background.Self() // Start reports that error
+	options := command.Cmd{Env: []string{"OCF_RESKEY_" + metadata.AddressIP + "=" + ip.String()}}
+	if err := errors.Join(announce(link, ip), self.Start(ctx, background.AnnounceAddress, options)); err != nil {
+		a.Log.Warnf("the virtual IP may not be announced on %s: %v", link.Name, err)
+	}
+	return nil
+}
