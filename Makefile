@@ -62,11 +62,12 @@ install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link t
 	install -d -m 0755 "$(AGENT_DIR)"
 	install -m 0755 bin/pgsqlms "$(AGENT_DIR)/.pgsqlms.new"
 	mv -f "$(AGENT_DIR)/.pgsqlms.new" "$(AGENT_DIR)/pgsqlms"
+	ln -f "$(AGENT_DIR)/pgsqlms" "$(AGENT_DIR)/pgsqlms-ip"
 	install -d -m 0755 "$(COMMAND_DIR)"
 	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/pgsqlms"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker.service.d/10-pgsqlms.conf"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker_remote.service.d/10-pgsqlms.conf"
-	[ -n "$(DESTDIR)" ] || sh packaging/postinstall.sh
+	[ -n "$(DESTDIR)" ] || PGSQLMS_AGENT_DIR="$(AGENT_DIR)" sh packaging/postinstall.sh
 
 .PHONY: packages
 packages: $(NFPM) ## make the deb and the rpm for this machine's architecture, in dist/

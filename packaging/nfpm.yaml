@@ -104,7 +104,7 @@ scripts:
 
 overrides:
   deb:
-    # Pacemaker's tools, and resource-agents for /run/resource-agents and the virtual IP.
+    # Pacemaker's tools, and resource-agents for /run/resource-agents and IPaddr2.
     depends: ["pacemaker (>= 1.1.13) | pacemaker-remote (>= 1.1.13)", pacemaker-cli-utils, "resource-agents | resource-agents-base"]
     conflicts: [resource-agents-paf]
     replaces: [resource-agents-paf]

@@ -1,12 +1,15 @@
 package lab
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
+
+	"pgsqlms/internal/background"
 )
 
 // ReadFile reads a file of a powered node.
@@ -144,7 +147,10 @@ func (l *Lab) installFile(node string, b []byte) error {
 		if err := os.Symlink(agentPath, commandPath); err != nil && !errors.Is(err, fs.ErrExist) {
 			return err
 		}
-		return nil
+		if !bytes.Contains(b, []byte(background.AnnounceAddress)) { // an older package leaves the agent of the virtual IP as it is
+			return nil
+		}
+		return errors.Join(os.Link(agentPath, fresh), os.Rename(fresh, agentPath+"-ip"))
 	})
 }
 

@@ -143,6 +143,25 @@ func TestDebIsUpgradedAndRemoved(t *testing.T) {
 	require.NotContains(t, out, "left behind")
 }
 
+// A node that cannot stop its virtual IP is fenced.
+func TestTheAgentOfTheVirtualIPStaysWhileInUse(t *testing.T) {
+	out := sandbox(t, shell+`
+		dpkg -i /deb
+		newer /deb new.deb
+		dpkg -i new.deb
+		test $agent-ip -ef $agent
+		rm /tmp/newer/DEBIAN/post* # a version that does not have it
+		echo 'exit 3' >/tmp/newer$agent
+		dpkg-deb --root-owner-group -Zgzip -z1 -b /tmp/newer older.deb
+		dpkg -i older.deb
+		$agent-ip meta-data >/dev/null
+		dpkg -i /deb
+		echo '<primitive id="ip" type="pgsqlms-ip"/>' >/var/lib/pacemaker/cib/cib.xml
+		dpkg -P pgsqlms
+		crm_resource --show-metadata ocf:heartbeat:pgsqlms-ip`)
+	require.Contains(t, out, `<resource-agent name="pgsqlms-ip"`)
+}
+
 // standIns are a cluster that says what is in two files, for the scripts of the packages.
 const standIns = `
 printf '#!/bin/sh\n[ "$*" = "--query --scope resources" ] || exit 64\n. /tmp/cibadmin\n' >$root/usr/sbin/cibadmin
@@ -213,9 +232,9 @@ func TestRpm(t *testing.T) {
 		# what the script of the package runs in
 		mkdir -p $root/bin $root/tmp $root/usr/bin $root/usr/sbin $root/dev
 		: >$root/dev/null
-		cp -L /bin/sh /bin/cat $root/bin
+		cp -L /bin/sh /bin/cat /bin/ln /bin/rm /bin/grep $root/bin
 		cp -L /usr/bin/timeout $root/usr/bin
-		for file in $(ldd /bin/sh /bin/cat /usr/bin/timeout | grep -o '/lib[^ ]*' | sort -u); do cp -L --parents $file $root; done
+		for file in $(ldd /bin/sh /bin/cat /bin/ln /bin/rm /bin/grep /usr/bin/timeout | grep -o '/lib[^ ]*' | sort -u); do cp -L --parents $file $root; done
 		`+standIns+`
 		exec 2>/dev/null # rpm says that this is a Debian
 		rpm -K /rpm
@@ -231,6 +250,7 @@ func TestRpm(t *testing.T) {
 		rpm --root /tmp/root -qa
 		rpm --root /tmp/root -V --nodeps pgsqlms
 		cmp root$agent root/usr/sbin/pgsqlms
+		test root$agent-ip -ef root$agent
 		rpm --root /tmp/root -qc pgsqlms
 		cluster "$ours" 'echo false'
 		! rpm --root /tmp/root -e pgsqlms >refused 2>&1
