@@ -217,6 +217,14 @@ func readOperation(node, resource string, e *etree.Element) Operation {
 	return op
 }
 
+// IsNotInstalled reports whether a probe has found that a node lacks a resource's agent, or something that the agent needs. Pacemaker
+// then keeps the resource off that node until a cleanup. Since 2.1.3, crm_mon does not list that as a failure.
+func (c CIB) IsNotInstalled(node, resource string) bool {
+	return slices.ContainsFunc(c.history, func(op Operation) bool {
+		return op.Node == node && op.Resource == resource && op.Task == "monitor" && op.Interval == 0 && ocf.ExitCode(op.Code) == ocf.ErrInstalled
+	})
+}
+
 // isNormalResult reports whether code is a normal result of the operation.
 func isNormalResult(task string, code ocf.ExitCode) bool {
 	return code == ocf.Success || task == "monitor" && (code == ocf.NotRunning || code == ocf.RunningPromoted)

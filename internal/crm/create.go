@@ -17,6 +17,7 @@ type NewResource struct {
 	Params    map[string]string
 	Ops       []Op
 	VirtualIP netip.Prefix // the address, and the length of its network's prefix; zero for none
+	IPAgent   string       // the agent of VirtualIP
 }
 
 // Clone returns the name of the clone.
@@ -50,7 +51,7 @@ func (c CIB) Create(r NewResource) Change {
 func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) {
 	name := r.Address()
 	params := values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}
-	address := c.addPrimitive(resources, name, "IPaddr2", params, []Op{
+	address := c.addPrimitive(resources, name, r.IPAgent, params, []Op{
 		{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, {Name: "monitor", Interval: "10s", Timeout: "20s"},
 	})
 	addSet(address, "meta_attributes", name+"-meta", name, values{"migration-threshold": "5"})

@@ -18,7 +18,7 @@ func created(t *testing.T, schema, more string) (CIB, Resource, string) {
 	empty, err := ParseCIB(head + "</cib>")
 	require.NoError(t, err)
 	text := empty.Create(NewResource{
-		Name: "pg", Node: "n1", Params: values{"pgdata": `/srv/"a"&b`}, VirtualIP: netip.MustParsePrefix("192.0.2.10/24"),
+		Name: "pg", Node: "n1", Params: values{"pgdata": `/srv/"a"&b`}, VirtualIP: netip.MustParsePrefix("192.0.2.10/24"), IPAgent: AddressType,
 		Ops: []Op{{Name: "monitor", Interval: "1s", Timeout: "10s", Role: RolePromoted}},
 	}).XML
 	c, err := ParseCIB(head + strings.Replace(text, "</constraints>", more+"</constraints>"+threeNodes, 1) + "</cib>")

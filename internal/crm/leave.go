@@ -53,7 +53,7 @@ func (c CIB) VirtualIP(resource, node string) (ip, netmask, nic string) {
 
 // Deletion is what is deleted together with a resource.
 type Deletion struct {
-	VirtualIPs []string // the resources of IPaddr2 that run with the primary, outside a group
+	VirtualIPs []string // the resources of AddressType or IPaddr2 that run with the primary, outside a group
 	Obstacles  []string // ids of the constraints, sets and tags that tie something else to the resource or its virtual IPs
 
 	ids []string
@@ -61,7 +61,9 @@ type Deletion struct {
 
 // DeletionOf returns the deletion of a clone with its virtual IPs, their constraints, and its cluster properties.
 func (c CIB) DeletionOf(r Resource) (d Deletion) {
-	addresses := c.root.FindElements("./configuration/resources/primitive[@type='IPaddr2']")
+	addresses := slices.DeleteFunc(c.root.FindElements("./configuration/resources/primitive"), func(e *etree.Element) bool {
+		return attr(e, "type") != AddressType && attr(e, "type") != IPaddr2
+	})
 	d.VirtualIPs = slices.DeleteFunc(c.MandatoryFollowers(r), func(name string) bool { return byID(addresses, name) == nil })
 	d.ids = append([]string{r.Clone}, d.VirtualIPs...)
 	isOwn := func(name string) bool {

@@ -13,6 +13,22 @@ import (
 // AgentType is the name under which the agent is installed, and so the type of its resources.
 const AgentType = "pgsqlms"
 
+// The agents of a virtual IP.
+const (
+	AddressType = AgentType + "-ip"
+	IPaddr2     = "IPaddr2"
+)
+
+// TypeOf returns the name of a primitive's agent, or "" if there is no such primitive.
+func (c CIB) TypeOf(resource string) (name string) {
+	eachPrimitive(c.root, func(e, template *etree.Element) {
+		if attr(e, "id") == resource {
+			name = agentAttribute(e, template, "type")
+		}
+	})
+	return name
+}
+
 // Resource is a resource of this agent, as it is configured.
 type Resource struct {
 	Name   string            // the primitive's

@@ -324,6 +324,10 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"remote-node": func(f *cluster) {
 		f.State.Nodes = append(f.State.Nodes, crm.Node{Name: "far", Online: true, Remote: true})
 	},
+	"follower-not-installed": func(f *cluster) {
+		f.write("</status>", `<node_state uname="n3"><lrm><lrm_resources><lrm_resource id="pgsql-vip">
+			<lrm_rsc_op operation="monitor" interval="0" rc-code="5" op-status="7"/></lrm_resource></lrm_resources></lrm></node_state>`)
+	},
 	"follower-failed": func(f *cluster) { f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Failed = true }) },
 	"follower-away":   func(f *cluster) { f.instance("pgsql-vip", "", func(i *crm.Instance) { i.Node = "n3" }) },
 	"follower-apart": func(f *cluster) {
@@ -545,4 +549,12 @@ func TestABanOfARepairIsAProblem(t *testing.T) {
 
 func TestAConditionWithoutAPlaceIsNotLeftOut(t *testing.T) {
 	assert.Panics(t, func() { diagnosis.New(healthy(t).Survey).Evaluate(diagnosis.Own{"misspelled": {{Code: "own"}}}) })
+}
+
+func TestANodeThatOnlyVotesNeedsNoAgent(t *testing.T) {
+	f := healthy(t)
+	examples["follower-not-installed"](f)
+	assert.Contains(t, f.shown(), diagnosis.Code("follower-not-installed"))
+	f.onlyVotes("n3")
+	assert.NotContains(t, f.shown(), diagnosis.Code("follower-not-installed"))
 }

@@ -18,6 +18,16 @@ var followerConditions = []Condition{
 			}
 			return found
 		}},
+	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveTo,
+		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
+			for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
+				if d.CIB.IsNotInstalled(v.Name, name) && slices.Contains(d.CIB.DatabaseNodes(d.Resource.Name), v.Name) {
+					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+d.CIB.TypeOf(name)+" not installed",
+						"that agent on every node with PostgreSQL", "install or upgrade its package, then "+shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
+				}
+			}
+			return found
+		}},
 	{Code: "follower-failed", Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
 			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+shell.Word(f.Name))

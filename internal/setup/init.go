@@ -91,7 +91,7 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 	maps.Copy(r.Params, p.chosenParameters())
 	maps.DeleteFunc(r.Params, func(_, value string) bool { return value == "" })
 	if p.o.VirtualIP.IsValid() {
-		r.VirtualIP = p.checkVirtualIP(ctx, p.o.VirtualIP)
+		r.VirtualIP, r.IPAgent = p.checkVirtualIP(ctx, p.o.VirtualIP), p.chooseIPAgent(p.o.VirtualIP)
 	}
 	for _, id := range []string{r.Name, r.Clone(), r.Address()} {
 		if p.cib.HasID(id) {

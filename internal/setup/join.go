@@ -203,6 +203,7 @@ func (p *joinPlanner) admit(context.Context) error {
 	}
 	p.addValidation(p.resource.Params)
 	p.addComparison()
+	p.admitVirtualIPs()
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
 	if p.cib.AwaitsJoin(p.resource, p.Node) {

@@ -74,7 +74,7 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 			"pcs status shows which; then pcs resource manage, or pcs node unmaintenance")
 	}
 	if ids := p.deletion.Obstacles; len(ids) > 0 {
-		p.Refuse("resource", "other resources are tied to PostgreSQL or its virtual IP by "+strings.Join(ids, ", "), "none, since only the primary's IPaddr2 is kept",
+		p.Refuse("resource", "other resources are tied to PostgreSQL or its virtual IP by "+strings.Join(ids, ", "), "none, since only the primary's pgsqlms-ip or IPaddr2 is kept",
 			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
 	}
 	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {

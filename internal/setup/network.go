@@ -6,8 +6,11 @@ import (
 	"net/netip"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/virtualip"
 )
 
 // lookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
@@ -40,7 +43,6 @@ const checkAddress = "virtual IP"
 
 // checkVirtualIP checks that an address is unused and can be added here, and returns it with its prefix length.
 func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
-	p.checkAgent("IPaddr2", "install the package resource-agents, or resource-agents-base on Ubuntu")
 	placed, err := p.network.Place(a)
 	var proxy netip.Addr
 	if err == nil {
@@ -59,4 +61,25 @@ func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Pr
 			"make sure that the address is unused")
 	}
 	return placed
+}
+
+// chooseIPAgent returns the agent for a new virtual IP: ours, unless it is not installed or could not announce the address.
+func (p *initPlanner) chooseIPAgent(a netip.Addr) string {
+	place, _ := network.AssignmentOf(a) // checkVirtualIP refuses an address without an interface
+	link, err := net.InterfaceByName(place.Interface)
+	if err == nil && virtualip.CanAnnounce(link) && datadir.CheckExecutable(p.Root+agentDir+crm.AddressType) == nil {
+		return crm.AddressType
+	}
+	p.checkAgent(crm.IPaddr2, "install the package resource-agents, or resource-agents-base on Ubuntu")
+	return crm.IPaddr2
+}
+
+// admitVirtualIPs checks that this node has our agent for the virtual IPs that use it. Pacemaker may have probed them before it was installed.
+func (p *planner) admitVirtualIPs() {
+	for _, name := range p.cib.MandatoryFollowers(p.resource) {
+		if p.cib.TypeOf(name) == crm.AddressType {
+			p.checkAgent(crm.AddressType, "install the package pgsqlms")
+			p.addCleanup(name)
+		}
+	}
 }

@@ -70,3 +70,13 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 		assert.Equal(t, warning, finding("link set e0 arp off"), "%s cannot be asked for", c.other)
 	}
 }
+
+func TestRealInitChoosesTheAgentOfTheVirtualIP(t *testing.T) {
+	ipIn(t, newNamespace(t), "link add e0 type veth peer name e1", "address add dev e0 192.0.2.1/24", "address add dev lo 198.51.100.1/24")
+	p := &initPlanner{planner: *newPlanner(t)}
+	assert.Equal(t, "IPaddr2", p.chooseIPAgent(netip.MustParseAddr("192.0.2.10")), "ours is not installed")
+	assert.True(t, p.Refused(), "nor is IPaddr2")
+	fakeTool(t, p.Root+agentDir+"pgsqlms-ip", "")
+	assert.Equal(t, "pgsqlms-ip", p.chooseIPAgent(netip.MustParseAddr("192.0.2.10")))
+	assert.Equal(t, "IPaddr2", p.chooseIPAgent(netip.MustParseAddr("198.51.100.10")), "no Ethernet")
+}

@@ -22,7 +22,7 @@ import (
 func (p *planner) addCleanup(resources ...string) {
 	for _, name := range resources {
 		i, found := p.state.On(name, p.Node)
-		if p.cib.FailCount(p.Node, name) == 0 || found && i.Role != crm.RoleStopped {
+		if p.cib.FailCount(p.Node, name) == 0 && !p.cib.IsNotInstalled(p.Node, name) || found && i.Role != crm.RoleStopped {
 			continue
 		}
 		p.Add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
