@@ -25,7 +25,7 @@ var belowOperator = []string{
 	"internal/past", "internal/history", "internal/console", "internal/survey", "internal/diagnosis", "internal/health", "internal/pool",
 	"internal/background", "internal/setup", "internal/topology", "internal/nodereport", "internal/parameters", "internal/systemd",
 	"internal/pg/rejoin", "internal/pg/settings", "internal/pg/logical", "internal/pg/readiness", "internal/pg/restored",
-	"internal/libpq", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
+	"internal/libpq", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/unlogged", "internal/pg/volumes",
 	"internal/setup/local", "internal/setup/plan",
 }
 
