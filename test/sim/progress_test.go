@@ -130,7 +130,7 @@ func TestADurationCountsFromItsMoment(t *testing.T) {
 
 func TestAnAbortedReloadHasThePrimaryPromotedAgain(t *testing.T) {
 	plan := Plan{Seed: 1, Setup: DefaultSetup()}
-	for choice := range uint64(5) {
+	for choice := range uint64(20) { // few aborts fall between the reload and the monitor
 		plan.Faults = append(plan.Faults, Fault{When: Trigger{Calm: true}, Kind: ChangeParameter, Choice: choice})
 	}
 	r := Play(t, plan, Brief)
