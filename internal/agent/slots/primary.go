@@ -35,7 +35,18 @@ func (sl *Manager) primaryTask(status query.Status) task {
 			}
 		}
 		ss.noteInvalidated()
+		sl.noteArriving(streaming)
 		return sl.publish(ctx, ss.self, p)
+	}
+}
+
+// noteArriving schedules an early check if a member is connected, but has no position on this timeline yet.
+func (sl *Manager) noteArriving(streaming map[string]wal.LSN) {
+	last := sl.Scores.Last()
+	for _, node := range last.Ready {
+		if _, known := streaming[query.MemberSlot(node)]; !known && slices.Contains(last.Nodes, node) {
+			sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
+		}
 	}
 }
 

@@ -33,7 +33,7 @@ type State struct {
 	SlotsCheckedAt time.Time `json:"slotsSeen,omitzero"`
 	SlotsStandbys  []string  `json:"slotsReady,omitempty"` // the standbys that streamed from the primary then
 
-	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot must be recreated, or that the check failed.
+	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot is yet to be made, or that the check failed.
 	SlotsCheckSoon bool `json:"slotsAwaited,omitempty"`
 
 	SlotsPublished    string    `json:"slotsTold,omitempty"` // the last value of the attribute
