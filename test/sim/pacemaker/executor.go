@@ -68,11 +68,14 @@ func (e *executor) accept(a *scheduler.Action) {
 	e.enqueue(r)
 }
 
-// cancelMonitors ends recurring monitors. One that is running is not killed, but its result is dropped (services_action_cancel).
+// cancelMonitors ends recurring monitors. One that is running is killed, and its result is dropped (services_action_cancel).
 func (e *executor) cancelMonitors(which func(*request) bool) {
 	for _, m := range e.monitors {
 		if m.cancelled = which(m); m.cancelled {
 			e.history.Cancel(m.Interval)
+		}
+		if m.cancelled && m == e.current {
+			e.kill()
 		}
 		if m.cancelled && m.last == nil {
 			e.acknowledge(m.Action, true) // the DC still waits for its first result
@@ -140,7 +143,7 @@ func (e *executor) runAgent(r *request) {
 		if !e.alive() {
 			return
 		}
-		if config.Finished != nil {
+		if config.Finished != nil && !r.cancelled {
 			config.Finished(result)
 		}
 		e.finish(r, result)
