@@ -3,6 +3,8 @@ package query
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/pg/conninfo"
@@ -43,7 +45,7 @@ type Status struct {
 
 // connectedReceiverSQL is pg_stat_wal_receiver without a receiver that is still connecting, which is listed from PostgreSQL 19 on.
 // A role that may not read the status gets that row, too.
-const connectedReceiverSQL = `(SELECT * FROM pg_catalog.pg_stat_wal_receiver WHERE status IS DISTINCT FROM 'connecting') AS receiver`
+const connectedReceiverSQL = `(SELECT * FROM pg_catalog.pg_stat_get_wal_receiver() WHERE pid IS NOT NULL AND status IS DISTINCT FROM 'connecting') AS receiver`
 
 // Receiver is a standby's WAL receiver.
 type Receiver struct {
@@ -87,7 +89,8 @@ func (s Standby) LeavesUnflushed() bool {
 }
 
 // statusSQL sends three queries in one message. It determines the role once, in the first line, because a primary's functions
-// fail on a standby and vice versa; the branch not taken is not evaluated.
+// fail on a standby and vice versa; the branch not taken is not evaluated. It calls the functions behind the statistics views, and sorts
+// nothing: each monitor has a new backend, which would first have to load the views and the operators.
 const statusSQL = `
 WITH role AS (SELECT pg_catalog.pg_is_in_recovery() AS standby)
 SELECT role.standby,
@@ -107,8 +110,8 @@ SELECT role.standby,
        CASE WHEN NOT role.standby THEN pg_catalog.pg_current_wal_flush_lsn() END
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn
-FROM pg_catalog.pg_stat_replication WHERE ` + noLoginTestSQL + `
-ORDER BY application_name, pid;
+FROM (SELECT w.*, a.application_name FROM pg_catalog.pg_stat_get_wal_senders() w, pg_catalog.pg_stat_get_activity(w.pid) a) AS pg_stat_replication
+WHERE ` + noLoginTestSQL + `;
 SELECT CASE WHEN pg_catalog.pg_has_role('pg_read_all_settings', 'usage') THEN pg_catalog.current_setting('primary_conninfo') END`
 
 const statusColumns = 13
@@ -153,6 +156,7 @@ func readStatusTables(self, standbys []Row) (s Status, err error) {
 		}
 		s.Standbys = append(s.Standbys, standby)
 	}
+	slices.SortStableFunc(s.Standbys, func(a, b Standby) int { return strings.Compare(a.ApplicationName, b.ApplicationName) })
 	return s, nil
 }
 

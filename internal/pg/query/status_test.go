@@ -27,7 +27,7 @@ func lsn(l wal.LSN) *wal.LSN { return &l }
 func TestReadStatus(t *testing.T) {
 	s, err := readStatusTables(
 		[]Row{answer("f 0/5000060 000000030000000000000005 n1,n2 - - - - - - - - f")},
-		[]Row{answer("n1 streaming sync 0/5000060 0/5000060 0/5000000 0/4000000"), answer("n2 - - - - - -")},
+		[]Row{answer("n2 - - - - - -"), answer("n1 streaming sync 0/5000060 0/5000060 0/5000000 0/4000000")},
 	)
 	require.NoError(t, err)
 	require.Equal(t, Status{
