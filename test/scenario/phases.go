@@ -95,6 +95,8 @@ func LogTime(line string, near time.Time) (time.Time, bool) {
 	at = at.AddDate(near.UTC().Year(), 0, 0)
 	if at.Before(near.AddDate(0, -6, 0)) { // over New Year
 		at = at.AddDate(1, 0, 0)
+	} else if at.After(near.AddDate(0, 6, 0)) {
+		at = at.AddDate(-1, 0, 0)
 	}
 	return at, true
 }

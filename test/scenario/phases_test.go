@@ -68,3 +68,11 @@ Nov 21 08:35:31.000 n1 x: notice: Result of monitor operation for pgsql-vip on n
 	_, ok = lastHealthy("", atSecond(40))
 	assert.False(t, ok)
 }
+
+func TestLogTimeOverNewYear(t *testing.T) {
+	before, after := time.Date(2026, 12, 31, 23, 59, 59, 0, time.UTC), time.Date(2027, 1, 1, 0, 0, 1, 0, time.UTC)
+	at, _ := LogTime("Dec 31 23:59:59.000", after)
+	assert.Equal(t, before, at)
+	at, _ = LogTime("Jan 01 00:00:01.000", before)
+	assert.Equal(t, after, at)
+}
