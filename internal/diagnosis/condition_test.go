@@ -555,6 +555,8 @@ func TestANodeThatOnlyVotesNeedsNoAgent(t *testing.T) {
 	f := healthy(t)
 	examples["follower-not-installed"](f)
 	assert.Contains(t, f.shown(), diagnosis.Code("follower-not-installed"))
+	f.neverPrimary("n3")
+	assert.NotContains(t, f.shown(), diagnosis.Code("follower-not-installed"))
 	f.onlyVotes("n3")
 	assert.NotContains(t, f.shown(), diagnosis.Code("follower-not-installed"))
 }

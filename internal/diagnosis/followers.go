@@ -18,12 +18,12 @@ var followerConditions = []Condition{
 			}
 			return found
 		}},
-	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksMoveTo,
+	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
-				if d.CIB.IsNotInstalled(v.Name, name) && slices.Contains(d.CIB.DatabaseNodes(d.Resource.Name), v.Name) {
+				if d.CIB.IsNotInstalled(v.Name, name) && len(d.neverPrimary(v)) == 0 {
 					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+d.CIB.TypeOf(name)+" not installed",
-						"that agent on every node with PostgreSQL", "install or upgrade its package, then "+shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
+						"that agent on every node that may be the primary", "install or upgrade its package, then "+shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
 				}
 			}
 			return found
