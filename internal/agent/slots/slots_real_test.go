@@ -322,3 +322,16 @@ func TestRealInvalidatedSlotIsRecreated(t *testing.T) {
 	s.await(s.a, "SELECT active"+ofC, "f")
 	require.Equal(t, "reserved", s.a.SQL(t, "SELECT wal_status"+ofC))
 }
+
+// A standby that has reported no position yet gets its slot without the usual pause between two checks.
+func TestRealArrivingStandbyIsCheckedSoon(t *testing.T) {
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\n")
+	s.a.Remember(func(m *assembly.ActionState) { m.Ready = []string{"b", "c"} })
+	status, err := s.a.Server.Status(t.Context())
+	require.NoError(t, err)
+	status.Standbys[0].Flush = nil
+	require.NoError(t, s.a.Slots.CheckNow(t.Context(), status))
+	require.True(t, s.a.Remembered().SlotsCheckSoon)
+	s.check(s.a)
+	require.False(t, s.a.Remembered().SlotsCheckSoon)
+}
