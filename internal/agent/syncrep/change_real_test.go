@@ -98,7 +98,7 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 		history, err := a.Server.History(2)
 		require.NoError(t, err)
 		a.HangingCommit(t) // waits for a
-		for range 2 { // the first monitor writes the record
+		for range 2 {      // the first monitor writes the record
 			status, err := a.Server.Status(t.Context())
 			require.NoError(t, err)
 			a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt, m.ListStoppedSince = time.Time{}, nil })
