@@ -10,11 +10,17 @@ import (
 // Each sample of commands.md is a part of what the command prints.
 func TestSamplesAreRealOutput(t *testing.T) {
 	page := read(t, "docs/commands.md")
-	for command, golden := range map[string]string{
-		"status": "healthy", "check": "badly", "switchover": "healthy", "rejoin": "diverged", "explain": "failover", "history": "full",
+	for title, golden := range map[string]string{
+		"pgsqlms status":       "status/healthy",
+		"An unhealthy cluster": "status/diverged",
+		"pgsqlms check":        "check/badly",
+		"pgsqlms switchover":   "switchover/healthy",
+		"pgsqlms rejoin":       "rejoin/diverged",
+		"pgsqlms explain":      "explain/failover",
+		"pgsqlms history":      "history/full",
 	} {
-		file := "internal/operator/testdata/" + command + "/" + golden + ".txt"
-		sample := blockUnder(page, "pgsqlms "+command)
+		file := "internal/operator/testdata/" + golden + ".txt"
+		sample := blockUnder(page, title)
 		assert.True(t, sample != "" && strings.Contains(read(t, file), sample), "%s does not have:\n%s", file, sample)
 	}
 }
