@@ -24,9 +24,9 @@ var warnings = []Warning{
 		"A node that was cut off returned with an older configuration, and Pacemaker copied it to all nodes. The promotion record is correct again. " +
 			"Check whether constraints, parameters and properties were put back, too: `/var/lib/pacemaker/cib/cib-*.raw` are the earlier configurations"},
 	{[]string{"the WAL in ... ends at ..., but this node has held WAL up to"},
-		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an election](election.md#when-a-promotion-waits) until it has caught up with a primary"},
+		"The data was replaced by an older copy, or its WAL is damaged. The node [does not count in an election](data-safety.md#when-a-promotion-waits) until it has caught up with a primary"},
 	{[]string{"only the CIB keeps the promotion record here", "a node may be promoted when the primary at ... no longer answers"},
-		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on it](election.md#guarantees)"},
+		"`/var/lib/pgsqlms` cannot be written to, or its disk hangs. Repair that: [an election relies on it](data-safety.md#guarantees)"},
 	{[]string{"synchronous_standby_names is left as it is: the promotion record has not been stored by"},
 		"The agent adds standbys to the setting, or waits for fewer, only after these standbys have stored the record. Check there whether the monitors run, and whether `/var/lib/pgsqlms` can be written to"},
 	{[]string{"this standby is sent WAL of timeline ... beyond ..., where the cluster has left it"},
@@ -38,7 +38,7 @@ var warnings = []Warning{
 	{[]string{"the instance in ... is a primary on timeline ..., and whether the cluster has promoted it is not known"},
 		"The promotion record or the scores could not be read: check pacemaker-based and pacemaker-attrd"},
 	{[]string{"an election waits for this node, and its files do not tell how much WAL it holds"},
-		"PostgreSQL is [stopped on purpose](election.md#when-a-promotion-waits) here. End the node's standby mode or its ban, so that it votes"},
+		"PostgreSQL is [stopped on purpose](data-safety.md#when-a-promotion-waits) here. End the node's standby mode or its ban, so that it votes"},
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The file was removed, and the promotion record lacks the origin of that timeline. Copy it (`0000000B.history` for timeline 11) from another node or the archive"},
 	{[]string{"this node's standby was repaired automatically (...)"},
@@ -71,7 +71,7 @@ var warnings = []Warning{
 	{[]string{"the promotion scores could not be brought up to date"},
 		"The next failover begins with old scores. If the line names `synchronous_standby_names`, write that setting in a simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
-		"With `sync=prefer`. Bring a standby back. [What that means](election.md#managed-synchronous-replication)"},
+		"With `sync=prefer`. Bring a standby back. [What that means](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},
@@ -133,7 +133,7 @@ var warnings = []Warning{
 	{[]string{"PostgreSQL refuses the newest timeline"},
 		"This standby has diverged, and runs only so that it can vote. When there is a primary again, it is stopped, and needs `pgsqlms rejoin`"},
 	{[]string{"removed pg_wal/..., with which PostgreSQL does not start"},
-		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has abandoned](election.md#if-fencing-reports-success-wrongly). " +
+		"Nothing to do: this standby had fetched the history file of [a timeline that the cluster has abandoned](data-safety.md#if-fencing-reports-success-wrongly). " +
 			"PostgreSQL may fetch it again, together with the cluster's"},
 	{[]string{"the history file of an abandoned timeline cannot be removed"},
 		"If the start fails with \"requested timeline ...\", [re-clone the node](recovery.md#re-clone-a-standby)"},

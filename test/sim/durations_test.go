@@ -10,7 +10,7 @@ import (
 	"pgsqlms/metadata"
 )
 
-// TestHowLongClientsCannotWrite holds the agent to the times of "If something fails" in docs/election.md.
+// TestHowLongClientsCannotWrite holds the agent to the times of "If something fails" in docs/data-safety.md.
 func TestHowLongClientsCannotWrite(t *testing.T) {
 	const (
 		detection   = 4 * time.Second        // Corosync's token and consensus timeouts, with three nodes

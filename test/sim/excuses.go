@@ -16,7 +16,7 @@ import (
 	"pgsqlms/test/sim/postgres"
 )
 
-// This file has what docs/election.md and docs/dev/election*.md take out of the guarantee, as far as the simulator can make it happen. Nothing else is
+// This file has what docs/data-safety.md and docs/dev/election*.md take out of the guarantee, as far as the simulator can make it happen. Nothing else is
 // excused. Asynchronous commits never enter the ledger.
 
 // never is the time of what has not happened.

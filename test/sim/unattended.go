@@ -11,7 +11,7 @@ import (
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
-// This file checks the second guarantee of docs/election.md. Some clusters are set up as pgsqlms init does it, and no administrator
+// This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and no administrator
 // cleans up or rejoins there. Each exception in this file stands in the manual, under "When the cluster needs a person".
 
 const (

@@ -131,7 +131,7 @@ func (v HistoryView) footnotes() (notes []string) {
 		notes = append(notes, "<= at that time or before: this node heard of the timeline then")
 	}
 	if has(func(p promotionView) bool { return p.LostBytes == nil && p.Settled }) {
-		notes = append(notes, `"no commit": no acknowledged one is missing, by the rule of synchronous replication (docs/election.md); `+
+		notes = append(notes, `"no commit": no acknowledged one is missing, by the rule of synchronous replication (docs/data-safety.md); `+
 			"whether more was written on the old primary is not known here")
 	}
 	if has(func(p promotionView) bool {

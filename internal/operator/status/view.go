@@ -53,7 +53,7 @@ type pacemakerView struct {
 	LastChange  *time.Time `json:"last_change"`
 }
 
-// recordView is the cluster's record of its timeline and primary (docs/election.md).
+// recordView is the cluster's record of its timeline and primary (docs/data-safety.md).
 type recordView struct {
 	Text      string       `json:"text"`
 	Serial    uint64       `json:"serial"`
