@@ -16,7 +16,7 @@ import (
 	"pgsqlms/test/sim/postgres"
 )
 
-// This file has what docs/data-safety.md and docs/dev/election*.md take out of the guarantee, as far as the simulator can make it happen. Nothing else is
+// This file has what docs/data-safety.md takes out of the guarantee, as far as the simulator can make it happen. Nothing else is
 // excused. Asynchronous commits never enter the ledger.
 
 // never is the time of what has not happened.
@@ -188,7 +188,7 @@ func (c *cluster) noteOutOfReach(n *node, since, at time.Duration) {
 	}
 }
 
-// excusedByLie reports whether a commit is one of those under "If fencing reports success wrongly".
+// excusedByLie reports whether a commit is one of the exceptions for fencing that is reported wrongly.
 func (c *cluster) excusedByLie(d commit) bool {
 	old := d.node
 	if old.liedAt == never {
