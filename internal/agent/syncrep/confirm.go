@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
 
@@ -44,10 +45,26 @@ func (sy *Keeper) unconfirmed(
 	if err != nil {
 		return nil, nil, err
 	}
+	peers := sy.peersOf(ctx, s, have.Primary, record, known)
+	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
+		missing = unaware
+	} else if want.IsAlone() {
+		missing = record.Uninformed(peers)
+	}
+	for _, name := range missing {
+		if node, _ := s.Node(name); sy.Peers.IsStoppedOnPurpose(s, node) {
+			stopped = append(stopped, name)
+		}
+	}
+	return missing, stopped, nil
+}
+
+// peersOf returns what the other cluster nodes know of the record.
+func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, record election.Record, known map[string]election.Knowledge) []election.Peer {
 	var peers []election.Peer
 	for _, node := range s.Nodes {
 		name := node.Name
-		if name == have.Primary || node.Remote {
+		if name == primary || node.Remote {
 			continue
 		}
 		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: !node.Online}
@@ -60,15 +77,5 @@ func (sy *Keeper) unconfirmed(
 		}
 		peers = append(peers, p)
 	}
-	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
-		missing = unaware
-	} else if want.IsAlone() {
-		missing = record.Uninformed(peers)
-	}
-	for _, name := range missing {
-		if node, _ := s.Node(name); sy.Peers.IsStoppedOnPurpose(s, node) {
-			stopped = append(stopped, name)
-		}
-	}
-	return missing, stopped, nil
+	return peers
 }
