@@ -2,6 +2,7 @@ package procedure
 
 import (
 	"cmp"
+
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
