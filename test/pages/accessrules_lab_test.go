@@ -48,7 +48,11 @@ func TestAccessRulesOnHosts(t *testing.T) {
 	const usual = " --yes 'hostssl shop shop 192.0.2.0/24 scram-sha-256' 'host all all 10.0.0.0/8 reject' 'host replication barman 192.0.2.200/32 scram-sha-256'"
 	r.expect(step{words: []string{"n3"}, script: "pgsqlms config hba add --before 1" + usual}, "applied on: n1, n2, n3")
 	r.asked("n2", 0, "n3: applied", "pgsqlms config hba show; pgsqlms check")
+	r.killAt("n2", "pgsqlms config hba remove"+usual, "is changed", 1)
 	r.as("n2", "pgsqlms config hba remove"+usual)
+	for _, n := range r.Nodes() {
+		assert.NotContains(t, r.output(n.Name, "cat "+r.PGConf()+"/pg_hba.conf"), "barman", n.Name)
+	}
 
 	_, lost = c.during("remove a rule", func() { r.tryTask("configuration.md", "Remove a rule") })
 	assert.Empty(t, lost)

@@ -16,6 +16,7 @@ import (
 
 // The primary and a standby are lost, with commits that n3 lacks. n3 serves alone, also after a restart, until n2 is replaced and n1 returns.
 func TestFailoverOnHosts(t *testing.T) {
+	const force = "pgsqlms failover --allow-data-loss --yes"
 	r := newHosts(t, "v", lab.HostsInstalled)
 	c := r.quickStart()
 	r.asked("n3", 0, "nothing to do: n1 is the primary", "pgsqlms failover")
@@ -25,9 +26,8 @@ func TestFailoverOnHosts(t *testing.T) {
 	c.write()
 
 	_, lost := c.during(twoLost.heading, func() {
-		require.NoError(t, errors.Join(r.PullCord(r.ctx, "n1"), r.PullCord(r.ctx, "n2")))
-		r.awaitRebootByWatchdog("n3")
-		r.asked("n3", 1, "no quorum", "pgsqlms failover --allow-data-loss --yes")
+		r.loseAllButN3()
+		r.asked("n3", 1, "no quorum", force)
 		r.perform(twoLost)
 		r.perform(forcedPromotion)
 		t.Log(r.said)
@@ -52,14 +52,28 @@ func TestFailoverOnHosts(t *testing.T) {
 	assert.Equal(t, lost, lostSince)
 	r.asked("n3", 0, "all is well", "pgsqlms status")
 	assert.Regexp(t, `Expected votes: +3`, r.output("n3", "corosync-quorumtool -s"))
+
+	require.NoError(t, r.await([]string{"ready", "candidate n1", "idle"}))
+	r.as("n3", "pgsqlms switchover n1 --yes")
+	r.asked("n1", 0, "needs 1 of n2, n3", "pgsqlms status")
+	c.during("a failover that is interrupted", func() {
+		r.loseAllButN3()
+		r.perform(twoLost)
+		r.asked("n3", 1, "May be lost", "pgsqlms failover")
+		r.killAt("n3", force, "n3 may be promoted", 1)
+		r.expect(step{words: []string{"n3"}, script: force}, "n3 is the primary")
+	})
 }
 
-// awaitRebootByWatchdog waits until a node was reset, and runs Pacemaker again.
-func (r *reader) awaitRebootByWatchdog(node string) {
+// loseAllButN3 pulls the other nodes' cords. It waits until the watchdog has reset n3, and Pacemaker runs there again.
+func (r *reader) loseAllButN3() {
 	r.t.Helper()
+	const node = "n3"
+	earlier, err := r.Fencings()
+	require.NoError(r.t, errors.Join(err, r.PullCord(r.ctx, "n1"), r.PullCord(r.ctx, "n2")))
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
 		all, err := r.Fencings()
-		if err != nil || !slices.ContainsFunc(all, func(f lab.Fencing) bool { return f.Victim == node }) {
+		if err != nil || !slices.ContainsFunc(all[len(earlier):], func(f lab.Fencing) bool { return f.Victim == node }) {
 			return errors.Join(err, errors.New(node+" was not reset"))
 		}
 		_, err = r.Run(ctx, node, "systemctl", "is-active", "pacemaker")

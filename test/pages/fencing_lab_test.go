@@ -123,6 +123,8 @@ func (c *clients) waitForConfirmation() {
 	require.ErrorContains(r.t, err, "found: none")
 	require.NoError(r.t, r.run(step{words: []string{other}, script: "pgsqlms status", code: 1}))
 	assert.Contains(r.t, r.said, "pcs stonith confirm "+old)
+	r.expect(step{words: []string{other}, script: "pgsqlms failover --allow-data-loss --yes", code: 1}, "refused, nothing was done")
+	assert.Contains(r.t, r.said, "pcs stonith confirm "+old)
 
 	r.as(other, "pcs stonith confirm --force "+old)
 	assert.NotEqual(r.t, old, c.write())

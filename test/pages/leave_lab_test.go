@@ -91,5 +91,5 @@ func (c *clients) switchOverByTimer() {
 
 // killLeaveAt runs pgsqlms leave, and kills it when it begins a step. The step's text appears twice, first in the plan.
 func (r *reader) killLeaveAt(node, text string) {
-	r.as(node, `mkfifo /run/said; COLUMNS=200 pgsqlms leave --yes >/run/said & exec 3</run/said; grep -m 2 '`+text+`' <&3; kill -KILL $!; wait; rm /run/said`)
+	r.killAt(node, "pgsqlms leave --yes", text, 2)
 }

@@ -34,6 +34,14 @@ func TestNodesOnHosts(t *testing.T) {
 	r.asked("n2", 0, "all is well", "pgsqlms status")
 	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run") // n2 becomes synchronous a few monitors after its join
 
+	_, lost := c.during("a removal that is interrupted, and the way back", func() {
+		r.killAt("n1", "pgsqlms remove n3 --yes", "waits until PostgreSQL is stopped", 1)
+		r.expect(step{words: []string{"n1"}, script: "pgsqlms remove n3 --yes"}, "n3 is removed")
+		r.as("n3", "pgsqlms join --yes")
+		r.asked("n1", 0, "needs 1 of n2, n3", "pgsqlms status")
+	})
+	assert.Empty(t, lost)
+
 	assert.Less(t, c.keepsPrimary(removeNode), briefGap)
 	r.assertRemoved("n3")
 
@@ -47,7 +55,7 @@ func TestNodesOnHosts(t *testing.T) {
 	r.as("n3", "pcs cluster destroy; pgsqlms leave --yes")
 	assert.Empty(t, r.output("n3", "apt-mark showhold; sed -n /pgsqlms/p ~postgres/.pgpass; pgrep -x postgres || true"))
 
-	_, lost := c.during("the loss of the last standby", func() { r.loseForGood("n2") })
+	_, lost = c.during("the loss of the last standby", func() { r.loseForGood("n2") })
 	assert.Empty(t, lost)
 }
 
