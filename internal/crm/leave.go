@@ -40,14 +40,10 @@ func (c CIB) IsStoppedForLeave(clone, node string) bool {
 	return slices.ContainsFunc(c.Locations, func(l Location) bool { return l.ID == LeaveID(clone, node) && l.Role == "" })
 }
 
-// VirtualIP returns the parameters ip, cidr_netmask and nic of a resource of IPaddr2 on a node.
+// VirtualIP returns the parameters ip, cidr_netmask and nic of a virtual IP on a node.
 func (c CIB) VirtualIP(resource, node string) (ip, netmask, nic string) {
 	r, params := c.reader(node), values{}
-	eachPrimitive(c.root, func(e, template *etree.Element) {
-		if attr(e, "id") == resource {
-			r.add(params, "instance_attributes", template, e)
-		}
-	})
+	c.withPrimitive(resource, func(e, template *etree.Element) { r.add(params, "instance_attributes", template, e) })
 	return params["ip"], params["cidr_netmask"], params["nic"]
 }
 

@@ -21,12 +21,17 @@ const (
 
 // TypeOf returns the name of a primitive's agent, or "" if there is no such primitive.
 func (c CIB) TypeOf(resource string) (name string) {
+	c.withPrimitive(resource, func(e, template *etree.Element) { name = agentAttribute(e, template, "type") })
+	return name
+}
+
+// withPrimitive calls do for the primitive of that name, if there is one, with its template or nil.
+func (c CIB) withPrimitive(name string, do func(e, template *etree.Element)) {
 	eachPrimitive(c.root, func(e, template *etree.Element) {
-		if attr(e, "id") == resource {
-			name = agentAttribute(e, template, "type")
+		if attr(e, "id") == name {
+			do(e, template)
 		}
 	})
-	return name
 }
 
 // Resource is a resource of this agent, as it is configured.

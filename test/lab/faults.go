@@ -299,7 +299,7 @@ func (l *Lab) KillAgent(ctx context.Context, node string) (int, error) {
 	}
 	n := 0
 	for _, p := range all {
-		if !strings.Contains(p.title, agentPath) || strings.Contains(p.title, agentPath+"-ip") {
+		if !strings.Contains(p.title, agentPath) || strings.Contains(p.title, ipAgentPath) {
 			continue
 		}
 		n++

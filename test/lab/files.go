@@ -150,7 +150,7 @@ func (l *Lab) installFile(node string, b []byte) error {
 		if !bytes.Contains(b, []byte(background.AnnounceAddress)) { // an older package leaves the agent of the virtual IP as it is
 			return nil
 		}
-		return errors.Join(os.Link(agentPath, fresh), os.Rename(fresh, agentPath+"-ip"))
+		return errors.Join(os.Link(agentPath, fresh), os.Rename(fresh, ipAgentPath))
 	})
 }
 
