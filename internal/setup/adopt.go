@@ -170,12 +170,21 @@ func (p *adoptPlanner) handOver(context.Context) error {
 	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
 	p.addWaitForRecord()
 	p.addRebuilds(rebuilt)
-	p.Downtime = "Clients can write once " + p.Node + " is promoted. Until a standby streams, only this node has their commits."
-	if parametersOf(p.resource.Params).Sync != metadata.SyncPrefer {
-		p.Downtime = "Clients can connect once " + p.Node + " is promoted. With synchronous replication, their commits wait until a standby streams."
-	}
+	p.Downtime = p.downtime()
 	p.Next = append(p.Next, "take a backup")
 	return nil
+}
+
+// downtime says when clients can commit again. A primary runs without a synchronous standby only if half of the nodes know it.
+func (p *adoptPlanner) downtime() string {
+	connect := "Clients can connect once " + p.Node + " is promoted. "
+	switch {
+	case parametersOf(p.resource.Params).Sync != metadata.SyncPrefer:
+		return connect + "With synchronous replication, their commits wait until a standby streams."
+	case 2*len(p.online(p.cib.NodeNames)) < len(p.cib.NodeNames):
+		return connect + "Most nodes are offline, so their commits may wait until another node is back."
+	}
+	return "Clients can write once " + p.Node + " is promoted. Until a standby streams, only this node has their commits."
 }
 
 // finish plans what may be left once the resource is enabled.

@@ -71,6 +71,15 @@ func TestWeakFencingDoesNotStopARestore(t *testing.T) {
 	assert.True(t, refuses(true, false, ""), "fencing is off")
 }
 
+func TestAdoptOnTheLastNodeSaysThatCommitsMayWait(t *testing.T) {
+	p := adopting(t, "")
+	p.resource.Params = map[string]string{"sync": "prefer"}
+	p.state.Nodes = []crm.Node{{Name: "a", Online: true}}
+	assert.Contains(t, p.downtime(), "Clients can write")
+	p.cib.NodeNames = append(p.cib.NodeNames, "c")
+	assert.Contains(t, p.downtime(), "commits may wait")
+}
+
 func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
 	p := adopting(t, "")
 	fakeTool(t, p.Root+"/attrd_updater", `name="version-pgsqld" host="a" value="2"`+"\n"+`name="version-pgsqld" host="b" value="1"`)
