@@ -30,7 +30,7 @@ func TestLoadFencesNoNodeOnHosts(t *testing.T) {
 	before := state()
 
 	seconds := int(soakFor.Seconds())
-	pgbench := "PGPASSWORD=" + password + " pgbench --host " + r.VIP() + " --username shop "
+	pgbench := "PGDATABASE=shop PGPASSWORD=" + password + " pgbench --host " + r.VIP() + " --username shop "
 	r.as("n2", pgbench+"--initialize --quiet --scale 10")
 	for range runtime.NumCPU() {
 		require.NoError(t, r.onAll(fmt.Sprintf("systemd-run timeout %d sh -c 'while :; do :; done'", seconds)))
