@@ -40,7 +40,7 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 	}
 	r.archive(ctx)
 	if r.v.Way == assess.ByRewind {
-		if err := r.awaitCheckpoint(ctx); err != nil {
+		if err := r.awaitCheckpoint(ctx, checkpointRequested); err != nil { // it runs during the crash recovery
 			return err
 		}
 	}
@@ -76,6 +76,9 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	}
 	if err := r.recover(ctx, r.work.RecoverInPlace); err != nil {
 		return r.cloneInstead(ctx, err)
+	}
+	if err := r.awaitCheckpoint(ctx, checkpointComplete); err != nil {
+		return err
 	}
 	if err := r.keepWayBack(ctx, work); err != nil {
 		return err

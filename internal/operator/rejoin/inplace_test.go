@@ -103,6 +103,28 @@ func TestRejoinRewindsInPlace(t *testing.T) {
 	require.FileExists(t, filepath.Join(w.data, "base/1/1"))
 }
 
+// The crash recovery does not wait for a requested checkpoint, but for a spread one. pg_rewind waits for both.
+func TestRejoinInPlaceRecoversDuringARequestedCheckpoint(t *testing.T) {
+	for _, requested := range []bool{true, false} {
+		w := newInPlaceFixture(t)
+		w.r.checkpoint = requested
+		var times int
+		var before string // the calls until the checkpoint is complete
+		w.r.askRewind = func(context.Context) (remote.RewindSource, error) {
+			source := w.r.found.UpstreamSQL
+			if times++; times <= 3 {
+				source.Checkpoint, before = 2, w.Calls()
+			}
+			return source, nil
+		}
+		said := w.rejoinWith(rejoinOptions{inPlace: true})
+		w.requireRepairedInPlace()
+		require.Equal(t, requested, strings.Contains(before, "postgres --single"))
+		require.NotContains(t, before, "pg_rewind")
+		require.Equal(t, 1, strings.Count(said, "waits for n3's first checkpoint"))
+	}
+}
+
 func TestRejoinClonesInPlaceIfTheRewindFails(t *testing.T) {
 	for name, script := range map[string]string{"before a change": "exit 1", "in the middle": rewindBegins + "exit 1"} {
 		t.Run(name, func(t *testing.T) {

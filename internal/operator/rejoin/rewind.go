@@ -13,7 +13,7 @@ import (
 // beforeRewind waits for the primary's checkpoint and, if the data were shut down cleanly, makes a dry run of pg_rewind. If
 // that fails, it falls back to a new copy.
 func (r *rejoiner) beforeRewind(ctx context.Context) error {
-	if err := r.awaitCheckpoint(ctx); err != nil {
+	if err := r.awaitCheckpoint(ctx, checkpointComplete); err != nil {
 		return err
 	}
 	if err := r.readClean(ctx); err != nil || !r.clean {

@@ -223,8 +223,8 @@ func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
 	w.r.found.Upstream.CheckpointTimeout = time.Hour
 	for asked, says := range map[bool]string{true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)"} {
 		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		w.r.checkpoint = asked
-		err := w.r.awaitCheckpoint(ctx)
+		w.r.checkpoint, w.r.stage = asked, checkpointUnknown
+		err := w.r.awaitCheckpoint(ctx, checkpointComplete)
 		cancel()
 		require.EqualError(t, err, "n3 has made no checkpoint on its timeline "+says)
 	}

@@ -65,10 +65,20 @@ func (r *rejoiner) verifySource(ctx context.Context) error {
 	return nil
 }
 
-// awaitCheckpoint waits until the primary's last checkpoint is on its current timeline. It gives up if the primary changes
+// checkpointStage is how far the primary's first checkpoint on its current timeline has come.
+type checkpointStage int
+
+const (
+	checkpointUnknown   checkpointStage = iota
+	checkpointSpread                    // it may take minutes
+	checkpointRequested                 // the primary's agent is asked to complete it at once
+	checkpointComplete
+)
+
+// awaitCheckpoint waits until the primary's checkpoint has reached a stage. It gives up if the primary changes
 // or stops answering for a while, because this node is kept down meanwhile.
-func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
-	announced, answered := false, r.Call.Now()
+func (r *rejoiner) awaitCheckpoint(ctx context.Context, stage checkpointStage) error {
+	answered := r.Call.Now()
 	var check procedure.Condition
 	check = func(ctx context.Context) (missing, fatal error) {
 		switch source, err := survey.Bounded(ctx, assess.SourceWait, r.askRewind); {
@@ -78,8 +88,8 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 			return nil, r.promotedAgain(source.Timeline)
 		case source.CheckpointedOnTimeline():
 			return nil, nil
-		case !announced:
-			announced = true
+		case r.stage == checkpointUnknown:
+			r.stage = checkpointSpread
 			complete, err := r.askCheckpoint(ctx, source)
 			if err != nil {
 				return nil, err
@@ -88,11 +98,13 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context) error {
 				return check(ctx)
 			}
 		}
-		answered = r.Call.Now()
+		if answered = r.Call.Now(); r.stage >= stage {
+			return nil, nil
+		}
 		return procedure.ErrNotYet, nil
 	}
 	wait := r.checkpointWait()
-	missing, err := r.Await(ctx, wait, check)
+	missing, err := r.Eagerly().Await(ctx, wait, check)
 	if missing != nil {
 		return r.withCheckpointHint(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(wait)))
 	}
@@ -156,7 +168,7 @@ func (r *rejoiner) askCheckpoint(ctx context.Context, source remote.RewindSource
 			hint = "the agent there cannot be asked for it: " + console.FirstLine(err)
 			break
 		}
-		hint = "the agent there is asked for it"
+		r.stage, hint = checkpointRequested, "the agent there is asked for it"
 	}
 	r.say("waits for %s's first checkpoint on timeline %d (%s)", r.v.Primary, source.Timeline, hint)
 	return false, nil
