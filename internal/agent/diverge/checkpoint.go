@@ -16,15 +16,13 @@ import (
 // primary_conninfo may lack the right to hasten it. So a rejoin asks the primary's agent, by a private attribute. The agent does not
 // hasten it unasked: a checkpoint costs I/O while the clients return, and removes WAL that an absent standby may need.
 
-// checkpointInterval is the time from a promotion to the first look for such a request, and between two looks.
-const checkpointInterval = 2 * time.Second
+// checkpointDelay is the time from a promotion to the first look for such a request. From then on each monitor looks.
+const checkpointDelay = 2 * time.Second
 
 // HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
 // the checkpoint, and costs nothing after it.
 func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
-	st := j.State.Get()
-	if st.CheckpointedOn == t || system.Within(j.Host, st.CheckpointLookedAt, checkpointInterval) ||
-		system.Within(j.Host, j.Server.PromotedAt(), checkpointInterval) {
+	if j.State.Get().CheckpointedOn == t || system.Within(j.Host, j.Server.PromotedAt(), checkpointDelay) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -33,11 +31,9 @@ func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 	if err != nil {
 		j.Log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
 	}
-	j.State.Update(func(st *State) {
-		if st.CheckpointLookedAt = j.Host.Now(); done {
-			st.CheckpointedOn = t
-		}
-	})
+	if done {
+		j.State.Update(func(st *State) { st.CheckpointedOn = t })
+	}
 }
 
 // checkpointIfAsked reports whether the first checkpoint on timeline t is complete, or has now been requested.

@@ -34,5 +34,7 @@ func TestRealFirstCheckpointIsHastenedOnlyOnRequest(t *testing.T) {
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "2"))
 	require.Never(t, checkpointed, 3*time.Second, timing.PollInterval, "the request was for an earlier primary")
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "3"))
+	a.Divergence.HastenCheckpoint(t.Context(), 3)
+	require.NoError(t, cluster.DeletePrivate(t.Context(), "a", name)) // the very next monitor has seen it
 	require.Eventually(t, checkpointed, time.Minute, timing.PollInterval)
 }

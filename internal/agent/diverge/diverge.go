@@ -31,7 +31,6 @@ type Judge struct {
 type State struct {
 	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
 
-	// The timeline on which a checkpoint is complete or requested, and when a monitor last looked; see HastenCheckpoint.
-	CheckpointedOn     wal.Timeline `json:"checkpointedOn,omitempty"`
-	CheckpointLookedAt time.Time    `json:"checkpointLooked,omitzero"`
+	// The timeline on which a checkpoint is complete or requested; see HastenCheckpoint.
+	CheckpointedOn wal.Timeline `json:"checkpointedOn,omitempty"`
 }
