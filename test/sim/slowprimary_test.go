@@ -147,6 +147,26 @@ func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
 	})
 }
 
+func TestTheCheckpointIsHastenedWhileARepairIsPlanned(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startByInit(3)
+		defer c.world.Close()
+		var banned time.Duration // when the repair's first step ends
+		requested := false
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			requested = requested || call.Name == "RequestCheckpoint"
+			if call.Name != "BanForRejoin" {
+				return 0
+			}
+			banned = c.world.Elapsed() + 3*time.Second
+			return 3 * time.Second
+		}
+		c.divergePrimary()
+		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return requested && banned > 0 }), c.describe())
+		assert.Less(t, c.world.Elapsed(), banned)
+	})
+}
+
 // divergePrimary makes the primary lose its power with WAL that it has not sent. It boots that node after the failover, and returns it.
 func (c *cluster) divergePrimary() *node {
 	old := c.primary()

@@ -9,7 +9,9 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // pg_rewind needs a source that has completed a checkpoint on its timeline. PostgreSQL spreads that one over minutes, and the role in
@@ -18,6 +20,19 @@ import (
 
 // checkpointDelay is the time from a promotion to the first look for such a request. From then on each monitor looks.
 const checkpointDelay = 2 * time.Second
+
+// askForCheckpoint makes the request for a repair that has just been started, so that the primary answers it while the repair is
+// planned. That plan may be to wait for an absent standby, so without slots to keep its WAL the request is left to the repair.
+func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
+	if j.Conf.Repair == metadata.RepairOff || !j.Conf.Slots || j.Req.Node() == "" || record == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	if err := j.CRM.SetPrivate(ctx, j.Req.Node(), crm.CheckpointAttribute(j.Req.Instance), record.History.Timeline.String()); err != nil {
+		j.Log.Debugf("the request for the primary's checkpoint is left to the repair: %v", err)
+	}
+}
 
 // HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
 // the checkpoint, and costs nothing after it.

@@ -12,4 +12,8 @@ func (j *Judge) EndPastFork(ctx context.Context, record *election.Record, h wal.
 	return j.endPastFork(ctx, record, h, held)
 }
 
+func (j *Judge) AskForCheckpoint(ctx context.Context, record *election.Record) {
+	j.askForCheckpoint(ctx, record)
+}
+
 func (j *Judge) Decide(ctx context.Context, o Occasion, f *Facts) Result { return j.decide(ctx, o, f) }

@@ -24,7 +24,11 @@ func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
 	if v.Outcome == Unknown && f.servesOtherTimelineOfSameNumber() {
 		return j.refuseBeside(ctx, f.Answer.Upstream.Address, f.Answer.Upstream.Timeline)
 	}
-	return j.refuse(ctx, v)
+	err := j.refuse(ctx, v)
+	if err != nil && f.Local != nil {
+		j.askForCheckpoint(ctx, f.Local.Record)
+	}
+	return err
 }
 
 // RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it.
