@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
@@ -29,6 +30,10 @@ func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
+	const limit = "max_slot_wal_keep_size" // the agent makes no slot without it
+	if found, err := j.DB.Settings(ctx, limit); err != nil || !query.SlotsBounded(found[limit]) {
+		return
+	}
 	if err := j.CRM.SetPrivate(ctx, j.Req.Node(), crm.CheckpointAttribute(j.Req.Instance), record.History.Timeline.String()); err != nil {
 		j.Log.Debugf("the request for the primary's checkpoint is left to the repair: %v", err)
 	}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -106,6 +107,7 @@ func (i *instance) Settings(ctx context.Context, names ...string) (map[string]st
 	}
 	all, values := i.data.settings(i.options), map[string]string{}
 	all["data_directory"] = i.dataDir
+	all["max_slot_wal_keep_size"] = strconv.FormatUint(i.node.cluster.config.SlotLimit>>20, 10)
 	for _, name := range names {
 		values[name] = all[name]
 	}
