@@ -39,7 +39,7 @@ const (
 type shutdownWait struct {
 	began       time.Time
 	senders     map[int]query.WALSender // by PID
-	nodes       []string                // of the cluster
+	nodes       []string                // on which an instance runs, or is started
 	startsAgain bool                    // the same action starts the instance again, so its WAL stays available
 	leastWait   time.Duration           // no process is ended before this
 	activities  map[int]activity
@@ -75,10 +75,12 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSend
 	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
-// newShutdownWait returns the wait of a shutdown that begins now.
+// newShutdownWait returns the wait of a shutdown that begins now. A fenced node is not awaited as a standby: its walsender stays
+// until wal_sender_timeout, and no client could write meanwhile.
 func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
+	nodes := slices.Concat(s.Req.Notify.Promoted, s.Req.Notify.Unpromoted, s.Req.Notify.Start)
 	return &shutdownWait{
-		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
+		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: nodes, leastWait: leastWait,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
 }
@@ -142,7 +144,7 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	return w.startsAgain && idle >= blockerTimeout
 }
 
-// isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown one may
+// isExternal reports whether a walsender is known to serve a client that is not a running standby of the cluster. An unknown one may
 // serve a standby.
 func (w *shutdownWait) isExternal(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
@@ -158,7 +160,7 @@ func (w *shutdownWait) describe(worker pg.Worker) string {
 	case !known:
 		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", worker.PID, worker.Doing)
 	case w.isExternal(worker):
-		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
+		return fmt.Sprintf("%s, no running standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
 			describeSender(sender), worker.PID)
 	default:
 		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", describeSender(sender),

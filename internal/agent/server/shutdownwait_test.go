@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
@@ -44,6 +46,17 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 			}
 		}
 		assert.Equal(t, c.want, got, c.name)
+	}
+}
+
+func TestAShutdownDoesNotWaitForAFencedStandby(t *testing.T) {
+	s := &Server{View: &View{Env: action.Env{Req: &action.Request{}}}}
+	s.Req.Notify = ocf.Notification{
+		Available: []string{"a", "b", "c", "d"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Start: []string{"c"},
+	}
+	for node, want := range map[string]bool{"b": false, "c": false, "d": true} {
+		wait := s.newShutdownWait(map[int]query.WALSender{1: {Name: node}}, false, 0)
+		assert.Equal(t, want, wait.isOverdue(pg.Worker{PID: 1, Kind: pg.Walsender}, wait.began.Add(externalReceiverTimeout)), node)
 	}
 }
 
