@@ -11,6 +11,7 @@
 //	<!-- on n1 n2, together -->        on all of them at the same time; this comes before the other options
 //	<!-- on n1, answering "Password:" secret, "yes or no:" yes -->
 //	                                   on a terminal, where each line is typed when its prompt has appeared
+//	<!-- on n1, adding to /a/file -->  the block is not run, but added to the end of this file
 //	<!-- shows some text -->           the last block's output had this in it
 //	<!-- until ready; primary n2 -->   what is waited for: see states in reader.go
 //	<!-- fault cut n1 -->              what befalls the cluster: see faults in reader.go

@@ -104,16 +104,25 @@ func (s step) parseOn(rest string, after []string) (step, error) {
 		}
 		s.code, more = n, ""
 	}
-	s.script = block(after)
+	s.script, more = asScript(block(after), more)
 	switch {
 	case more != "":
-		return s, fmt.Errorf("%q, expected together, answering, typing, asking or exit", more)
+		return s, fmt.Errorf("%q, expected together, answering, typing, asking, exit or adding to", more)
 	case len(s.words) == 0:
 		return s, fmt.Errorf("no node is named")
 	case s.script == "":
 		return s, fmt.Errorf("no indented block follows")
 	}
 	return s, nil
+}
+
+// asScript turns a block that shows lines of a file into a script that adds them. Any other block and option stay as they are.
+func asScript(text, option string) (script, rest string) {
+	path, ok := strings.CutPrefix(option, "adding to ")
+	if !ok || text == "" {
+		return text, option
+	}
+	return "cat >>" + path + " <<'END'\n" + text + "END\n", ""
 }
 
 var firstAnswer = regexp.MustCompile(`^"([^"]+)" ([^,]+)(?:, |$)`)
