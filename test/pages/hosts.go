@@ -60,10 +60,14 @@ func (r *Reader) fencingTask(task string) error {
 	return r.follow(fencingPage, func(heading string) bool { return heading == task })
 }
 
+func clientLogin() writer.Config {
+	return writer.Config{User: "app", Password: password, NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`}
+}
+
 // AdmitClient lets an application into a cluster that is ready, as an administrator would, and returns how it logs in. Its role is a
 // superuser, to read the name of the node that answers.
 func (r *Reader) AdmitClient() (writer.Config, error) {
-	login := writer.Config{User: "app", Password: password, NodeSQL: `rtrim(pg_read_file('/etc/hostname'), E'\n')`}
+	login := clientLogin()
 	primary, err := r.Primary(r.ctx)
 	if err != nil {
 		return login, err

@@ -3,6 +3,8 @@
 package pages
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -23,8 +25,28 @@ func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
 func (r *reader) installAgent() { require.NoError(r.t, r.InstallPackage()) }
 
 // quickStart builds the quick start's cluster on hosts that have Debian's packages, and returns clients that write to it.
+// Kept hosts that have the cluster already are used as they are.
 func (r *reader) quickStart() *clients {
+	built := filepath.Join(r.Dir(), "quick-start-done")
+	if _, err := os.Stat(built); err == nil {
+		return r.clientsOf(clientLogin())
+	}
 	r.installAgent()
 	require.NoError(r.t, r.QuickStart())
-	return r.startClients()
+	c := r.startClients()
+	require.NoError(r.t, os.WriteFile(built, nil, 0o600))
+	return c
+}
+
+// part runs a subtest, in which r.t is the subtest's. A failure ends the whole test, since each part needs the cluster of the one before.
+func (r *reader) part(name string, do func()) {
+	whole := r.t
+	passed := whole.Run(name, func(t *testing.T) {
+		r.t = t
+		defer func() { r.t = whole }()
+		do()
+	})
+	if !passed {
+		whole.FailNow()
+	}
 }

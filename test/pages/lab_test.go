@@ -57,12 +57,22 @@ func inLab(t *testing.T, suffix string, config lab.Config) *reader {
 		name = fmt.Sprintf("p%d", os.Getpid()%1_000_000)
 	}
 	config.Name = name + suffix
-	config.Tied = os.Getenv("KEEP") == ""
-	l, err := lab.Up(ctx, config, nil)
+	config.Tied = !keep()
+	l, err := lab.Open(config.Name)
+	if err != nil || !reusable(config) {
+		l, err = lab.Up(ctx, config, nil)
+	}
 	require.NoError(t, err)
 	r := &reader{Reader: &Reader{Lab: l, ctx: ctx, root: root, log: func(text string) { t.Log(text) }}, t: t}
 	t.Cleanup(r.end)
 	return r
+}
+
+func keep() bool { return os.Getenv("KEEP") != "" }
+
+// reusable says that a lab stays up after its test, passed or not, and that the next run goes on in it.
+func reusable(config lab.Config) bool {
+	return keep() && os.Getenv("PGSQLMS_LAB") != "" && config.Systemd == lab.HostsInstalled
 }
 
 // newReader brings up a lab whose nodes have stand-ins.
@@ -109,10 +119,10 @@ func (r *reader) end() {
 		if dir, err := os.MkdirTemp("", "pgsqlms-pages-"); err == nil {
 			r.t.Logf("logs of all nodes: %s, %v", dir, r.CollectLogs(dir))
 		}
-		if os.Getenv("KEEP") != "" {
-			r.t.Logf("kept: bin/lab down --name %s", r.Config().Name)
-			return
-		}
+	}
+	if keep() && r.t.Failed() || reusable(r.Config()) {
+		r.t.Logf("kept: bin/lab down --name %s", r.Config().Name)
+		return
 	}
 	if err := r.Down(ctx); err != nil {
 		r.t.Error(err)

@@ -25,11 +25,18 @@ type clients struct {
 func (r *reader) startClients() *clients {
 	login, err := r.AdmitClient()
 	require.NoError(r.t, err)
+	return r.clientsOf(login)
+}
+
+// clientsOf starts an application that has been let in, and returns when it writes.
+func (r *reader) clientsOf(login writer.Config) *clients {
 	c := &clients{r: r, config: writer.Config{
 		Address: net.JoinHostPort(r.VIP(), "5432"), Dial: r.Dialer(lab.Client), User: login.User, Password: login.Password, NodeSQL: login.NodeSQL,
 		Every: 20 * time.Millisecond, Retry: 100 * time.Millisecond, Stagger: 200 * time.Millisecond,
 		ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
+		IDs: writer.IDsAfter(time.Now().UnixMilli()), // kept hosts have the rows of an earlier run
 	}}
+	var err error
 	c.Writer, err = writer.Start(c.config)
 	require.NoError(r.t, err)
 	r.t.Cleanup(func() { c.Stop() })
