@@ -1,9 +1,11 @@
 package lab
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 )
 
@@ -13,6 +15,10 @@ type Lab struct {
 	dir  string
 	plan plan
 	say  func(string)
+
+	// Set by Cluster.
+	members []string
+	vip     string
 }
 
 // Open finds the lab called name ("" for "lab"), which another program may have
@@ -35,11 +41,21 @@ func (l *Lab) Config() Config { return l.plan.Config }
 // Dir is the directory of the host with all that the lab writes.
 func (l *Lab) Dir() string { return l.dir }
 
+// Cluster returns the same lab, in which only the named nodes count as the cluster, with this virtual IP. The others are spare
+// machines: they can be entered, but Nodes, Status and the waits leave them out.
+func (l *Lab) Cluster(vip string, nodes ...string) *Lab {
+	part := *l
+	part.vip, part.members = vip, nodes
+	return &part
+}
+
 // Nodes lists the machines of the cluster.
-func (l *Lab) Nodes() []Node { return l.plan.nodes() }
+func (l *Lab) Nodes() []Node {
+	return slices.DeleteFunc(l.plan.nodes(), func(n Node) bool { return l.members != nil && !slices.Contains(l.members, n.Name) })
+}
 
 // VIP is the address that follows the promoted role.
-func (l *Lab) VIP() string { return l.plan.vip() }
+func (l *Lab) VIP() string { return cmp.Or(l.vip, l.plan.vip()) }
 
 // PGData is the data directory, in every node.
 func (l *Lab) PGData() string { return l.plan.Facts.pgdata() }

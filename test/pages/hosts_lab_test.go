@@ -15,10 +15,15 @@ import (
 // newHosts is a reader at three hosts that boot systemd, with the built package in root's home directory. The name of a
 // test that uses it ends in OnHosts: tools/lab-test.sh gives it a run of its own, and "make cookbook" leaves it out.
 func newHosts(t *testing.T, suffix string, hosts lab.Hosts) *reader {
+	return newHostsWithSpares(t, suffix, hosts, 0)
+}
+
+// newHostsWithSpares also has the hosts n4, n5 and so on, which do not count as the cluster's: see lab.Lab.Cluster.
+func newHostsWithSpares(t *testing.T, suffix string, hosts lab.Hosts, spares int) *reader {
 	file, err := Package(root)
 	require.NoError(t, err)
-	r := inLab(t, suffix, lab.Config{Systemd: hosts, Files: []string{file}})
-	r.Reader = OnHosts(r.ctx, r.Lab, root, r.log)
+	r := inLab(t, suffix, lab.Config{Systemd: hosts, Nodes: 3 + spares, Files: []string{file}})
+	r.Reader = OnHosts(r.ctx, r.Cluster(r.VIP(), "n1", "n2", "n3"), root, r.log)
 	return r
 }
 
