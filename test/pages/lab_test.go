@@ -72,7 +72,7 @@ func keep() bool { return os.Getenv("KEEP") != "" }
 
 // reusable says that a lab stays up after its test, passed or not, and that the next run goes on in it.
 func reusable(config lab.Config) bool {
-	return keep() && os.Getenv("PGSQLMS_LAB") != "" && config.Systemd == lab.HostsInstalled
+	return keep() && os.Getenv("PGSQLMS_LAB") != "" && config.Systemd != ""
 }
 
 // newReader brings up a lab whose nodes have stand-ins.
