@@ -23,11 +23,11 @@ ACTIONLINT_MODULE  := github.com/rhysd/actionlint
 ACTIONLINT_VERSION := $(shell awk '$$1 == "$(ACTIONLINT_MODULE)" { print $$2; exit }' tools/actionlint/go.mod)
 ACTIONLINT         := .cache/bin/actionlint-$(ACTIONLINT_VERSION)
 
-# What packages and releases are made in, and the version they get.
+# What packages and releases are made in, and the version of every build.
 DIST    ?= dist
 VERSION ?= $(shell tools/version.sh)
 
-BUILD := $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w'
+BUILD = $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w -X main.packaged=$(VERSION)'
 
 # Behind these build tags are the tests that need PostgreSQL and the cluster.
 TAGS := lab,realpg,cookbook,matrix,soak

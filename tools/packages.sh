@@ -8,7 +8,7 @@ GOARCH=$1 binary=$2 nfpm=$3 directory=$4
 go=${GO:-go}
 
 VERSION=${VERSION:-$(tools/version.sh)}
-SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(tools/version.sh --time)}
 STAGE=$directory/stage/$GOARCH
 MAINTAINER=${MAINTAINER:-the pgsqlms authors <pgsqlms@localhost>}
 export GOARCH VERSION SOURCE_DATE_EPOCH STAGE MAINTAINER

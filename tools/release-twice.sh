@@ -1,6 +1,5 @@
 #!/bin/sh
-# Makes the release of HEAD from a tag in two clones, the second with an empty build cache, and compares the bytes. The tag is
-# set in the clones alone.
+# Makes the release of HEAD in two clones, the second with an empty build cache, and compares the bytes.
 set -eu
 
 here=$(cd "$(dirname "$0")/.." && pwd -P)
@@ -11,11 +10,10 @@ mkdir -p "$here/.cache" # of the packager
 # release NAME
 release() {
 	git clone --quiet --no-tags "$here" "$dir/$1"
-	git -C "$dir/$1" tag v99.0.0
 	ln -s "$here/.cache" "$dir/$1/.cache"
 	echo .cache >>"$dir/$1/.git/info/exclude"
 	make -C "$dir/$1" release
-	test -f "$dir/$1/dist/pgsqlms_99.0.0_amd64.deb"
+	test -f "$dir/$1/dist/pgsqlms_$("$dir/$1/tools/version.sh")_amd64.deb"
 }
 
 release first

@@ -8,7 +8,7 @@ directory=$1
 shift
 
 version=${VERSION:-$(tools/version.sh)}
-epoch=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)}
+epoch=${SOURCE_DATE_EPOCH:-$(tools/version.sh --time)}
 
 for arch in "$@"; do
 	name=pgsqlms-$version-linux-$arch
@@ -39,5 +39,5 @@ fi
 cat SHA256SUMS
 
 case $version in
-*+*) echo "warning: $version is no release: found a checkout that is changed or not at a tag, expected a clean one at vX.Y.Z" >&2 ;;
+*+*) echo "warning: $version is no release: expected a clean checkout of the commit that has set cmd/pgsqlms/VERSION" >&2 ;;
 esac

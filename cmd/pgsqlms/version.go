@@ -1,18 +1,42 @@
 package main
 
-import "runtime/debug"
+import (
+	_ "embed" // for the file VERSION
+	"fmt"
+	"runtime/debug"
+	"strings"
+)
 
-// packaged is the package's version. It is set by the linker when a package is built.
+// number is the version number of this source tree. tools/version.sh reads the same file.
+//
+//go:embed VERSION
+var number string
+
+// packaged is what tools/version.sh prints. The Makefile sets it through the linker.
 var packaged string
 
-// version returns the package's version, or else the module's: a tag, or a pseudo-version that names the commit.
+// version returns the version that the Makefile has set, or else that of a plain "go build".
 func version() string {
 	if packaged != "" {
 		return packaged
 	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok || info.Main.Version == "" {
-		return "(devel)"
+	var settings []debug.BuildSetting
+	if info, ok := debug.ReadBuildInfo(); ok {
+		settings = info.Settings
 	}
-	return info.Main.Version
+	return numberWithCommit(settings)
+}
+
+// numberWithCommit appends the commit to the number, if Go has recorded one: agents take equal versions for the same code.
+func numberWithCommit(settings []debug.BuildSetting) string {
+	var commit, dirty string
+	for _, s := range settings {
+		switch {
+		case s.Key == "vcs.revision":
+			commit = fmt.Sprintf("+g%.8s", s.Value)
+		case s.Key == "vcs.modified" && s.Value == "true":
+			dirty = ".dirty"
+		}
+	}
+	return strings.TrimSpace(number) + commit + dirty
 }

@@ -29,7 +29,7 @@ func TestRelease(t *testing.T) {
 	c.commit()
 	said, _ := c.release()
 	require.Contains(t, said, "is no release")
-	c.run("git", "tag", "v1.2.3")
+	c.setNumber("1.2.3")
 	said, dist := c.release()
 	require.NotContains(t, said, "is no release")
 

@@ -269,19 +269,25 @@ func TestRpm(t *testing.T) {
 	require.NotContains(t, out, "left behind")
 }
 
-// What the version script promises is true for both tools.
-func TestVersionsAreSortedAsMeant(t *testing.T) {
-	sandbox(t, `
-		older() {
-			dpkg --compare-versions "$1" lt "$2"
-			[ "$(rpm --eval "%{lua:print(rpm.vercmp('$1', '$2'))}" 2>/dev/null)" = -1 ]
-		}
-		older 0.0.0+9.gffffffff 0.0.0+10.g00000000
-		older 0.0.0+9.gffffffff 0.1.0~rc1
-		older 0.1.0~rc1 0.1.0~rc1+2.gffffffff
-		older 0.1.0~rc1+2.gffffffff 0.1.0
-		older 0.1.0 0.1.0+0.gffffffff.dirty
-		older 0.1.0+3.gffffffff 0.1.1`)
+// The packages up to 0.3.0 have the version 0.0.0+N. Empty ones stand for them.
+func TestAPackageWithoutANumberIsUpgraded(t *testing.T) {
+	out := sandbox(t, `
+		old=0.0.0+1449.gec39e7f8
+		install -d -m 0755 old/DEBIAN
+		dpkg-deb -f /deb | sed "s/^Version: .*/Version: $old/" >old/DEBIAN/control
+		dpkg-deb -b old old.deb
+		dpkg -i old.deb
+		dpkg -i --refuse-downgrade /deb
+		echo "dpkg has $(/usr/sbin/pgsqlms --version)"
+
+		printf '%s\n' 'Name: pgsqlms' "Version: $old" 'Release: 1' 'Summary: s' 'License: l' 'BuildArch: noarch' %description d %files >old.spec
+		rpmbuild --quiet -bb --define "_rpmdir $PWD" old.spec
+		rpm --root $PWD/root -i noarch/*.rpm
+		rpm --root $PWD/root -U --nodeps --noscripts /rpm
+		echo "rpm has $(rpm --root $PWD/root -qa --qf '%{NAME} %{VERSION}')"`)
+	version := strings.Split(filepath.Base(deb(t)), "_")[1]
+	require.Contains(t, out, "dpkg has pgsqlms "+version+"\n")
+	require.Contains(t, out, "rpm has pgsqlms "+version+"\n")
 }
 
 func TestManualPages(t *testing.T) {

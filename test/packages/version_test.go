@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+const numberFile = "cmd/pgsqlms/VERSION"
+
 // checkout is a repository of its own with tools/version.sh in it.
 type checkout struct {
 	t   *testing.T
@@ -23,9 +25,21 @@ func newCheckout(t *testing.T) checkout {
 	require.NoError(t, os.Mkdir(filepath.Join(c.dir, "tools"), 0o755))
 	require.NoError(t, os.WriteFile(filepath.Join(c.dir, "tools/version.sh"), script, 0o755))
 	c.run("git", "init", "--quiet")
+	c.setNumber("0.4.0")
+	return c
+}
+
+// setNumber commits a new version number.
+func (c checkout) setNumber(number string) {
+	c.write(numberFile, number+"\n", 0o644)
 	c.run("git", "add", ".")
 	c.commit()
-	return c
+}
+
+func (c checkout) clone(option string) checkout {
+	clone := checkout{c.t, c.t.TempDir()}
+	c.run("git", "clone", "--quiet", option, "file://"+c.dir, clone.dir)
+	return clone
 }
 
 func (c checkout) run(name string, args ...string) string {
@@ -58,18 +72,37 @@ func (c checkout) dirty(t *testing.T) {
 
 func TestVersion(t *testing.T) {
 	c := newCheckout(t)
-	require.Regexp(t, `^0\.0\.0\+1\.g[0-9a-f]{8}$`, c.version())
-	c.run("git", "tag", "v1.2.3-rc1")
-	require.Equal(t, "1.2.3~rc1", c.version())
-	c.commit()
-	c.run("git", "tag", "--annotate", "--message", "it", "v1.2.3")
-	c.run("git", "tag", "something-else")
-	require.Equal(t, "1.2.3", c.version())
+	require.Equal(t, "0.4.0", c.version())
 	c.commit()
 	c.commit()
-	require.Regexp(t, `^1\.2\.3\+2\.g[0-9a-f]{8}$`, c.version())
+	require.Regexp(t, `^0\.4\.0\+2\.g[0-9a-f]{8}$`, c.version())
+	require.Equal(t, c.version(), c.clone("--no-tags").version())
+	require.Regexp(t, `--unshallow\n0\.4\.0\+0\.g[0-9a-f]{8}$`, c.clone("--depth=1").version(), "a shallow clone must not pass for the release")
+	c.setNumber("0.5.0")
+	require.Equal(t, "0.5.0", c.version())
+	require.Equal(t, "0.5.0", c.clone("--depth=2").version())
 	c.dirty(t)
-	require.Regexp(t, `^1\.2\.3\+2\.g[0-9a-f]{8}\.dirty$`, c.version())
-	c.run("git", "tag", "v1.3.0")
-	require.Regexp(t, `^1\.3\.0\+0\.g[0-9a-f]{8}\.dirty$`, c.version())
+	require.Regexp(t, `^0\.5\.0\+0\.g[0-9a-f]{8}\.dirty$`, c.version())
+}
+
+// An unpacked archive has its number and a time, also inside another repository.
+func TestVersionWithoutGit(t *testing.T) {
+	c := newCheckout(t)
+	c.run("sh", "-ec", "git archive --prefix=unpacked/ HEAD | tar -x")
+	unpacked := checkout{t, filepath.Join(c.dir, "unpacked")}
+	unpacked.run("touch", "-d", "@1000", numberFile)
+	require.Equal(t, "0.4.0", unpacked.version())
+	require.Equal(t, "1000", unpacked.run("tools/version.sh", "--time"))
+
+	unpacked.write(".git", "no repository", 0o644)
+	require.Regexp(t, `names no commit\n0\.4\.0$`, unpacked.version())
+}
+
+func TestTheChangelogHasASectionForTheVersion(t *testing.T) {
+	text, err := os.ReadFile("../../" + numberFile)
+	require.NoError(t, err)
+	changelog, err := os.ReadFile("../../CHANGELOG.md")
+	require.NoError(t, err)
+	number, _, _ := strings.Cut(strings.TrimSpace(string(text)), "~")
+	require.Contains(t, strings.Split(string(changelog), "\n"), "## "+number)
 }

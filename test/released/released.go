@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// The commits that were in use before there were tags.
+// The commits of 0.1.0, 0.2.0 and 0.3.0, which have no tags.
 const (
 	First  = "43b5798dc996a1eb1fa5f8ace97919159675fae2"
 	Second = "54b205ea61840d5cfb6bb7b864a8bc32a5d3cb91"
