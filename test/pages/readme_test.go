@@ -8,5 +8,5 @@ import (
 
 func TestTheREADMEShowsWhatStatusPrints(t *testing.T) {
 	want := "# pgsqlms status\n" + read(t, "internal/operator/testdata/status/healthy.txt")
-	assert.Equal(t, want, blockUnder(read(t, "README.md"), "pgsqlms"), "copy the golden file into README.md, indented by four spaces")
+	assert.Equal(t, want, blockUnder(read(t, "README.md"), "A running cluster"), "copy the golden file into README.md, indented by four spaces")
 }
