@@ -57,13 +57,15 @@ func (r *Reader) follow(page string, about func(task string) bool) error {
 	if len(steps) == 0 {
 		return fmt.Errorf("docs/%s has no such task with steps", page)
 	}
-	for _, s := range steps {
+	for i, s := range steps {
 		start := time.Now()
 		if err := r.do(s); err != nil {
 			return fmt.Errorf("docs/%s:%d\n%s%w", page, s.line, s.script, err)
 		}
 		if s.kind != "shows" {
 			r.log(fmt.Sprintf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "), time.Since(start).Seconds()))
+		} else if i == 0 || steps[i-1].kind != "shows" {
+			r.log(r.said) // for the page's samples
 		}
 	}
 	return nil
