@@ -57,7 +57,7 @@ func TestPacemakerIsUpgradedNodeByNode(t *testing.T) {
 	}
 	upgrade(standby(false))
 	c.play(scenario.Switchover(standby(true)))
-	// One of the newer ones is lost: the last of the older ones could not join the two that are left (docs/operations.md).
+	// One of the newer ones is lost: the last of the older ones could not join the two that are left (docs/upgrades.md).
 	c.play(scenario.KillNode())
 	c.forgetFailures()
 

@@ -30,8 +30,10 @@ var interrupted context.Context
 
 const testBound = time.Hour
 
-// The manual setup for Debian from its second step on, and what a person does before the users come.
-func TestManualSetupDebian(t *testing.T) { newDebian(t, "d").try("production.md") }
+// The manual setup for Debian from its second step on, and the role that replaces its superuser.
+func TestManualSetupDebian(t *testing.T) {
+	newDebian(t, "d").tryTask("security.md", "The replication role")
+}
 
 // newDebian is a reader who has gone through the manual setup for Debian.
 func newDebian(t *testing.T, suffix string, packages ...string) *reader {
@@ -87,7 +89,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	config.FenceReboot = reboot
 	r := inLab(t, suffix, config)
 	l := r.Lab
-	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsql-ip", lab.VIPResource, "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
+	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsqld-ip", l.VIPResource(), "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
 		"qnetd.example.com", "n3", "backup.example.com", "n4",
 		"fence_ipmilan params ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
 		"fence_ipmilan params ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",

@@ -39,7 +39,7 @@ func TestMinorUpgradeOfPostgreSQL(t *testing.T) {
 	}
 }
 
-// restartsPending types the command of operations.md, and wants one promotion.
+// restartsPending types the command of upgrades.md, and wants one promotion.
 func (r *reader) restartsPending() {
 	timelines := func() string {
 		primary, err := r.Primary(r.ctx)

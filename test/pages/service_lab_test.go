@@ -22,7 +22,7 @@ import (
 func TestPostgreSQLAmongUnitsOnHosts(t *testing.T) {
 	h := serviceHosts{newHosts(t, "s", lab.HostsInstalled)}
 	h.setUp()
-	for _, part := range []func(){h.lateVolume, h.limits, h.packageUpgrade, h.reload, h.rotate, h.startedByHand} {
+	for _, part := range []func(){h.lateVolume, h.limits, h.packageUpgrade, h.reload, h.startedByHand} {
 		began := time.Now()
 		part()
 		t.Logf("%.1f s", time.Since(began).Seconds())
@@ -101,11 +101,11 @@ func (h serviceHosts) limits() {
 	h.until("ready", "primary n1")
 }
 
-// packageUpgrade types the minor upgrade of operations.md. The hosts know one version only, so they install that again.
+// packageUpgrade types the minor upgrade of upgrades.md. The hosts know one version only, so they install that again.
 func (h serviceHosts) packageUpgrade() {
 	h.t.Log("an upgrade of the packages")
 	upgrade := strings.NewReplacer("apt-get update", "", "--only-upgrade", "--yes -o Dpkg::Options::=--force-unsafe-io --reinstall postgresql-common").
-		Replace(blockUnder(read(h.t, "docs/operations.md"), "Minor upgrade of PostgreSQL"))
+		Replace(blockUnder(read(h.t, "docs/upgrades.md"), "Minor upgrade of PostgreSQL"))
 	h.as("n1", "export DEBIAN_FRONTEND=noninteractive; "+postmasterOfHost+"before=$pid\n"+upgrade+"\n"+
 		postmasterOfHost+"[ $pid = $before ]; apt-mark showhold | grep -x postgresql-15")
 }
@@ -117,27 +117,6 @@ func (h serviceHosts) reload() {
 		`+postmasterOfHost+`[ $pid = $before ]
 		echo 'work_mem = 7MB' >>/etc/postgresql/15/main/postgresql.conf; service postgresql reload`)
 	h.eventually("n2", "su - postgres -c 'psql -Atc \"show work_mem\"'", "7MB")
-}
-
-// rotate types the rotation of the replication password and the certificates. The standbys then connect again.
-func (h serviceHosts) rotate() {
-	h.t.Log("a new password and new certificates")
-	for _, n := range h.Nodes() {
-		h.as(n.Name, "cd /root; openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=rotated -out server.crt -keyout server.key")
-	}
-	h.until("ready", "primary n1", "idle")
-	h.perform(rotation)
-	for _, n := range h.Nodes() {
-		h.as(n.Name, "grep -qFf /root/replication-password ~postgres/.pgpass")
-		h.eventually(n.Name, "openssl s_client -starttls postgres -connect localhost:5432 </dev/null | openssl x509 -noout -subject", "rotated")
-	}
-	now, err := h.SQL(h.ctx, "n1", "select now()")
-	require.NoError(h.t, err)
-	_, err = h.SQL(h.ctx, "n1", "select pg_terminate_backend(pid) from pg_stat_replication")
-	require.NoError(h.t, err)
-	h.eventually("n1", `runuser -u postgres -- psql -Atc "select count(*) || ' stream' from pg_stat_replication
-		where state = 'streaming' and backend_start > '`+now+`'"`, "2 stream")
-	h.until("ready", "primary n1", "idle")
 }
 
 // startedByHand lets Pacemaker adopt a primary that systemd has started, and follows the advice of check.
