@@ -1,0 +1,60 @@
+package pages
+
+import (
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+)
+
+var (
+	skipsQuestion = regexp.MustCompile(`\s--yes\b`)
+	cannotAsk     = regexp.MustCompile(`systemd-run |ExecStart=|ansible\.builtin\.`)
+	overwrites    = regexp.MustCompile(`\bcat\s*(?:<<-?\s*[^\s>]+\s*)?>[^>]`)
+	inlineCommand = regexp.MustCompile("`(?:pgsqlms|pcs|cat) [^`]*`")
+)
+
+// harmfulExamples returns the commands of a page that skip a confirmation or replace a file, in blocks and in the text.
+func harmfulExamples(page string) (found []string) {
+	for line := range strings.SplitSeq(strings.ReplaceAll(page, "\\\n", ""), "\n") {
+		commands := inlineCommand.FindAllString(line, -1)
+		if strings.HasPrefix(line, indent) {
+			commands = []string{line}
+		}
+		for _, command := range commands {
+			if skipsQuestion.MatchString(command) && !cannotAsk.MatchString(command) || overwrites.MatchString(command) {
+				found = append(found, command)
+			}
+		}
+	}
+	return found
+}
+
+// Readers paste examples into production.
+func TestExamplesAskAndOverwriteNothing(t *testing.T) {
+	manual, err := filepath.Glob(root + "/docs/*.md")
+	require.NoError(t, err)
+	require.NotEmpty(t, manual)
+	for _, path := range append(manual, "README.md", "CHANGELOG.md") {
+		page := strings.TrimPrefix(path, root+"/")
+		assert.Empty(t, harmfulExamples(read(t, page)), `%s: use "answering" or "adding to", see doc.go`, page)
+	}
+}
+
+func TestHarmfulExamples(t *testing.T) {
+	for text, want := range map[string]int{
+		"    pgsqlms rejoin --yes":                         1,
+		"Run `pgsqlms rejoin --yes`.":                      1,
+		"    cat > /etc/a <<'END'":                         1,
+		"    cat <<'END' >/etc/a":                          1,
+		"    cat >> /etc/a <<'END'":                        0,
+		"`--yes` skips the question.":                      0,
+		"    systemd-run \\\n    pgsqlms switchover --yes": 0,
+		"    ansible.builtin.command: pgsqlms join --yes":  0,
+	} {
+		assert.Len(t, harmfulExamples(text), want, text)
+	}
+}
