@@ -28,10 +28,10 @@ const (
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s promotable
     pcs -f pg.xml resource meta pgsqld-clone notify=true resource-stickiness=2000
-    pcs -f pg.xml resource create pgsql-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
-    pcs -f pg.xml constraint colocation add pgsql-ip with Promoted pgsqld-clone
-    pcs -f pg.xml constraint order promote pgsqld-clone then start pgsql-ip symmetrical=false kind=Mandatory
-    pcs -f pg.xml constraint order demote pgsqld-clone then stop pgsql-ip symmetrical=false kind=Mandatory
+    pcs -f pg.xml resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
+    pcs -f pg.xml constraint colocation add pgsqld-ip with Promoted pgsqld-clone
+    pcs -f pg.xml constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
+    pcs -f pg.xml constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Mandatory
     pcs cluster cib-push pg.xml
 `
 	withCrmsh = `
@@ -43,10 +43,10 @@ const (
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s interval=0
     clone pgsqld-clone pgsqld meta promotable=true notify=true resource-stickiness=2000
-    primitive pgsql-ip IPaddr2 params ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
-    colocation ip-with-primary inf: pgsql-ip pgsqld-clone:Promoted
-    order promote-then-ip Mandatory: pgsqld-clone:promote pgsql-ip:start symmetrical=false
-    order demote-then-ip Mandatory: pgsqld-clone:demote pgsql-ip:stop symmetrical=false
+    primitive pgsqld-ip IPaddr2 params ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
+    colocation ip-with-primary inf: pgsqld-ip pgsqld-clone:Promoted
+    order promote-then-ip Mandatory: pgsqld-clone:promote pgsqld-ip:start symmetrical=false
+    order demote-then-ip Mandatory: pgsqld-clone:demote pgsqld-ip:stop symmetrical=false
     commit
 `
 )
@@ -79,7 +79,7 @@ const withDBus = "mkdir -p /run/dbus; dbus-daemon --system --fork --nopidfile >/
 
 // here puts this lab's names for the page's.
 func (c *cluster) here(commands string) string {
-	names := []string{"pgsql-ip", lab.VIPResource, "192.0.2.10", c.VIP(), "/15/", "/" + filepath.Base(filepath.Dir(c.PGData())) + "/"}
+	names := []string{"pgsqld-ip", lab.VIPResource, "192.0.2.10", c.VIP(), "/15/", "/" + filepath.Base(filepath.Dir(c.PGData())) + "/"}
 	if c.Config().Suite == "bullseye" { // as the page says for Pacemaker before 2.1
 		names = append(names, "Unpromoted", "Slave", "Promoted", "Master")
 	}
