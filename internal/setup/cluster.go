@@ -40,7 +40,7 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 	}
 	if p.cib.Properties["cluster-name"] == "debian" && slices.Equal(p.cib.NodeNames, []string{"node1"}) {
 		p.Refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
-			"create the cluster as in "+quickStart+", or add this node to it as in docs/setup.md")
+			"create the cluster as in "+quickStart+", or add this node to it as in docs/nodes.md")
 		return nil
 	}
 	node, known := p.state.Node(p.Node)

@@ -1,4 +1,4 @@
-//go:build lab && cookbook
+//go:build lab
 
 package pages
 
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -15,47 +16,61 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The other site is one server without a cluster, so what its administrator types is done by pg_ctl.
-func TestSecondSite(t *testing.T) {
-	const page, address = "second-site.md", "198.51.100.10"
-	r := newReader(t, "z", lab.Config{
-		OtherSite: true, Params: map[string]string{"sync": "strict", "slots": "true", "repair": "rewind"},
-		PGConf: map[string]string{"max_slot_wal_keep_size": "1GB"},
+// sites are the quick start's cluster, and a second one in a subnet of its own.
+type sites struct {
+	*reader
+	first, second *lab.Lab
+}
+
+func TestSecondSiteOnHosts(t *testing.T) {
+	r := newHostsWithSpares(t, "z", lab.HostsInstalled, 3)
+	s := sites{r, r.Lab, r.Cluster("198.51.100.10", "n4", "n5", "n6")}
+	r.part("first site", func() { r.quickStart() })
+	r.part("machines", s.prepareMachines)
+	r.part("build", func() {
+		r.typed("n1", 1, "--force demotes", "pgsqlms site follow 198.51.100.10 --yes")
+		topologyHosts{r, s.clientsAt(s.first)}.apply(task{"second-site.md", "Build the standby site"})
 	})
-	r.here = strings.NewReplacer(slices.Concat([]string{address, lab.OtherSiteAddr}, r.pair)...)
-	r.faults = map[string]func(context.Context, string) error{"promote": r.promoteSite, "stop": r.stopSite, "split": r.splitSites}
-	require.NoError(t, r.write(r.primary(t), "create table t (what text)"))
-	r.typed("n1", 1, "--force demotes", "pgsqlms site follow "+address+" --yes")
-	require.NoError(t, r.StartOtherSite(r.ctx, r.primary(t)))
-	require.NoError(t, r.write(r.primary(t), "insert into t values ('before')"))
-	r.asked("n1", 0, "it has no primary yet", "pgsqlms site follow "+address+" --dry-run")
+	r.part("standby", s.staysStandby)
+	r.part("switchover", s.switchOverAndBack)
+	r.part("loss", s.loseFirst)
+	r.part("return", s.returnFirst)
+	r.part("failover", func() {
+		c := s.clientsAt(s.second)
+		c.failOver("pull")
+		r.sqlOn(c.write(), "create table after_failover ()")
+		r.asked("n1", 0, "", `su - postgres -c 'psql -c "table after_failover"'`)
+	})
+}
 
-	r.tryTask(page, "Make this cluster the standby site")
-	r.as("n1", "crm_resource -r pgsqld-clone --meta -p target-role -v Started; attrd_updater -n master-pgsqld -N n1 -U 1000; crm_resource --wait")
-	r.asked("n2", 0, "PGSQLMS OK - standby of the site", "pgsqlms status --output nagios")
-	r.asked("n2", 0, "", "pgsqlms check")
-	r.typed("n2", 0, "nothing to do", "pgsqlms site follow "+address+" --yes")
-	r.typed("n2", 1, "is the standby of the site", "pgsqlms switchover --yes")
-	r.typed("n2", 0, "restarted: n3", "pgsqlms restart n3 --yes")
-	require.NoError(t, r.Cut(r.ctx, lab.OtherSite))
-	r.asked("n2", 2, "no WAL arrives", "pgsqlms status --output nagios")
-	r.typed("n2", 1, "without --lsn it is lost", "pgsqlms site promote --lsn F/0 --yes")
-	require.NoError(t, r.Heal(r.ctx, lab.OtherSite))
-	r.asked("n2", 0, "all is well", "pgsqlms status")
+const routeToSecond = "ip route replace 198.51.100.0/24 dev eth0"
 
-	r.tryTask(page, "Make it the active site")
-	r.asked("n2", 0, "Quorum Standby", "pgsqlms status")
-	old := r.primary(t)
-	require.NoError(t, r.write(old, "insert into t values ('back')"))
-	require.NoError(t, r.KillNode(r.ctx, old))
-	require.NoError(t, r.await([]string{"elsewhere " + old}))
-	assert.Equal(t, "back before there", r.rows(r.primary(t)))
-	require.NoError(t, r.await([]string{"ready"}))
+// prepareMachines moves the spare hosts to their subnet, and types step 2 of the quick start there.
+func (s sites) prepareMachines() {
+	for _, host := range []string{"n1", "n2", "n3", lab.Client} {
+		s.as(host, routeToSecond)
+	}
+	for _, n := range s.second.Nodes() {
+		s.as(n.Name, "ip -4 address flush dev eth0; ip address add 198.51.100."+n.Name[1:]+`/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
+			sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`)
+		s.prepareSpare(n.Name)
+	}
+	script := strings.NewReplacer("n1 n2 n3", "n4 n5 n6", "pcs cluster destroy", "").
+		Replace(blockUnder(read(s.t, "docs/quickstart.md"), "2. The cluster and its fencing"))
+	require.NoError(s.t, s.run(step{words: []string{"n4"}, script: script, answers: []answer{{"Password:", password}}}))
+	require.NoError(s.t, s.standsLoad(s.ctx, "n4"))
+}
 
-	r.tryTask(page, "The way back after a loss")
-	assert.Contains(t, r.said, "(pg_rewind, ")
-	r.asked("n2", 0, "all is well", "pgsqlms status")
-	assert.Equal(t, "back before split there", r.rows("n3"))
+func (s sites) clientsAt(site *lab.Lab) *clients {
+	s.Lab = site
+	defer func() { s.Lab = s.first }()
+	return s.clientsOf(clientLogin())
+}
+
+func (s sites) typeTask(heading string) {
+	k := task{"second-site.md", heading}
+	steps, _ := s.stepsAround(k)
+	s.typeAndLog(k, steps)
 }
 
 // typed runs a command that is on no page, and expects an exit code and a text. asked repeats it until it has both.
@@ -64,36 +79,75 @@ func (r *reader) typed(node string, code int, text, command string) {
 	r.expect(step{words: []string{node}, script: command, code: code}, text)
 }
 
-func (r *reader) write(node, sql string) error {
-	_, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "-c", sql)
-	return err
+// staysStandby wants the standby site to be healthy, and neither a command nor a promotion score to promote a node there.
+func (s sites) staysStandby() {
+	s.asked("n1", 0, "it has no primary yet", "pgsqlms site follow 198.51.100.10 --dry-run")
+	s.as("n4", "crm_resource -r pgsqld-clone --meta -p target-role -v Started; attrd_updater -n master-pgsqld -N n4 -U 1000; crm_resource --wait")
+	s.asked("n5", 0, "PGSQLMS OK - standby of the site", "pgsqlms status --output nagios")
+	s.asked("n5", 0, "", "pgsqlms check")
+	s.typed("n5", 0, "nothing to do", "pgsqlms site follow 192.0.2.10 --yes")
+	s.typed("n5", 1, "is the standby of the site", "pgsqlms switchover --yes")
+	s.typed("n5", 0, "restarted: n6", "pgsqlms restart n6 --yes")
+	s.typed("n5", 1, "a primary answers at", "pgsqlms site promote --dry-run")
 }
 
-func (r *reader) rows(node string) string {
-	out, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "-Atc", "select string_agg(what, ' ' order by what) from t")
-	require.NoError(r.t, err)
-	return strings.TrimSpace(out)
+func (s sites) noteLSN(context.Context, string) error {
+	_, lsn, found := strings.Cut(s.said, "--lsn ")
+	if !found {
+		return errors.New("no LSN in " + s.said)
+	}
+	s.here = strings.NewReplacer("LSN", strings.TrimSpace(lsn))
+	return nil
 }
 
-// promoteSite checks that the other site has the WAL that the last command has named, and promotes it.
-func (r *reader) promoteSite(_ context.Context, site string) error {
-	_, rest, _ := strings.Cut(r.said, "--lsn ")
-	r.as(site, `test "$(runuser -u postgres -- psql -Atc "select pg_last_wal_receive_lsn()")" = `+strings.TrimSpace(rest))
-	return r.takeOver(site, "there")
+// switchOverAndBack also takes the way back before the promotion.
+func (s sites) switchOverAndBack() {
+	s.faults = map[string]func(context.Context, string) error{"note": s.noteLSN}
+	before := s.clientsAt(s.first)
+	began := time.Now()
+	s.typeTask("Make this cluster the standby site")
+	after := s.clientsAt(s.second)
+	s.t.Logf("clients write at the second site after %.1f s", time.Since(began).Seconds())
+	assert.Empty(s.t, after.lostRows(before.Stop()))
+
+	for _, promoted := range []string{"n4", "n1"} {
+		s.asked("n4", 0, "", "pgsqlms status; pgsqlms site follow 192.0.2.10 --dry-run")
+		s.typed("n4", 0, "--lsn ", "pgsqlms site follow 192.0.2.10 --yes")
+		require.NoError(s.t, s.noteLSN(s.ctx, ""))
+		s.typed(promoted, 0, "this is the active site", "pgsqlms site promote --lsn LSN --yes")
+	}
+	assert.Empty(s.t, s.clientsAt(s.first).lostRows(after.Stop()))
+	s.asked("n2", 0, "Quorum Standby", "pgsqlms status")
+	s.asked("n4", 0, "all is well", "pgsqlms status")
 }
 
-func (r *reader) stopSite(ctx context.Context, site string) error { return r.PgCtl(ctx, site, "stop") }
-
-// splitSites has the other site take over unnoticed, while this one goes on with its own commits.
-func (r *reader) splitSites(ctx context.Context, site string) error {
-	require.NoError(r.t, r.StartOtherSite(ctx, r.primary(r.t)))
-	require.NoError(r.t, r.takeOver(site, "split"))
-	return r.write(r.primary(r.t), "insert into t values ('lost')")
+func (s sites) loseFirst() {
+	before := s.clientsAt(s.first)
+	s.sqlOn(before.write(), "create table kept ()")
+	s.asked("n4", 0, "", `su - postgres -c 'psql -c "table kept"'`)
+	for _, n := range slices.Backward(s.Nodes()) {
+		require.NoError(s.t, s.PullCord(s.ctx, n.Name))
+	}
+	began := time.Now()
+	s.typed("n5", 1, "without --lsn it is lost", "pgsqlms site promote --lsn F/0 --yes")
+	s.asked("n5", 2, "no WAL arrives", "pgsqlms status --output nagios")
+	s.asked("n4", 0, "both sites will take writes", "pgsqlms site promote --dry-run")
+	s.typeTask("Make it the active site")
+	lost := s.clientsAt(s.second).lostRows(before.Stop())
+	s.t.Logf("clients write at the second site after %.1f s, %d rows lost", time.Since(began).Seconds(), len(lost))
 }
 
-func (r *reader) takeOver(site, row string) error {
-	return errors.Join(
-		r.write(site, "alter system reset synchronous_standby_names"),
-		r.write(site, "select pg_reload_conf(), pg_promote()"),
-		r.write(site, "insert into t values ('"+row+"')"))
+// returnFirst boots the lost site, which commits on its own before it follows.
+func (s sites) returnFirst() {
+	for _, n := range s.Nodes() {
+		require.NoError(s.t, s.PlugCord(s.ctx, n.Name))
+	}
+	s.awaitWhole()
+	primary, err := s.Primary(s.ctx)
+	require.NoError(s.t, errors.Join(err, s.onAll(routeToSecond)))
+	s.sqlOn(primary, "create table lost ()")
+	topologyHosts{s.reader, s.clientsAt(s.second)}.apply(task{"second-site.md", "The way back after a loss"})
+	assert.Contains(s.t, s.said, "(pg_rewind, ")
+	s.asked("n2", 0, "all is well", "pgsqlms status")
+	assert.Equal(s.t, "kept", s.sqlOn("n3", "select tablename from pg_tables where tablename in ('kept', 'lost')"))
 }

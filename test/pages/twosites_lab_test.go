@@ -92,3 +92,8 @@ func (r *reader) returnsTo(active *reader) {
 		r.typed(n.Name, 0, "streams from", "pgsqlms rejoin --yes --checkpoint")
 	}
 }
+
+func (r *reader) write(node, sql string) error {
+	_, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "-c", sql)
+	return err
+}

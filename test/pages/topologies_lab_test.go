@@ -1,0 +1,321 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// The quick start's cluster gets other addresses, grows to four nodes, and shrinks to two.
+func TestTopologiesOnHosts(t *testing.T) {
+	r := newHostsWithSpares(t, "t", lab.HostsInstalled, 1)
+	h := topologyHosts{r, r.quickStart()}
+	h.rename()
+	r.part("read-only IP", h.readOnlyIP)
+	r.part("IPv6", h.readOnlyIPv6)
+	r.part("change the IP", h.changeIP)
+	r.part("template", h.template)
+
+	r.Lab = r.Cluster(r.VIP(), "n1", "n2", "n3", "n4")
+	r.part("add", func() {
+		r.prepareSpare("n4")
+		h.apply(addNode)
+		r.asked("n4", 0, "all is well", "pgsqlms status")
+	})
+	r.part("reporting", h.reporting)
+	r.part("delayed", h.delayed)
+	r.part("remove the fourth", func() {
+		h.revert(addNode)
+		r.asked("n1", 0, "3 nodes configured", "pgsqlms status; crm_mon -1")
+	})
+
+	r.Lab = r.Cluster(r.VIP(), "n1", "n2", "n3")
+	r.part("quorum-only", func() {
+		h.apply(quorumOnlyNode)
+		h.revert(quorumOnlyNode)
+	})
+
+	r.Lab = r.Cluster(r.VIP(), "n1", "n2")
+	r.part("remove the third", func() { h.c.keepsPrimary(removeNode) })
+	r.part("qdevice", func() { h.apply(qdevice) })
+	r.part("failover by qdevice", h.cutOffPrimary)
+	r.part("remove the qdevice", func() { h.revert(qdevice) })
+	r.part("two nodes", h.twoNodes)
+	r.part("fence race", h.fenceRace)
+	r.part("no watchdogs", func() {
+		r.as("n1", blockUnder(read(t, "docs/"+qdevice.page), "A qdevice without watchdogs"))
+		r.asked("n2", 0, "Qdevice", "! grep two_node /etc/corosync/corosync.conf && corosync-quorumtool -s")
+		h.cutOffPrimary()
+	})
+}
+
+// topologyHosts types procedures and their ways back while clients write.
+type topologyHosts struct {
+	*reader
+	c *clients
+}
+
+// rename sets the names that replace those of the pages.
+func (h topologyHosts) rename(pairs ...string) {
+	h.here = strings.NewReplacer(append(pairs, "qnetd.example.com", "n3")...)
+}
+
+// prepareSpare does to a host what the pages ask of a new machine.
+func (r *reader) prepareSpare(node string) {
+	r.as(node, "dpkg --install /root/pgsqlms_*.deb; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+}
+
+// stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
+func (r *reader) stepsAround(k task) (forth, back []step) {
+	page := read(r.t, "docs/"+k.page)
+	steps, err := parse(page)
+	require.NoError(r.t, err)
+	lines := strings.Split(page, "\n")
+	for _, s := range slices.DeleteFunc(steps, func(s step) bool { return s.task != k.heading }) {
+		above := lines[slices.Index(lines, "## "+k.heading):s.line]
+		if slices.ContainsFunc(above, func(line string) bool { return strings.HasPrefix(line, "**The way back") }) {
+			back = append(back, s)
+		} else {
+			forth = append(forth, s)
+		}
+	}
+	return forth, back
+}
+
+// typeAndLog does some steps of a task, and logs their output.
+func (r *reader) typeAndLog(k task, steps []step) {
+	require.NotEmpty(r.t, steps, k.heading)
+	for _, s := range steps {
+		require.NoError(r.t, r.do(s), "docs/%s:%d\n%s", k.page, s.line, s.script)
+		if s.kind == "on" {
+			r.t.Logf("%s:%d\n%s", k.page, s.line, r.said)
+		}
+	}
+}
+
+// apply types a task up to its way back, and revert types that. Neither may cause downtime.
+func (h topologyHosts) apply(k task) {
+	forth, _ := h.stepsAround(k)
+	assert.Less(h.t, h.keepsRows(k, forth), briefGap)
+}
+
+func (h topologyHosts) revert(k task) {
+	_, back := h.stepsAround(k)
+	assert.Less(h.t, h.keepsRows(k, back), briefGap)
+}
+
+// keepsRows types steps that may neither lose a row nor reset a node, and returns the write gap.
+func (h topologyHosts) keepsRows(k task, steps []step) time.Duration {
+	before, err := h.Fencings()
+	require.NoError(h.t, err)
+	gap, lost := h.c.during(k.heading, func() { h.typeAndLog(k, steps) })
+	after, err := h.Fencings()
+	require.NoError(h.t, err)
+	assert.Len(h.t, after, len(before))
+	assert.Empty(h.t, lost)
+	return gap
+}
+
+func (h topologyHosts) readOnlyIP() {
+	h.apply(readOnlyIP)
+	h.asked("n1", 0, "", "crm_resource --locate -r pgsqld-ro | grep 'is running on: n[23]'")
+	h.revert(readOnlyIP)
+}
+
+// readOnlyIPv6 also moves the address. The client must learn of that from the announcement, before it sends anything.
+func (h topologyHosts) readOnlyIPv6() {
+	const address = "2001:db8::11"
+	for n, host := range []string{"n1", "n2", "n3", lab.Client} {
+		h.as(host, fmt.Sprintf("ip address replace 2001:db8::%d/64 dev eth0 nodad", n+1))
+	}
+	h.as("n1", "pgsqlms config hba add 'host shop shop 2001:db8::/64 scram-sha-256' --yes")
+	h.rename("192.0.2.11", address)
+	defer h.rename()
+	h.apply(readOnlyIP)
+
+	from := strings.TrimSpace(h.output("n1", "crm_resource --locate --quiet -r pgsqld-ro"))
+	to := map[string]string{"n2": "n3", "n3": "n2"}[from]
+	require.NotEmpty(h.t, to, from)
+	h.as("n1", "crm_resource --ban -r pgsqld-ro -N "+from+"; crm_resource --wait")
+	assert.NotContains(h.t, h.output(from, "ip address"), address)
+	assert.Contains(h.t, h.output(lab.Client, "ip neighbor show "+address), strings.Fields(h.output(to, "ip -brief link show eth0"))[2])
+	assert.Contains(h.t, h.output(lab.Client, "PGPASSWORD="+password+" psql -h "+address+" -U shop -Atc 'show primary_slot_name'"), to)
+	h.revert(readOnlyIP)
+	assert.NotContains(h.t, h.output(to, "ip address"), address)
+}
+
+// changeIP types the procedure, and again with the addresses exchanged.
+func (h topologyHosts) changeIP() {
+	const first, second = "192.0.2.10", "192.0.2.20"
+	defer h.rename()
+	steps, _ := h.stepsAround(changeVirtualIP)
+	move := slices.IndexFunc(steps, func(s step) bool { return s.kind == "fault" })
+	for _, address := range []string{second, first} {
+		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[:move]), briefGap)
+		h.Lab = h.Cluster(address, "n1", "n2", "n3")
+		h.c = h.clientsOf(clientLogin())
+		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[move+1:]), 3*briefGap)
+		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
+		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
+		h.asked("n2", 0, "all is well", "pgsqlms status")
+		h.rename(first, second, second, first)
+	}
+}
+
+func (h topologyHosts) template() {
+	const block = "'/^# BEGIN pgsqlms/,/^# END pgsqlms/"
+	file := h.PGConf() + "/postgresql.conf"
+	before := h.output("n2", "sed -n "+block+"p' "+file+"; sed -i "+block+"d' "+file)
+	h.apply(task{"setup.md", "If a template overwrites a file"})
+	assert.Equal(h.t, before, h.output("n2", "sed -n "+block+"p' "+file))
+}
+
+func (h topologyHosts) reporting() {
+	h.apply(reportingStandby)
+	h.asked("n1", 1, "", "pgsqlms explain n4")
+	h.asked("n1", 0, "", "pgsqlms explain n2")
+	h.answers("n1", "select sync_state from pg_stat_replication where application_name = 'n4'", "async")
+	h.revert(reportingStandby)
+	h.asked("n1", 0, "", "pgsqlms explain n4")
+
+	h.apply(nodeAttributes)
+	h.asked("n1", 0, "priority 10", "pgsqlms status")
+	h.as("n1", "pcs node attribute n2 pgsqld-priority=")
+}
+
+func (h topologyHosts) delayed() {
+	const tables = "select count(*) from pg_tables where tablename = 'late'"
+	h.apply(delayedStandby)
+	h.sqlOn("n1", "create table late ()")
+	h.answers("n2", tables, "1")
+	assert.Equal(h.t, "0", h.sqlOn("n4", tables))
+	h.revert(delayedStandby)
+	h.answers("n4", tables, "1")
+	h.asked("n1", 0, "", "pgsqlms explain n4")
+}
+
+// answers waits until the result of a query has a text.
+func (h topologyHosts) answers(node, sql, text string) {
+	h.t.Helper()
+	h.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
+}
+
+// awaitSuccessor waits until both nodes are up, and the standby can take over. It returns the primary and the standby.
+func (h topologyHosts) awaitSuccessor() (primary, standby string) {
+	h.awaitWhole()
+	primary = h.c.write()
+	standby = map[string]string{"n1": "n2", "n2": "n1"}[primary]
+	h.asked(primary, 0, "needs 1 of "+standby, "pgsqlms explain "+standby+"; pgsqlms status")
+	return primary, standby
+}
+
+func (h topologyHosts) cutOffPrimary() {
+	h.awaitSuccessor()
+	h.asked("n1", 0, ": no error, ", "pgsqlms check")
+	old := h.c.failOver("cut")
+	assert.False(h.t, h.lastReset(old).Answered.IsZero())
+	require.NoError(h.t, h.Heal(h.ctx, old))
+	h.awaitWhole()
+}
+
+func (h topologyHosts) twoNodes() {
+	h.rename("pcs stonith create fence-n3", ":", "n1 n2 n3", "n1 n2")
+	defer h.rename()
+	h.tryTask(fencingPage, "IPMI")
+	h.apply(twoNodes)
+}
+
+// fenceRace wants the primary's node to win when the link fails, and the standby to take over when that node is lost.
+func (h topologyHosts) fenceRace() {
+	primary, standby := h.awaitSuccessor()
+	require.NoError(h.t, h.Separate(h.ctx, standby, []string{primary}))
+	require.NoError(h.t, h.await([]string{"fenced " + standby}))
+	assert.Equal(h.t, primary, h.c.write())
+	h.awaitSuccessor()
+	assert.Equal(h.t, primary, h.c.failOver("lose"))
+	h.awaitWhole()
+}
+
+// Barman acknowledges commits while both standbys are stopped.
+func TestSynchronousBarmanOnHosts(t *testing.T) {
+	r := newHosts(t, "y", lab.HostsEquipped)
+	h := topologyHosts{r, r.quickStart()}
+	r.faults = map[string]func(context.Context, string) error{"cron": func(context.Context, string) error {
+		r.asked(lab.Client, 0, "", "su - barman -c 'barman cron; barman switch-wal --force --archive --archive-timeout 5 main'")
+		return nil
+	}}
+	r.part("set up", h.streamToBarman)
+	r.part("apply", func() {
+		forth, _ := r.stepsAround(synchronousBarman)
+		h.keepsRows(synchronousBarman, forth)
+	})
+	r.part("stand in", func() {
+		primary := h.c.write()
+		standbys := strings.Replace("n1 n2 n3", primary, "", 1)
+		r.as(primary, "pcs node standby "+standbys+"; crm_resource --wait")
+		h.answers(primary, "select application_name from pg_stat_replication where sync_state = 'sync'", "barman_receive_wal")
+		h.c.write()
+		r.as(primary, "pcs node unstandby --all")
+		r.awaitWhole()
+	})
+	r.part("revert", func() {
+		h.revert(synchronousBarman)
+		r.asked("n1", 1, "", "pgsqlms status | grep -A1 ^Record | grep barman")
+		r.as("n1", "pcs resource update pgsqld sync_outsiders=; crm_resource --wait")
+		r.asked("n1", 0, "all is well", "pgsqlms status")
+	})
+}
+
+// streamToBarman makes the client a backup machine, on which Barman streams with a slot.
+func (h topologyHosts) streamToBarman() {
+	h.shareRootsKey()
+	h.sqlOn("n1", "create role barman superuser replication login password '"+password+"'")
+	h.as("n1", `pgsqlms config hba add 'host replication barman client scram-sha-256' --yes
+		pgsqlms config set 'restore_command=barman-wal-restore -U barman client main %f %p' --yes
+		pcs resource update pgsqld permanent_slots=barman`)
+	h.as(lab.Client, `printf '%s\n' '[main]' 'description = main' 'conninfo = host=192.0.2.10 user=barman dbname=postgres' \
+		'backup_method = postgres' 'streaming_archiver = on' 'slot_name = barman' >/etc/barman.d/main.conf`)
+	require.NoError(h.t, h.fault("cron", lab.Client))
+}
+
+// On PostgreSQL 17, the subscriber n4 keeps its slot across a switchover.
+func TestLogicalReplicationOnHosts(t *testing.T) {
+	r := newHostsWithSpares(t, "g", lab.HostsEquipped, 1)
+	r.here = strings.NewReplacer("/15/", "/17/", packageOnPages, r.here.Replace(packageOnPages))
+	r.part("install", func() {
+		r.expect(step{words: []string{"n1", "n2", "n3", "n4"}, together: true, script: `pg_dropcluster --stop 15 main
+			apt-get install -y postgresql-17 >/dev/null; test -d /etc/postgresql/17/main || pg_createcluster --start 17 main`}, "")
+	})
+	h := topologyHosts{r, r.quickStart()}
+	r.faults = map[string]func(context.Context, string) error{"subscribe": func(ctx context.Context, node string) error {
+		r.sqlOn(h.c.write(), "create table orders (n int); create publication orders for table orders")
+		r.sqlOn(node, "create table orders (n int)")
+		_, err := r.SQL(ctx, node, "create subscription orders connection 'host="+r.VIP()+" dbname=postgres user=app password="+password+
+			" keepalives_idle=10' publication orders with (failover = true)")
+		return err
+	}}
+	r.part("apply", func() {
+		forth, _ := r.stepsAround(logicalReplication)
+		h.keepsRows(logicalReplication, forth)
+	})
+	r.part("switchover", func() {
+		require.NotEqual(r.t, "n1", h.c.write())
+		r.giveRole("n1")
+		r.sqlOn("n1", "insert into orders values (4711)")
+		h.answers("n4", "table orders", "4711")
+	})
+	r.part("revert", func() {
+		h.revert(logicalReplication)
+		assert.Empty(r.t, r.sqlOn("n1", "show synchronized_standby_slots"))
+	})
+}
