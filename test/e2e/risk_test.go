@@ -16,7 +16,7 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// saveRows is what docs/recovery.md says to do, with the data directory, the programs and the configuration's directory.
+// saveRows reads a table from a copy of the data. It takes the data directory, the programs and the configuration's directory.
 const saveRows = `set -e; cd /tmp; copy=%[1]s.saved; cp -a %[1]s $copy; rm -f $copy/standby.signal $copy/postmaster.pid
 %[2]s/pg_ctl -s -D $copy -l $copy.log start -o "-c config_file=%[3]s/postgresql.conf -c data_directory=$copy -c port=5433 \
   -c listen_addresses= -c external_pid_file= -c archive_mode=off -c synchronous_standby_names="

@@ -1,10 +1,11 @@
-//go:build lab && cookbook
+//go:build lab
 
 package pages
 
 import (
 	"context"
-	"testing"
+	"fmt"
+	"strings"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -12,65 +13,75 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// A primary is lost with rows that no standby has received, and is repaired in place. recovery.md gets exactly those rows back,
-// although the archive has the new timeline. It changes neither the archive nor the cluster.
-func TestLostRowsComeBack(t *testing.T) {
-	r := newReader(t, "l", lab.Config{Sync: true, PGConf: map[string]string{
-		"archive_mode": "on", "archive_command": "test ! -e /tmp/hold && cp %p /srv/archive/%f.$$ && mv /srv/archive/%f.$$ /srv/archive/%f",
-	}})
-	for _, n := range r.Nodes() {
-		r.as(n.Name, "install -d -o postgres /srv/shared/archive; ln -s shared/archive /srv/archive")
-	}
-	r.firstIsPrimary()
-	r.order("n1", "create table orders (what text); insert into orders values ('in the backup')")
-	r.as("n1", `install -d -o postgres /var/backups/pg; su - postgres -c 'pg_basebackup -D /var/backups/pg/2026-11-20 -c fast'`)
-	r.awaitArchived("n1", r.order("n1", "insert into orders values ('in the archive')"))
-	r.loseOrders()
-	status, err := r.Status(r.ctx)
-	require.NoError(t, err)
-	primary := status.VIPNode
-	r.awaitArchived(primary, r.order(primary, "insert into orders values ('after the failover')"))
+// The rows of the quick start's table, by where they are after the failover.
+const (
+	inBackup = iota + 1
+	inArchive
+	beforeFork
+	lostInWholeSegment
+	lostInLastSegment
+	afterFailover
+	afterPromotionByHand
+)
 
-	r.perform(rejoinInPlace)
-	const state = "select pg_postmaster_start_time(), string_agg(what, ', ' order by what) from orders"
-	const timelines = "ls /srv/archive/*.history"
-	before, err := r.SQL(r.ctx, "n1", state)
-	require.NoError(t, err)
-	require.Contains(t, before, "after the failover, before the fork, in the archive, in the backup")
-	r.as("n1", timelines+" > /tmp/timelines")
-	r.perform(getLostRows)
+const linkArchive = "install -d -o postgres /srv/shared/archive; ln -sfn shared/archive /srv/archive"
 
-	lost, err := r.ReadFile("n1", "/root/orders.lost")
-	require.NoError(t, err)
-	assert.Equal(t, "lost in a whole segment\nlost in the last segment\n", string(lost))
-	r.as("n1", "[ $(wc -l < /root/orders.old) = 5 ]; "+timelines+" | diff /tmp/timelines -")
-	after, err := r.SQL(r.ctx, "n1", state)
-	require.NoError(t, err)
-	assert.Equal(t, before, after)
-	require.NoError(t, r.await([]string{"ready", "primary " + primary}))
+// archiveFromStart gives n1 a WAL archive before init, which saves a restart. Archiving fails while /run/hold exists.
+func (r *reader) archiveFromStart() {
+	require.NoError(r.t, r.onAll(linkArchive))
+	r.as("n1", `cat >/etc/postgresql/15/main/conf.d/archive.conf <<'END'
+archive_mode = on
+archive_command = 'test ! -e /run/hold && cp %p /srv/archive/%f.$$ && mv /srv/archive/%f.$$ /srv/archive/%f'
+END`)
 }
 
-// loseOrders takes the power from n1 after commits that reach neither a standby nor the archive, and waits until it is back.
+// loseOrders backs n1 up, and takes its power after commits that reach neither a standby nor the archive.
 func (r *reader) loseOrders() {
-	r.t.Helper()
-	r.as("n1", "touch /tmp/hold")
-	_, err := r.SQL(r.ctx, "n1", "insert into orders values ('before the fork')")
-	require.NoError(r.t, err)
-	for _, standby := range []string{"n2", "n3"} {
-		require.NoError(r.t, r.BlockPort(r.ctx, "n1", standby, 5432))
-	}
-	r.order("n1", "set synchronous_commit = local; insert into orders values ('lost in a whole segment')")
-	_, err = r.SQL(r.ctx, "n1", "set synchronous_commit = local; insert into orders values ('lost in the last segment')")
-	require.NoError(r.t, err)
-	require.NoError(r.t, r.KillNode(r.ctx, "n1"))
-	require.NoError(r.t, r.await([]string{"elsewhere n1", "online n1", "diverged n1", "stopped n1", "idle"}))
+	r.order("n1", inBackup, "on")
+	r.as("n1", `install -d -o postgres /var/backups/pg; su - postgres -c 'pg_basebackup -D /var/backups/pg/2026-11-20 -c fast'`)
+	r.order("n1", inArchive, "on")
+	r.awaitArchived("n1", r.endSegment("n1"))
+	r.as("n1", "touch /run/hold")
+	r.order("n1", beforeFork, "on")
+	r.blockStandbys("n1", "n2", "n3")
+	r.order("n1", lostInWholeSegment, "local")
+	r.endSegment("n1")
+	r.order("n1", lostInLastSegment, "local")
+	require.NoError(r.t, r.PullCord(r.ctx, "n1"))
 }
 
-// order commits a statement and ends the WAL segment, whose name it returns.
-func (r *reader) order(primary, statement string) string {
+// lostRowsComeBack wants exactly the rows of loseOrders from the repaired n1, although the archive has the new timeline.
+// Neither the archive nor the cluster may change.
+func (c *clients) lostRowsComeBack() {
+	r := c.r
+	const state = `su - postgres -c "psql shop -Atc 'select pg_postmaster_start_time(), array_agg(n order by n) from orders'"; ls /srv/archive/*.history`
+	r.asked("n1", 0, fmt.Sprintf("{%d,%d,%d,%d}", inBackup, inArchive, beforeFork, afterFailover), state)
+	before := r.said
+	said := c.saveRows("cp -a 15/main/.")
+	assert.Contains(r.t, said, "redo done at")
+	assert.Equal(r.t, fmt.Sprintf("%d\n%d\n", lostInWholeSegment, lostInLastSegment), r.output("n1", "cat /root/orders.*/lost"))
+	assert.Len(r.t, strings.Fields(r.output("n1", "cat /root/orders.*/old")), 5)
+	assert.Equal(r.t, before, r.output("n1", state))
+}
+
+// saveRows types that task without the one of its two first blocks that contains a text, and returns the output.
+func (c *clients) saveRows(without string) (said string) {
+	c.r.as("n1", "rm -rf /root/orders.*")
+	gap := c.losesNoMore(saveRows.heading, func() {
+		said = c.r.transcript(saveRows, func(s step) bool { return !strings.Contains(s.script, without) })
+	})
+	assert.Less(c.r.t, gap, briefGap)
+	return said
+}
+
+func (r *reader) order(node string, row int, synchronousCommit string) {
 	r.t.Helper()
-	_, err := r.SQL(r.ctx, primary, statement)
-	require.NoError(r.t, err)
+	r.as(node, fmt.Sprintf(`su - postgres -c "psql shop -c 'set synchronous_commit = %s; insert into orders values (%d)'"`, synchronousCommit, row))
+}
+
+// endSegment ends the WAL segment, and returns its name.
+func (r *reader) endSegment(primary string) string {
+	r.t.Helper()
 	segment, err := r.SQL(r.ctx, primary, "select pg_walfile_name(pg_switch_wal())")
 	require.NoError(r.t, err)
 	return segment
