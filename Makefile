@@ -135,7 +135,7 @@ lint: $(LINT) ## run the linter
 	$(LINT) run ./...
 
 .PHONY: reference
-reference: ## write docs/reference.md, docs/reference-json.md and the manual pages anew from package metadata
+reference: ## write docs/reference*.md and the manual pages anew from package metadata
 	$(GO) run ./metadata/gen .
 
 .PHONY: clean

@@ -12,6 +12,7 @@ type Command struct {
 	Name    string
 	Args    string // what may follow the flags, as " [NODE]"
 	Purpose string // one line
+	Effect  string // whole sentences; may be empty
 	Flags   []Flag
 	Example string // lines of a shell
 }
@@ -28,6 +29,9 @@ type CommandExit struct {
 	Code    int
 	Meaning string // without a full stop
 }
+
+// NagiosExits is the exception to the commands' exit codes.
+const NagiosExits = "`status --output nagios` has Nagios' exit codes instead: 0 OK, 1 warning, 2 critical, 3 unknown."
 
 // The sections of the manual that the pages are in: programs of administrators, and conventions, where resource-agents
 // keeps the pages of its agents.
@@ -48,7 +52,7 @@ func AgentManual() string {
 	writeOperationsExample(p)
 	p.section("EXIT STATUS")
 	p.text("The exit codes are OCF's. Every failed action has a reason that ends with what to do: `crm_mon` shows its beginning, the log " +
-		"all of it. Codes, reasons and warnings are listed in /usr/share/doc/pgsqlms/docs/reference.md.")
+		"all of it. Codes, reasons and warnings are listed in /usr/share/doc/pgsqlms/docs/reference-messages.md.")
 	writeFiles(p)
 	writeBugReport(p)
 	p.section("SEE ALSO")
@@ -149,6 +153,8 @@ func CommandManual(commands []Command, exits []CommandExit) string {
 		for _, e := range exits {
 			p.item(strconv.Itoa(e.Code), sentence(e.Meaning))
 		}
+		p.WriteString(".PP\n")
+		p.text(NagiosExits)
 	}
 	p.section("FILES")
 	p.item("/var/log/pgsqlms/RESOURCE.journal", "The agent's journal, which `history` and `explain` read.")
@@ -170,7 +176,7 @@ func writeCommandItems(p *page, commands []Command) {
 	flags := flagsOf(commands)
 	for _, c := range commands {
 		fmt.Fprintf(p, ".SS \"%s\"\n", roff(c.Name))
-		p.text(sentence(c.Purpose))
+		p.text(sentence(c.Purpose) + "\n\n" + c.Effect)
 		for _, f := range flags {
 			if len(f.of) == 1 && f.of[0] == c.Name {
 				writeFlagItem(p, f.Flag, "")

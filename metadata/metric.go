@@ -1,9 +1,6 @@
 package metadata
 
-import (
-	"slices"
-	"strings"
-)
+import "strings"
 
 // Metric is a figure for Prometheus.
 type Metric struct {
@@ -12,7 +9,7 @@ type Metric struct {
 	Help   string
 }
 
-func writeMetricsSection(b *strings.Builder, metrics []Metric, codes []string) {
+func writeMetricsSection(b *strings.Builder, metrics []Metric) {
 	if len(metrics) == 0 {
 		return
 	}
@@ -23,11 +20,5 @@ func writeMetricsSection(b *strings.Builder, metrics []Metric, codes []string) {
 	for _, m := range metrics {
 		writeRow(b, code(m.Name), m.Labels, m.Help)
 	}
-	b.WriteString("\nThe label `code` and the field `code` in JSON are one of these. `pgsqlms status` tells what was found.\n\n")
-	for some := range slices.Chunk(codes, codesInALine) {
-		b.WriteString("    " + strings.Join(some, "  ") + "\n")
-	}
+	b.WriteString("\nThe label `code` is a [problem code](reference-messages.md#problem-codes).\n")
 }
-
-// codesInALine is how many fit, as a list to look one up in.
-const codesInALine = 4

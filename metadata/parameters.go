@@ -173,7 +173,7 @@ var parameters = []Parameter{
 	},
 	{
 		Name: Repair, Type: TypeString, Default: RepairOff,
-		Short: "Repair a diverged or lost standby automatically: off, rewind or copy",
+		Short: "Automatic repair of a standby that cannot follow: off, rewind or copy",
 		Long: `A standby that holds WAL which the primary does not have, or lacks WAL that the primary has removed, can never follow ` +
 			`again. With off, it waits for pgsqlms rejoin. rewind: the agent runs pg_rewind as that command does. copy: it also ` +
 			`re-clones the node with pg_basebackup if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is disk space for the old data beside ` +

@@ -17,25 +17,73 @@ type Facts struct {
 	Commands []Command
 	Exits    []CommandExit
 	Metrics  []Metric
-	Codes    []string // of what status finds
+	Codes    []Problem // of status, explain and the metrics
+	Checks   []Problem // of pgsqlms check
 }
+
+// Problem explains a name under which the commands report something.
+type Problem struct{ Name, Meaning, Remedy string }
 
 // Reference renders the page docs/reference.md.
 func Reference(f Facts) string {
 	var b strings.Builder
-	b.WriteString(generatedMark + "# Reference of ocf:heartbeat:pgsqlms\n")
+	b.WriteString(generatedMark + "# Parameters and actions of ocf:heartbeat:pgsqlms\n\n" +
+		"Other pages list the [problem codes, exit reasons and warnings](reference-messages.md), the " +
+		"[commands' flags and metrics](reference-commands.md), and the [JSON fields](reference-json.md).\n")
 	writeParametersSection(&b)
 	writeActionsSection(&b)
-	writeExitCodesSection(&b)
-	writeOutcomesSection(&b)
 	b.WriteString(whatIsChecked)
-	writeReasonsSection(&b, f.Reasons)
-	writeWarningsSection(&b)
 	writeScoresSection(&b, f.Scores)
 	writeAttributesSection(&b)
-	writeCommandsSection(&b, f.Commands, f.Exits)
-	writeMetricsSection(&b, f.Metrics, f.Codes)
 	return b.String()
+}
+
+// MessageReference renders the page docs/reference-messages.md.
+func MessageReference(f Facts) string {
+	var b strings.Builder
+	b.WriteString(generatedMark + messagesHead)
+	writeProblemsSection(&b, codesHead, "code", f.Codes)
+	writeProblemsSection(&b, checksHead, "check", f.Checks)
+	writeReasonsSection(&b, f.Reasons)
+	writeWarningsSection(&b)
+	writeExitCodesSection(&b)
+	writeOutcomesSection(&b)
+	return b.String()
+}
+
+// CommandReference renders the page docs/reference-commands.md.
+func CommandReference(f Facts) string {
+	var b strings.Builder
+	b.WriteString(generatedMark + "# Exit codes, flags and metrics of the commands\n\n" +
+		"See also [what the commands do](commands.md), and their [JSON fields](reference-json.md).\n")
+	writeCommandsSection(&b, f.Commands, f.Exits)
+	writeMetricsSection(&b, f.Metrics)
+	return b.String()
+}
+
+const (
+	messagesHead = "# Messages\n\n| seen in | look under |\n|---|---|\n" +
+		"| an alert, a metric, or the JSON of `status` and `explain` | [Problem codes](#problem-codes) |\n" +
+		"| `pgsqlms check` | [Checks](#checks) |\n" +
+		"| a failed action in `pcs status` | [Exit reasons](#exit-reasons), [Exit codes](#exit-codes) |\n" +
+		"| Pacemaker's log | [Warnings](#warnings) |\n"
+	codesHead = "\n## Problem codes\n\nThese are the values of `code` in the metrics and in JSON, for problems, notices and unknowns. " +
+		"Run `pgsqlms status` first: it sorts causes from their results, and prints commands with your cluster's names. " +
+		"Run `rejoin` and `join` on the affected node.\n\n"
+	checksHead = "\n## Checks\n\n`pgsqlms check` lists each finding under one of these names, which is `check` in JSON. " +
+		"The finding has the exact cause and remedy. The level `unknown` means that the check could not be made.\n\n"
+)
+
+func writeProblemsSection(b *strings.Builder, head, column string, problems []Problem) {
+	if len(problems) == 0 {
+		return
+	}
+	b.WriteString(head)
+	writeRow(b, column, "meaning", "what to do")
+	writeRule(b, 3)
+	for _, p := range problems {
+		writeRow(b, code(p.Name), p.Meaning, p.Remedy)
+	}
 }
 
 const whatIsChecked = `
@@ -44,7 +92,7 @@ const whatIsChecked = `
 - A start checks everything, and refuses before PostgreSQL runs. ` + "`validate-all`" + ` answers the same.
 - A monitor only warns of a wrong parameter. What runs goes on, and a healthy primary stays the primary.
 - A stop checks only what it needs, and succeeds whatever the parameters say. It fails if it cannot prove that nothing runs.
-- Exit code 6 stops the whole clone, so it is only for what is wrong on all nodes. 2, 4 and 5 keep the instance away from one node.
+- [Exit code](reference-messages.md#exit-codes) 6 stops the whole clone, so it is only for what is wrong on all nodes. 2, 4 and 5 keep the instance away from one node.
 - What could not be found out in time, or because a process was killed, is code 1, which bans no node.
 `
 
@@ -194,13 +242,13 @@ func writeCommandsSection(b *strings.Builder, commands []Command, exits []Comman
 	if len(commands) == 0 {
 		return
 	}
-	b.WriteString("\n## Commands\n\nWhat they do is in [commands.md](commands.md). Their JSON is in [reference-json.md](reference-json.md).\n\n")
+	b.WriteString("\n## Exit codes\n\n")
 	writeRow(b, "exit code", "meaning")
 	writeRule(b, 2)
 	for _, e := range exits {
 		writeRow(b, strconv.Itoa(e.Code), e.Meaning)
 	}
-	b.WriteString("\n")
+	b.WriteString("\n" + NagiosExits + "\n\n## Flags\n\n")
 	writeRow(b, "command", "flag", "meaning")
 	writeRule(b, 3)
 	writeFlags(b, commands)
@@ -244,7 +292,7 @@ func JSONReference(objects []Object) string {
 	var b strings.Builder
 	b.WriteString(generatedMark + "# JSON fields\n\nThese are the fields that the commands print with `--output json`, and that `pgsqlms http` answers. " +
 		"Fields are only ever added. `[]` is a list, and `?` a value that may be `null` or absent. " +
-		"Flags and exit codes are in [the reference](reference.md#commands).\n")
+		"See also the [flags and exit codes](reference-commands.md), and the values of [`code`](reference-messages.md#problem-codes).\n")
 	for _, o := range objects {
 		fmt.Fprintf(&b, "\n## JSON of %s\n\n```\n%s```\n", o.Name, fieldLines(o.Fields))
 	}

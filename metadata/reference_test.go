@@ -8,8 +8,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+func allPages(f Facts) string { return Reference(f) + MessageReference(f) + CommandReference(f) }
+
+func TestReferencePrintsProblems(t *testing.T) {
+	page := MessageReference(Facts{Codes: []Problem{{"a", "b", "c"}}, Checks: []Problem{{"d", "e", "f"}}})
+	require.Contains(t, page, "| `a` | b | c |\n\n## Checks\n")
+	require.Contains(t, page, "| `d` | e | f |\n")
+}
+
 func TestReferenceNamesEverything(t *testing.T) {
-	page := Reference(Facts{})
+	page := allPages(Facts{})
 	for _, p := range Parameters() {
 		require.Contains(t, page, "| `"+p.Name+"` |")
 		require.Contains(t, page, p.Long)
@@ -20,7 +28,7 @@ func TestReferenceNamesEverything(t *testing.T) {
 	for _, c := range ExitCodes() {
 		require.Contains(t, page, "`OCF_"+c.Name+"`")
 	}
-	require.NotContains(t, page, "Exit reasons")
+	require.NotContains(t, page, "## Exit reasons")
 }
 
 func TestCasesAreInEveryDescription(t *testing.T) {
@@ -35,7 +43,7 @@ func TestCasesAreInEveryDescription(t *testing.T) {
 }
 
 func TestReferencePrintsReasons(t *testing.T) {
-	page := Reference(Facts{Reasons: []Reason{{"name", 1, "a | %q of %s, %d", "wait"}}})
+	page := MessageReference(Facts{Reasons: []Reason{{"name", 1, "a | %q of %s, %d", "wait"}}})
 	require.Contains(t, page, "## Exit reasons")
 	require.Contains(t, page, "| `name` | 1 | a \\| … of …, … | wait |")
 }
@@ -43,7 +51,7 @@ func TestReferencePrintsReasons(t *testing.T) {
 // A row with a cell too many or too few is not shown as a table.
 func TestReferenceTablesAreRegular(t *testing.T) {
 	columns := 0
-	for _, line := range strings.Split(Reference(Facts{
+	for _, line := range strings.Split(allPages(Facts{
 		Reasons: []Reason{{"name", 1, "x | y", "z"}}, Scores: []Score{{1, "a | b"}}, Exits: []CommandExit{{3, "c | d"}},
 		Commands: []Command{{Name: "e", Flags: []Flag{{"f", "", "g | h"}}}},
 	}), "\n") {
@@ -60,7 +68,7 @@ func TestReferenceTablesAreRegular(t *testing.T) {
 }
 
 func TestReferencePrintsCommands(t *testing.T) {
-	page := Reference(Facts{Commands: []Command{
+	page := CommandReference(Facts{Commands: []Command{
 		{Name: "one", Flags: []Flag{{"output", "form", "how"}, {"yes", "", "does not ask"}}},
 		{Name: "two", Flags: []Flag{{"output", "form", "how"}}},
 	}})
@@ -81,7 +89,7 @@ func TestFieldsStandInColumns(t *testing.T) {
 
 // Two actions that mean the same by a code share a row.
 func TestReferenceSaysAnOutcomeOnce(t *testing.T) {
-	page := Reference(Facts{})
+	page := allPages(Facts{})
 	for _, o := range Outcomes() {
 		require.Equal(t, 1, strings.Count(page, "| "+strconv.Itoa(o.Code)+" | "+o.Meaning+" |"), o)
 	}
@@ -89,7 +97,7 @@ func TestReferenceSaysAnOutcomeOnce(t *testing.T) {
 }
 
 func TestReferenceHasWarnings(t *testing.T) {
-	page := Reference(Facts{Scores: []Score{{-7, "waits"}}})
+	page := allPages(Facts{Scores: []Score{{-7, "waits"}}})
 	for _, w := range Warnings() {
 		require.Contains(t, page, w.Help)
 	}

@@ -42,9 +42,9 @@ var warnings = []Warning{
 	{[]string{"timeline ... has no history file in pg_wal"},
 		"The file was removed, and the promotion record lacks the origin of that timeline. Copy it (`0000000B.history` for timeline 11) from another node or the archive"},
 	{[]string{"this node's standby was repaired automatically (...)"},
-		"By the parameter [`repair`](#repair). Check whether rows are missing that only this node had: they are in the old data or the WAL that the line names"},
+		"By the parameter [`repair`](reference.md#repair). Check whether rows are missing that only this node had: they are in the old data or the WAL that the line names"},
 	{[]string{"PostgreSQL on ... is kept stopped, and no repair process runs there"},
-		"With [`repair`](#repair), the failures there are cleared, and an interrupted repair goes on. Find out why PostgreSQL has failed so often, or what has killed the process"},
+		"With [`repair`](reference.md#repair), the failures there are cleared, and an interrupted repair goes on. Find out why PostgreSQL has failed so often, or what has killed the process"},
 	{[]string{"constraint ... is removed: the command on ... that created it has ended"},
 		"That node was lost during a switchover, restart or rejoin. Run the command again if it is still needed"},
 	{[]string{"this node's standby is not repaired automatically"},
@@ -75,7 +75,7 @@ var warnings = []Warning{
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},
-		"An administrator or a configuration tool has overwritten it. The agent sets `synchronous_standby_names` again: use [`sync_standbys`](#sync_standbys) for your own list. " +
+		"An administrator or a configuration tool has overwritten it. The agent sets `synchronous_standby_names` again: use [`sync_standbys`](reference.md#sync_standbys) for your own list. " +
 			"A `primary_slot_name` of your own stays"},
 	{[]string{"this primary starts without a synchronous standby"},
 		"Its `synchronous_standby_names` was empty and could not be changed. The next monitor tries again"},

@@ -36,7 +36,7 @@ func TestWhoIsCalled(t *testing.T) {
 	for _, args := range [][]string{nil, {""}, {"stauts"}, {"stauts", "--watch"}} {
 		code, said = ran(args, "PATH=/usr/bin")
 		assert.Equal(t, 2, code)
-		assert.Contains(t, said, "expected one of status, history, ")
+		assert.Contains(t, said, "expected one of init, join, status, ")
 		assert.Contains(t, said, "to do: pgsqlms --help")
 		assert.Equal(t, 1, strings.Count(said, "\n"))
 	}

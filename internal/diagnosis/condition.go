@@ -59,21 +59,6 @@ func (own Own) WithShared() [][]Condition {
 	return all
 }
 
-// Codes returns the codes of the shared conditions that the given commands list, in order.
-func Codes(shown Shown) (codes []string) {
-	for _, group := range groups() {
-		for _, c := range group {
-			if c.Shown&shown != 0 {
-				codes = append(codes, string(c.Code))
-				for _, also := range c.Also {
-					codes = append(codes, string(also))
-				}
-			}
-		}
-	}
-	return codes
-}
-
 // Shown is the set of commands that list a condition, whatever it blocks.
 type Shown uint8
 

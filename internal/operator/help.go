@@ -2,6 +2,7 @@ package operator
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -34,7 +35,7 @@ func help(p cli.Process) cli.ExitCode {
 	for _, cmd := range commands() {
 		fmt.Fprintf(p.Stdout, "  pgsqlms %-12s %s\n", cmd.Name, cmd.Purpose)
 	}
-	fmt.Fprint(p.Stdout, "\nRun them as root, on any node of the cluster; each takes --help. pgsqlms --version says which one this is.\n"+
+	fmt.Fprint(p.Stdout, "\nRun them as root, on a node of the cluster; each takes --help. pgsqlms --version prints the version.\n"+
 		"pgsqlms completion SHELL prints the script that completes them in bash, zsh or fish.\n"+
 		"Pacemaker runs the same binary as resource agent ocf:heartbeat:pgsqlms, with an action for an argument.\n\n"+
 		strings.Join(console.Wrap(strings.ReplaceAll(metadata.BugReport, "`", ""), helpWidth), "\n")+"\n")
@@ -46,6 +47,9 @@ func helpOf(cmd cli.Command, branch *cobra.Command) string {
 	var b strings.Builder
 	path := branch.CommandPath()
 	fmt.Fprintf(&b, "%s: %s\n\n", path, cmd.Purpose)
+	if cmd.Effect != "" {
+		b.WriteString(paragraph(cmd.Effect) + "\n")
+	}
 	if len(cmd.Nested) > 0 {
 		fmt.Fprintf(&b, "usage: %s COMMAND [flags]\n\n", path)
 	} else {
@@ -63,8 +67,16 @@ func helpOf(cmd cli.Command, branch *cobra.Command) string {
 	for _, e := range exitMeanings {
 		codes = append(codes, fmt.Sprintf("%d %s", e.Code, e.Meaning))
 	}
-	fmt.Fprintf(&b, "\n%s\n", strings.Join(console.Wrap("exit code: "+strings.Join(codes, "; "), console.LeastColumns), "\n"))
+	b.WriteString("\n" + paragraph("exit code: "+strings.Join(codes, "; ")))
+	if slices.Contains(cmd.Formats, cli.OutputNagios) {
+		b.WriteString("\n" + paragraph(strings.ReplaceAll(metadata.NagiosExits, "`", "")))
+	}
 	return b.String()
+}
+
+// paragraph wraps a text for the narrowest terminal.
+func paragraph(text string) string {
+	return strings.Join(console.Wrap(text, console.LeastColumns), "\n") + "\n"
 }
 
 // flagsOf describes a command's flags, apart from --help.
@@ -90,7 +102,7 @@ func manualOf(prefix string, list []cli.Command) (all []metadata.Command) {
 			continue
 		}
 		all = append(all, metadata.Command{
-			Name: prefix + cmd.Name, Args: cmd.Args, Purpose: cmd.Purpose, Example: cmd.Example,
+			Name: prefix + cmd.Name, Args: cmd.Args, Purpose: cmd.Purpose, Effect: cmd.Effect, Example: cmd.Example,
 			Flags: flagsOf(branch(cli.NewCall(cli.Process{}), cmd)),
 		})
 	}

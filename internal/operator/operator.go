@@ -38,7 +38,10 @@ var exitMeanings = []metadata.CommandExit{
 // commands returns the commands for users, in the order in which they are listed.
 func commands() []cli.Command {
 	return []cli.Command{
+		setupcmd.InitCommand(),
+		setupcmd.JoinCommand(),
 		status.Command(),
+		check.Command(),
 		explain.HistoryCommand(),
 		explain.Command(),
 		switchover.Command(),
@@ -48,9 +51,6 @@ func commands() []cli.Command {
 		rejoin.Command(),
 		setupcmd.AdoptCommand(),
 		site.Command(),
-		check.Command(),
-		setupcmd.InitCommand(),
-		setupcmd.JoinCommand(),
 		remove.Command(),
 		setupcmd.LeaveCommand(),
 		http.Command(),

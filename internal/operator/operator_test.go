@@ -80,6 +80,18 @@ func TestHelp(t *testing.T) {
 	require.Equal(t, cli.ExitUsage, runCommand(t, nil, "help", "nonsense").code)
 }
 
+// A command that asks before it acts says in its help what it changes.
+func TestHelpHasEffectsAndNagiosCodes(t *testing.T) {
+	for _, c := range manualOf("", commands()) {
+		out := runCommand(t, nil, append(strings.Fields(c.Name), "--help")...).out
+		out = strings.Join(strings.Fields(out), " ")
+		require.Equal(t, strings.Contains(out, "--yes"), c.Effect != "", c.Name)
+		require.Contains(t, out, c.Effect)
+		require.NotContains(t, c.Example, "--yes")
+		require.Equal(t, c.Name == "status", strings.Contains(out, "2 critical"), c.Name)
+	}
+}
+
 func TestUsage(t *testing.T) {
 	for _, args := range [][]string{
 		{"status", "--nonsense"}, {"status", "--output", "xml"}, {"status", "n1"}, {"status", "--watch=0"},

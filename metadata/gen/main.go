@@ -1,4 +1,4 @@
-// Command gen writes docs/reference.md, docs/reference-json.md and the manual pages in man/ from the tables of the package
+// Command gen writes docs/reference*.md and the manual pages in man/ from the tables of the package
 // metadata. Its argument is the root of the checkout.
 package main
 
@@ -45,9 +45,11 @@ func pages(root string) (map[string]string, error) {
 		return nil, err
 	}
 	facts := metadata.Facts{Reasons: reasons(), Scores: scores, Commands: commands, Exits: exits,
-		Metrics: status.Metrics(), Codes: status.Codes()}
+		Metrics: status.Metrics(), Codes: rowsOf(codes), Checks: rowsOf(checks)}
 	return map[string]string{
 		"docs/reference.md":           metadata.Reference(facts),
+		"docs/reference-messages.md":  metadata.MessageReference(facts),
+		"docs/reference-commands.md":  metadata.CommandReference(facts),
 		"docs/reference-json.md":      metadata.JSONReference(documents),
 		"man/ocf_heartbeat_pgsqlms.7": metadata.AgentManual(),
 		"man/pgsqlms.8":               metadata.CommandManual(commands, exits),

@@ -20,7 +20,7 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "check",
-		Purpose: "find what is not set up as it should be",
+		Purpose: "find mistakes in the configuration of Pacemaker, PostgreSQL and this node",
 		Example: "pgsqlms check                      # on each node: some things only the node itself can tell\n" +
 			"pgsqlms check --verbose            # also what is as expected\n" +
 			"pgsqlms check --output json | jq '.findings[] | select(.level != \"ok\")'\n",

@@ -53,6 +53,7 @@ const (
 type Command struct {
 	Name    string
 	Purpose string                      // one line, for the list and for the command's own help
+	Effect  string                      // what it changes, and the downtime, in whole sentences; empty if it changes nothing
 	Args    string                      // what may follow the flags, for the usage line
 	Example string                      // shell lines, each with a comment
 	Formats []Output                    // accepted by --output; nil for defaultFormats, empty if there is no such flag

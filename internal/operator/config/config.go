@@ -28,6 +28,7 @@ func Command() cli.Command {
 		}, {
 			Name:    "set",
 			Purpose: "set settings on all nodes, also on those that are down",
+			Effect:  settingsEffect,
 			Args:    " NAME=VALUE...",
 			Example: "pgsqlms config set work_mem=64MB 'log_line_prefix=%m [%p] '\n" +
 				"pgsqlms config set max_connections=200 --dry-run   # validate, and show each node's value\n",
@@ -38,6 +39,7 @@ func Command() cli.Command {
 		}, {
 			Name:    "unset",
 			Purpose: "leave settings to each node's postgresql.conf again",
+			Effect:  settingsEffect,
 			Args:    " NAME...",
 			Example: "pgsqlms config unset work_mem\n",
 			Setup: configSetup("setting", func(o *configOptions, args []string) (err error) {
@@ -90,3 +92,7 @@ func settingNames(args []string) (names []string, err error) {
 	}
 	return names, nil
 }
+
+// settingsEffect is the Effect of set and unset.
+const settingsEffect = "Each node reloads, without downtime. A setting that needs a restart waits for pgsqlms restart --pending. " +
+	"Ctrl-C does not undo a change that is already stored."

@@ -33,6 +33,7 @@ func hbaCommand() cli.Command {
 		}, {
 			Name:    "add",
 			Purpose: "add rules to pg_hba.conf on all nodes, also on those that are down",
+			Effect:  rulesEffect,
 			Args:    " RULE...",
 			Example: add + "pgsqlms config hba add --before 1 'host all all 198.51.100.7/32 reject'\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
@@ -48,6 +49,7 @@ func hbaCommand() cli.Command {
 		}, {
 			Name:    "remove",
 			Purpose: "remove rules that config hba add has added",
+			Effect:  rulesEffect,
 			Args:    " RULE...",
 			Example: strings.Replace(add, "add", "remove", 1),
 			Setup: configSetup("rule", func(o *configOptions, args []string) (err error) {
@@ -190,3 +192,6 @@ func writeRules(b *strings.Builder, heading string, rules []string) {
 		fmt.Fprintf(b, "%3d  %s\n", n+1, rule)
 	}
 }
+
+// rulesEffect is the Effect of hba add and hba remove.
+const rulesEffect = "Each node reloads, without downtime. The rules apply to new connections. Ctrl-C does not undo a change that is already stored."

@@ -20,7 +20,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "failover",
 		Purpose: "promote a standby although the election waits for lost nodes",
-		Args:    " [NODE]",
+		Effect: "With --allow-data-loss, forces the promotion: commits that only the awaited nodes have are lost, even acknowledged ones. " +
+			"Without that flag, it only shows what may be lost.",
+		Args: " [NODE]",
 		Example: "pgsqlms failover                    # which nodes are awaited, and what may be lost\n" +
 			"pgsqlms failover --allow-data-loss  # promote the standby with the most WAL\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {

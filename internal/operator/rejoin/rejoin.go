@@ -20,7 +20,9 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "rejoin",
-		Purpose: "repair this node's diverged or lost standby, with pg_rewind or a re-clone",
+		Purpose: "rewind or re-clone this node, if it has diverged or needs WAL that is gone",
+		Effect: "Gives up the commits that only this node has. The primary keeps running, and this node serves no reads until the repair " +
+			"ends. If the command is interrupted, run it again: with --in-place, the data may be unusable until then.",
 		Example: "pgsqlms rejoin --dry-run        # what is wrong here, what would be lost, what would be done\n" +
 			"pgsqlms rejoin                  # asks first; keeps the old data\n" +
 			"pgsqlms rejoin --in-place       # makes no copy, and keeps only the diverged WAL\n",

@@ -54,7 +54,7 @@ const (
 func RepairCommand(join Join) cli.Command {
 	return cli.Command{
 		Name:    metadata.RepairProcess,
-		Purpose: "repairs this node's diverged or lost standby; the agent runs it if the parameter repair allows it",
+		Purpose: "rewinds or re-clones this node; the agent runs it if the parameter repair allows it",
 		Formats: []cli.Output{},
 		Setup: func(*pflag.FlagSet) cli.Action {
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return repairStandby(ctx, c, join) }

@@ -14,7 +14,9 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    "remove",
 		Purpose: "take a standby or a dead node out of the replication",
-		Args:    " NODE",
+		Effect: "Stops the node's standby, and takes it out of the synchronous standbys and the replication slots. Its data stays, and " +
+			"the primary keeps running. The command prints the pcs commands that remove the node itself.",
+		Args: " NODE",
 		Example: "pgsqlms remove n3 --dry-run   # the checks, the steps, and the pcs commands that follow\n" +
 			"pgsqlms remove n3             # on another node; the data on n3 stays\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {

@@ -20,16 +20,19 @@ func Command() cli.Command {
 	return cli.Command{
 		Name:    restartName,
 		Purpose: "restart PostgreSQL on one node after the other, with one switchover",
-		Args:    " [NODE...]",
+		Effect: "Each instance disconnects its clients when it restarts. Writes stop for one switchover, which empties unlogged tables. " +
+			"The primary restarts in place instead if no other node may be promoted, or if a setting such as max_connections is " +
+			"lowered.",
+		Args: " [NODE...]",
 		Example: "pgsqlms restart --pending           # where changed settings, or a newer PostgreSQL, wait for it\n" +
 			"pgsqlms restart --pending --dry-run # which ones, in which order, and why\n" +
-			"pgsqlms restart --yes               # all, without a question\n" +
+			"pgsqlms restart                     # all instances; asks first\n" +
 			"pgsqlms restart n3                  # only n3's\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var o restartOptions
 			o.Flags(f, "check, say what would be done, and do nothing")
 			f.BoolVar(&o.pending, "pending", false, "only instances with settings that wait for a restart, or with a newer PostgreSQL installed")
-			pause.Flag(f, &o.conninfos, "for the primary's restart")
+			pause.Flag(f, &o.conninfos, "the primary's restart")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return restart(ctx, c, o) }
 		},
 	}

@@ -21,6 +21,8 @@ func InitCommand() cli.Command {
 	return cli.Command{
 		Name:    "init",
 		Purpose: "on the first node of a new cluster: make its PostgreSQL the primary",
+		Effect: "Configures PostgreSQL for replication, and hands it over to Pacemaker. A running instance keeps its data, and is " +
+			"restarted once. Clients cannot write during that restart; with --sync strict, until a standby has joined.",
 		Example: "pgsqlms init --dry-run                  # every file and command, and nothing is done\n" +
 			"pgsqlms init --virtual-ip 192.0.2.10    # asks first; then pgsqlms join, on each other node\n" +
 			"pgsqlms init --sync off --repair off    # asynchronous replication, and no automatic pg_rewind\n",

@@ -22,7 +22,9 @@ func Command() cli.Command {
 		Nested: []cli.Command{{
 			Name:    "follow",
 			Purpose: "demote the primary, and have all nodes stream from another site",
-			Args:    " HOST[,HOST...]",
+			Effect: "This site takes no writes afterwards. If it was the active one, clients cannot write until you run pgsqlms site promote " +
+				"at the other site.",
+			Args: " HOST[,HOST...]",
 			Example: "pgsqlms site follow 198.51.100.10   # the other site's virtual IP\n" +
 				"pgsqlms site follow b1,b2,b3        # its nodes, if it has none\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
@@ -40,6 +42,8 @@ func Command() cli.Command {
 		}, {
 			Name:    "promote",
 			Purpose: "make this standby site the active one",
+			Effect: "Promotes a node of this site. Commits that this site has not received are lost; after a planned pgsqlms site follow, " +
+				"--lsn rules that out.",
 			Example: "pgsqlms site promote --dry-run       # what may be lost\n" +
 				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the LSN\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {

@@ -38,9 +38,6 @@ var metrics = []metadata.Metric{
 // Metrics returns the metrics, for the reference.
 func Metrics() []metadata.Metric { return metrics }
 
-// Codes returns the possible values of the label code.
-func Codes() []string { return diagnosis.Codes(diagnosis.InStatus) }
-
 // sample is one value of a metric.
 type sample struct {
 	labels []string // names and values in turn

@@ -18,7 +18,7 @@ import (
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "status",
-		Purpose: "which node is the primary, who streams from it, and what is wrong",
+		Purpose: "show the primary, its standbys, and what is wrong",
 		Args:    " [--watch SECONDS]",
 		Formats: []cli.Output{cli.OutputText, cli.OutputJSON, cli.OutputPrometheus, cli.OutputNagios},
 		Example: "pgsqlms status                     # once\n" +

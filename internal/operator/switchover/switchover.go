@@ -21,17 +21,19 @@ const switchoverName = "switchover"
 func Command() cli.Command {
 	return cli.Command{
 		Name:    switchoverName,
-		Purpose: "make a standby the primary, and say for how long there was none",
-		Args:    " [NODE]",
+		Purpose: "make a standby the primary, and report the write downtime",
+		Effect: "Shuts the primary down, promotes the standby, and restarts the old primary as a standby. The primary's clients are " +
+			"disconnected, and cannot write until the new primary is ready. No commit is lost, but unlogged tables are emptied.",
+		Args: " [NODE]",
 		Example: "pgsqlms switchover                 # to the standby with the best promotion score; asks first\n" +
 			"pgsqlms switchover n2 --dry-run    # what is checked, and what would be done\n" +
-			"pgsqlms switchover n2 --yes        # without a question\n" +
+			"pgsqlms switchover n2              # to n2\n" +
 			"pgsqlms switchover --pool 'host=pool1 user=admin'   # the clients of PgBouncer there wait\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var a procedure.Consent
 			var conninfos []string
 			a.Flags(f, "check, say what would be done, and do nothing")
-			pause.Flag(f, &conninfos, "meanwhile")
+			pause.Flag(f, &conninfos, "the switchover")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) { return switchover(ctx, c, a, conninfos) }
 		},
 	}
