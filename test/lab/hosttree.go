@@ -64,10 +64,11 @@ apt-get -q clean
 apt-get -q -y --download-only install postgresql-17
 `}
 
-// vaultTree is that of a client which is also the backup machine.
+// vaultTree is that of a client which is also the backup machine, the proxy and the monitoring server.
 var vaultTree = &hostTree{name: "vault", base: clientTree, script: `
 apt-get -q update
-apt-get -q -y --no-install-recommends install pgbackrest barman
+apt-get -q -y --no-install-recommends install pgbackrest barman haproxy pgbouncer prometheus
+systemctl disable haproxy pgbouncer prometheus
 apt-get -q clean
 `}
 
