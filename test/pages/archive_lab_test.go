@@ -355,3 +355,13 @@ chown -R postgres $new`)
 	}
 	return said
 }
+
+func (r *reader) primary(t *testing.T) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
+	defer cancel()
+	require.NoError(t, r.WaitWhole(ctx))
+	node, err := r.Primary(ctx)
+	require.NoError(t, err)
+	return node
+}

@@ -1,108 +1,112 @@
-//go:build lab && cookbook
+//go:build lab
 
 package pages
 
 import (
 	"context"
+	"slices"
 	"strings"
-	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/lab"
 )
 
-// vault is the machine with the backups.
-const vault = "n4"
+// backupMethod is a section of backups.md that sets up a tool.
+type backupMethod struct {
+	heading   string
+	otherTool string // whose blocks a restore leaves out
+	timeline  string // the option that names one
+}
 
-const localRepository = "pgBackRest without a backup machine"
+var (
+	withPgBackRest  = backupMethod{"pgBackRest", "barman", "--target-timeline"}
+	withSharedRepo  = backupMethod{"pgBackRest without a backup machine", "barman", "--target-timeline"}
+	withBarmanRsync = backupMethod{"Barman with rsync", "pgbackrest", "--target-tli"}
+	withBarmanSlot  = backupMethod{"Barman with a slot", "pgbackrest", "--target-tli"}
+)
 
-// pgBackRest and Barman, set up as the page says, archive from and back up whichever node is the primary. A standby is made from
-// each of their backups.
-func TestBackups(t *testing.T) {
-	r := newReader(t, "k", lab.Config{
-		Nodes: 4, Sync: true, Constraints: neverPrimary(vault), PGConf: map[string]string{"archive_mode": "on", "archive_command": "true"},
-		Packages: []string{"openssh-server", "openssh-client", "rsync", "pgbackrest", "barman", "barman-cli"},
-	})
-	r.firstIsPrimary()
-	r.servesBackups()
-	for _, one := range []struct{ task, restores string }{
-		{"pgBackRest", "pgBackRest"}, {localRepository, "pgBackRest"}, {"Barman with rsync", "Barman"}, {"Barman with a slot", ""},
-	} {
-		t.Run(one.task, func(t *testing.T) {
-			r.within(t)
-			if one.restores == "" {
-				r.archivesNothing()
-			}
-			if r.primary(t) != "n1" { // where the page has it
-				require.NoError(t, r.takesRole(r.ctx, "n1"))
-			}
-			r.tryTask("backups.md", one.task)
-			r.backUp(one.task)
-			old := r.primary(t)
-			next := map[string]string{"n1": "n2", "n2": "n1", "n3": "n1"}[old]
-			r.as("n3", "pgsqlms switchover "+next+" --yes")
-			r.backUp(one.task)
-			_ = r.primary(t)
-			if one.restores != "" {
-				r.standbyFromBackup("n3", one.restores)
-			}
-			require.NoError(t, r.KillNode(r.ctx, next))
-			require.NoError(t, r.await([]string{"elsewhere " + next}))
-			r.backUp(one.task)
-			_ = r.primary(t)
-			r.as(next, sshd)
-		})
+const (
+	droppedTable = "Get a dropped table back"
+	targetOnPage = "2027-01-15 09:30:00+00"
+)
+
+// typeFromText types commands that a page has in its running text.
+func (r *reader) typeFromText(page, host string, commands ...string) {
+	r.t.Helper()
+	for _, command := range commands {
+		require.Contains(r.t, read(r.t, "docs/"+page), "`"+command+"`")
+		r.expect(step{words: []string{host}, script: command}, "")
 	}
 }
 
-// archivesNothing takes away what the page's other ways have left.
-func (r *reader) archivesNothing() {
+func (c *clients) setUpBackups(m backupMethod) time.Duration {
+	return c.losesNoMore(m.heading, func() { c.r.typeForBackups(m.heading, m.otherTool) })
+}
+
+func (c *clients) stopArchiving() {
+	r := c.r
+	c.losesNoMore("Stop archiving", func() { r.tryTask("backups.md", "Stop archiving") })
+	r.typeFromText("backups.md", "n1", "pgsqlms config show archive_mode")
 	for _, n := range r.Nodes() {
-		r.as(n.Name, `echo "archive_command = 'true'" >> /etc/postgresql/15/main/postgresql.conf; su postgres -c "psql -qAtc 'select pg_reload_conf()'"`)
+		assert.Equal(r.t, "off", r.sqlOn(n.Name, "show archive_mode"))
 	}
-	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error { // one may be on its way
-		_, err := r.Run(ctx, r.primary(r.t), "/bin/sh", "-c", "! ls "+r.PGData()+"/pg_wal/archive_status/*.ready")
-		return err
-	}))
-	r.as(vault, "rm -f /var/lib/barman/main/incoming/*")
 }
 
-// backUp does what is done every night, against whoever is the primary: it may take a while to have an archive again.
-func (r *reader) backUp(task string) {
+// dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not committed.
+func (c *clients) dropAndGetBack(m backupMethod, promotedSinceBackup bool) {
+	r, primary := c.r, c.write()
+	r.sqlInShop(primary, "insert into orders values (1)")
+	state := func() []string {
+		return []string{r.sqlInShop(primary, "select count(*) from orders"), r.sqlInShop(primary, "select tableowner from pg_tables where tablename = 'orders'"),
+			r.sqlOn(primary, "select pg_postmaster_start_time()"), r.sqlOn("n3", "select pg_postmaster_start_time()"),
+			r.output(lab.Client, "find /var/lib/pgbackrest /var/lib/barman -name '*.history' -printf '%f\\n' | sort -u")}
+	}
+	before := state()
+	target := r.sqlInShop(primary, "begin; drop table orders; select clock_timestamp(); commit") + `"`
+	if promotedSinceBackup {
+		target += " " + m.timeline + "=" + r.currentTimeline(primary)
+	}
+	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target) })
+	assert.Less(r.t, gap, briefGap)
+	assert.Equal(r.t, before, state())
+	r.asked("n3", 0, "all is well", "pgsqlms status")
+}
+
+func (r *reader) sqlInShop(node, sql string) string {
 	r.t.Helper()
-	if task == localRepository {
-		r.backUpLocally()
-		return
-	}
-	script := "su - postgres -c 'pgbackrest --stanza=main backup'"
-	if strings.HasPrefix(task, "Barman") {
-		script = "su - barman -c 'barman cron; barman switch-wal --force --archive main; barman check main && barman backup --wait main'"
-	}
-	var said string
-	err := lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) (err error) {
-		if said, err = r.Run(ctx, vault, "/bin/sh", "-c", script); err != nil {
-			r.t.Log(said, err)
-		}
-		return err
-	})
+	out, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "shop", "-qAtc", sql)
 	require.NoError(r.t, err)
-	r.t.Log(lastLine(said))
+	return strings.TrimSpace(out)
 }
 
-// backUpLocally has every node run the page's nightly job, and wants one backup more.
-func (r *reader) backUpLocally() {
-	r.t.Helper()
-	primary := r.primary(r.t)
-	backups := func() int {
-		said, err := r.Run(r.ctx, primary, "su", "-", "postgres", "-c", "pgbackrest info --output=json")
-		require.NoError(r.t, err)
-		return strings.Count(said, `"label":`)
+func (r *reader) currentTimeline(primary string) string {
+	return r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
+}
+
+// backupsFollowPrimary wants a backup after a switchover, and one after a failover.
+func (c *clients) backupsFollowPrimary(m backupMethod) {
+	r := c.r
+	next := c.nextTarget()
+	r.giveRole(next)
+	r.backUp(m)
+	c.losesNoMore("a failover", func() { require.NoError(r.t, r.PullCord(r.ctx, next)) })
+	require.NoError(r.t, r.PlugCord(r.ctx, next))
+	if m == withSharedRepo { // every node runs its job
+		r.awaitWhole()
 	}
-	before := backups()
-	r.tryTask("backups.md", localRepository)
-	require.Equal(r.t, before+1, backups())
+	r.backUp(m)
+	r.awaitWhole()
+}
+
+// backUp runs the nightly job, which is the section's last block. A new primary may take a while to have an archive again.
+func (r *reader) backUp(m backupMethod) {
+	r.t.Helper()
+	steps := slices.DeleteFunc(r.backupSteps(m.heading, m.otherTool), func(s step) bool { return s.kind != "on" })
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error { return r.run(steps[len(steps)-1]) }))
+	assert.Equal(r.t, 1, strings.Count(r.said, "status: ok")+strings.Count(r.said, "Backup completed"), r.said)
 }
 
 // standbyFromBackup makes a new copy without the primary: in a new directory, and in the old one, which has the postmaster.pid
@@ -113,12 +117,8 @@ func (r *reader) standbyFromBackup(node, tool string) {
 		if more != "" {
 			r.leaveAsFenced(node)
 		}
-		res, err := r.Exec(r.ctx, node, lab.ExecOptions{Env: home}, "/bin/sh", "-c", "pgsqlms rejoin --clone --from-backup --yes"+more)
-		require.NoError(r.t, err)
-		require.Zero(r.t, res.Code, res.Stdout+res.Stderr)
-		require.Contains(r.t, res.Stdout, "("+tool+")")
-		r.t.Log(strings.TrimSpace(res.Stdout[strings.LastIndex(strings.TrimSpace(res.Stdout), "\n\n"):]))
-		_ = r.primary(r.t)
+		r.expect(step{words: []string{node}, script: "pgsqlms rejoin --clone --from-backup --yes" + more}, "("+tool+")")
+		r.awaitWhole()
 	}
 }
 
@@ -129,16 +129,4 @@ func (r *reader) leaveAsFenced(node string) {
 	r.as(node, "cp -p "+pid+" /tmp/postmaster.pid && crm_attribute --node "+node+" --lifetime reboot --name 'fail-count-"+lab.Resource+"#start_0' --update INFINITY")
 	require.NoError(r.t, r.await([]string{"stopped " + node, "idle"}))
 	r.as(node, "cp -p /tmp/postmaster.pid "+pid)
-}
-
-// sshd is started by systemd elsewhere.
-const sshd = "mkdir -p /run/sshd; /usr/sbin/sshd"
-
-// servesBackups has the machines' users log in to each other, and Barman's role ask for replication.
-func (r *reader) servesBackups() {
-	r.letIn()
-	for _, n := range r.Nodes() {
-		r.as(n.Name, sshd+`
-			echo "host replication barman all trust" >> /etc/postgresql/15/main/pg_hba.conf; su postgres -c "psql -qAtc 'select pg_reload_conf()'"`)
-	}
 }

@@ -1,4 +1,4 @@
-//go:build lab && cookbook
+//go:build lab
 
 package pages
 
@@ -22,73 +22,108 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// balancer is the machine on which HAProxy and Prometheus run. It is a node that is neither lost nor promoted.
-const balancer = "n3"
+// balancer is the machine on which HAProxy, PgBouncer and Prometheus run.
+const balancer = lab.Client
 
-// HAProxy, Prometheus and libpq's list of hosts find the primary again after a switchover and after the loss of its node. The
-// time for which nobody can write through HAProxy and PgBouncer is told beside that of the virtual address.
-func TestClients(t *testing.T) {
-	r := newReader(t, "w", lab.Config{Sync: true, Constraints: neverPrimary(balancer), Packages: []string{"haproxy", "pgbouncer", "prometheus", "systemd", "curl"}})
-	r.firstIsPrimary()
-	for _, unit := range []string{"pgsqlms-http.socket", "pgsqlms-http.service", "pgsqlms-http@.service", "pgsqlms-http-source.socket", "pgsqlms-http-source.service"} {
-		require.NoError(t, r.WriteFile(balancer, "/usr/lib/systemd/system/"+unit, []byte(read(t, "packaging/"+unit)), 0o644, ""))
+// clients.md and monitoring.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list of hosts then find the
+// primary again after a switchover and after the loss of its node.
+func TestClientsOnHosts(t *testing.T) {
+	r := newHosts(t, "cr", lab.HostsEquipped)
+	c := r.quickStart()
+	r.here = strings.NewReplacer("proxy.example.com", balancer, `"PASSWORD"`, `"`+password+`"`, ":PASSWORD", ":"+password)
+	r.faults = map[string]func(context.Context, string) error{"checked": r.haproxyHasChecked}
+	setUp := func(page, heading string) { assert.Less(r.t, c.keepsPrimary(task{page, heading}), briefGap) }
+	switchesOver := func(page, heading string) {
+		r.giveRole("n1")
+		c.losesNoMore(heading, func() { r.tryTask(page, heading) })
 	}
-	r.as(balancer, "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
-	r.knowsPasswords()
-	r.try("clients.md")
-	r.try("monitoring.md")
-	r.reachesBothRoles()
-	r.awaitHealth("n1")
-	r.scraped("n1")
-	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
+	r.part("hosts", func() { r.giveRole("n1"); setUp("clients.md", "A list of hosts") })
+	r.part("health", func() {
+		setUp("clients.md", "Health checks")
+		r.as("n3", "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
+		r.awaitHealth("n1", "n3")
+	})
+	r.part("haproxy", func() { setUp("clients.md", "HAProxy") })
+	r.part("pgbouncer", func() { setUp("clients.md", "PgBouncer"); r.reachesBothRoles() })
+	r.part("prometheus", func() { setUp("monitoring.md", "Prometheus and Grafana"); r.scraped("n1") })
+	r.part("nagios", func() {
+		require.NoError(r.t, r.onAll("id nagios || useradd --system nagios"))
+		setUp("monitoring.md", "Nagios and Icinga")
+	})
+	r.part("warnings", r.nagiosWarns)
+	r.part("asked often", func() { r.askedOften(r.t) })
+	r.part("a process for each connection", func() { r.eachConnection(r.t) })
+	r.part("hook", func() {
+		switchesOver("monitoring.md", "Run a hook at each promotion")
+		r.typeFromText("monitoring.md", "n1", "pcs alert remove pgsqlms")
+	})
+	r.part("pause", func() { switchesOver("clients.md", "Pause the pool for a switchover") })
+	r.part("pool", c.heldClients)
+	r.part("routes", c.routesFollowPrimary)
+	r.part("maintenance without Pacemaker", r.healthWithoutPacemaker)
+	r.part("disable", func() {
+		r.typeFromText("clients.md", "n1", "systemctl disable --now pgsqlms-http.socket")
+		r.asked(balancer, 7, "", "curl -s http://n1:8008/primary")
+	})
+}
+
+func (r *reader) nagiosWarns() {
 	r.as("n1", "crm_attribute --name maintenance-mode --update true")
 	r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary, and no other node could take its place")
 	r.as("n1", "crm_attribute --name maintenance-mode --delete")
 	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
 
-	t.Run("a primary without its socket", func(t *testing.T) {
-		const socket = "/var/run/postgresql/.s.PGSQL.5432"
-		r.as("n1", "mv "+socket+" "+socket+".away")
-		r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary")
-		r.as("n1", `printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
-		r.as("n1", "mv "+socket+".away "+socket+"; crm_resource --cleanup -r "+lab.Resource)
-		r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
-	})
-	t.Run("asked often", r.askedOften)
-	t.Run("a process for each connection", r.eachConnection)
-	t.Run("pool", r.heldClients)
-	r.firstIsPrimary()
-	r.as(balancer, "sed -i 's/^pool_mode = .*/pool_mode = transaction\\nignore_startup_parameters = statement_timeout/' /etc/pgbouncer/pgbouncer.ini; systemctl restart pgbouncer")
-	t.Run("switchover", func(t *testing.T) {
-		r.gaps(t, func(ctx context.Context) error { return r.Move(ctx, "n2") })
-		r.awaitHealth("n2")
-		r.scraped("n2")
-	})
-	t.Run("lost node", func(t *testing.T) {
-		reads := r.readSession(t)
-		r.gaps(t, func(ctx context.Context) error { return r.KillNode(ctx, "n2") })
-		r.awaitHealth("n1")
-		r.scraped("n1")
-		assert.NoError(t, reads(), "a session through the read port outlasts the failover")
-	})
-	t.Run("maintenance without Pacemaker", func(t *testing.T) {
-		r.as("n1", "crm_attribute --name maintenance-mode --update true")
-		require.NoError(t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
-			_, err := r.Run(ctx, "n1", "sh", "-c", `curl -s http://n1:8008/patroni | grep '"pause":true'`)
-			return err
-		}))
-		r.as("n1", "systemctl stop pacemaker; pkill -KILL -f '^/usr/sbin/pgsqlms http(-source)?$'") // as after their ten minutes
-		r.awaitHealth("n1")
+	const socket = "/var/run/postgresql/.s.PGSQL.5432"
+	r.as("n1", "mv "+socket+" "+socket+".away")
+	r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary")
+	r.as("n1", `printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
+	r.as("n1", "mv "+socket+".away "+socket+"; crm_resource --cleanup -r "+lab.Resource)
+	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
+}
+
+func (c *clients) routesFollowPrimary() {
+	r := c.r
+	r.giveRole("n1")
+	r.as(balancer, `cd /etc/pgbouncer; echo 'postgres = host=`+r.VIP()+`' >>pgbouncer.ini; echo '"app" "`+password+`"' >>userlist.txt
+		sed -i 's/^pool_mode = .*/pool_mode = transaction\nignore_startup_parameters = statement_timeout/' pgbouncer.ini; systemctl restart pgbouncer`)
+	r.gaps(r.t, func(ctx context.Context) error { return r.takesRole(ctx, "n2") })
+	r.awaitHealth("n2", "n3")
+	r.scraped("n2")
+
+	reads := map[string]func() error{"n1": r.readSession(r.t, "n1"), "n3": r.readSession(r.t, "n3")}
+	r.gaps(r.t, func(ctx context.Context) error { return r.PullCord(ctx, "n2") })
+	require.NoError(r.t, r.PlugCord(r.ctx, "n2"))
+	primary := c.write()
+	standby := map[string]string{"n1": "n3", "n3": "n1"}[primary]
+	r.awaitHealth(primary, standby)
+	r.scraped(primary)
+	assert.NoError(r.t, reads[standby](), "a session through the read port outlasts the failover")
+	r.awaitWhole()
+	c.assertAllKept()
+}
+
+func (r *reader) healthWithoutPacemaker() {
+	r.giveRole("n1")
+	r.as("n1", "crm_attribute --name maintenance-mode --update true")
+	r.asked(balancer, 0, `"pause":true`, "curl -s http://n1:8008/patroni")
+	r.as("n1", "systemctl stop pacemaker; systemctl kill --signal=KILL pgsqlms-http.service pgsqlms-http-source.service") // as after their ten minutes
+	r.awaitHealth("n1", "n3")
+}
+
+// haproxyHasChecked waits for HAProxy's first checks, before which it takes every server for good.
+func (r *reader) haproxyHasChecked(ctx context.Context, host string) error {
+	return lab.Await(ctx, askBound, lookEvery, func(ctx context.Context) error {
+		_, err := r.Run(ctx, host, "sh", "-c", `[ $(journalctl -u haproxy | grep -oE '(write/n[23]|read/n1) is DOWN' | sort -u | wc -l) = 3 ]`)
+		return err
 	})
 }
 
-// reachesBothRoles checks the files that the pages have written, and that each port leads to the role that it is for.
+// reachesBothRoles checks that each port leads to the role that it is for.
 func (r *reader) reachesBothRoles() {
 	r.t.Helper()
-	r.as(balancer, "haproxy -c -f /etc/haproxy/haproxy.cfg; promtool check config /etc/prometheus/prometheus.yml")
 	r.asked(balancer, 0, `"role":"primary"`, "curl -sf http://n1:8008/primary")
 	for way, standby := range map[string]string{"-p 5000": "f", "-p 5001": "t", "-p 6432 -d rw": "f", "-p 6432 -d ro": "t"} {
-		r.asked(balancer, 0, "standby|"+standby, "psql -h localhost -U postgres "+way+` -Atc "select 'standby', pg_is_in_recovery()"`)
+		r.asked(balancer, 0, "standby|"+standby, "PGPASSWORD="+password+" psql -h "+balancer+" -U shop "+way+` -Atc "select 'standby', pg_is_in_recovery()"`)
 	}
 }
 
@@ -96,14 +131,14 @@ func (r *reader) reachesBothRoles() {
 func (r *reader) gaps(t *testing.T, befalls func(context.Context) error) {
 	t.Helper()
 	ids, epoch := writer.IDsAfter(time.Now().UnixMicro()), time.Now()
-	ways := map[string]struct{ address, database string }{
-		"virtual address": {r.VIP() + ":5432", "postgres"}, "HAProxy": {r.addressOf(balancer) + ":5000", "postgres"}, "PgBouncer": {r.addressOf(balancer) + ":6432", "rw"},
-	}
+	login := clientLogin()
+	ways := map[string]string{"virtual IP": r.VIP() + ":5432", "HAProxy": "192.0.2.200:5000", "PgBouncer": "192.0.2.200:6432"}
 	writers := map[string]*writer.Writer{}
 	for way, to := range ways {
 		w, err := writer.Start(writer.Config{
-			Name: strings.ReplaceAll(way, " ", "-"), Address: to.address, Database: to.database, Dial: r.Dialer(lab.Client), IDs: ids, Epoch: epoch, Stagger: 20 * time.Millisecond,
-			NodeSQL: "current_setting('lab.node')", Password: password,
+			Name: strings.ReplaceAll(way, " ", "-"), Address: to, Dial: r.Dialer(lab.Client), IDs: ids, Epoch: epoch, Stagger: 200 * time.Millisecond,
+			Every: 50 * time.Millisecond, Retry: 100 * time.Millisecond, ConnectTimeout: 2 * time.Second, StatementTimeout: 2 * time.Second,
+			NodeSQL: login.NodeSQL, User: login.User, Password: login.Password,
 		})
 		require.NoError(t, err)
 		t.Cleanup(func() { w.Stop() })
@@ -131,13 +166,14 @@ func (r *reader) gaps(t *testing.T, befalls func(context.Context) error) {
 	t.Logf("list of hosts: no write for %.2f s", listed(fault).Seconds())
 }
 
-// readSession opens a session through HAProxy's read port to the standby that is not promoted. What it returns reads in it.
-func (r *reader) readSession(t *testing.T) func() error {
+// readSession opens a session through HAProxy's read port to a standby. What it returns reads in it.
+func (r *reader) readSession(t *testing.T, node string) func() error {
 	t.Helper()
 	// HAProxy takes the standbys in turn, and the first statement fails on the other one.
-	const script = `until [ -e /tmp/reading ]; do
-		psql -qAt -h localhost -p 5001 -U postgres -v ON_ERROR_STOP=1 -c "select 1 / (current_setting('lab.node') = '` + balancer + `')::int" \
-			-c '\! touch /tmp/reading; until [ -e /tmp/read ]; do sleep 0.2; done' -c "select 'still here'" || sleep 0.2
+	opened := "/tmp/reading-" + node
+	script := `until [ -e ` + opened + ` ]; do
+		psql -qAt -h localhost -p 5001 -U app postgres -v ON_ERROR_STOP=1 -c "select 1 / (` + clientLogin().NodeSQL + ` = '` + node + `')::int" \
+			-c '\! touch ` + opened + `; until [ -e /tmp/read ]; do sleep 0.2; done' -c "select 'still here'" || sleep 0.2
 	done`
 	ctx, cancel := context.WithTimeout(r.ctx, 4*stateBound)
 	t.Cleanup(cancel)
@@ -150,7 +186,7 @@ func (r *reader) readSession(t *testing.T) func() error {
 		done <- err
 	}()
 	require.NoError(t, lab.Await(ctx, stateBound, lookEvery, func(ctx context.Context) error {
-		_, err := r.Run(ctx, balancer, "test", "-e", "/tmp/reading")
+		_, err := r.Run(ctx, balancer, "test", "-e", opened)
 		return err
 	}))
 	return func() error {
@@ -230,7 +266,7 @@ func (r *reader) askedOften(t *testing.T) {
 func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) func(fault time.Time) time.Duration {
 	t.Helper()
 	const script = `until [ -e /tmp/enough ]; do
-		psql -qAt "host=n1,n2,n3 user=postgres dbname=postgres target_session_attrs=read-write connect_timeout=3" \
+		psql -qAt "host=n1,n2,n3 user=shop target_session_attrs=read-write connect_timeout=3 keepalives_idle=5 keepalives_interval=2 tcp_user_timeout=10000" \
 			-c 'set statement_timeout = 1000' -c 'create temporary table written ()' >/dev/null 2>&1 && date +%s.%N
 	done`
 	r.as(balancer, "rm -f /tmp/enough")
@@ -261,14 +297,14 @@ func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) fu
 	}
 }
 
-// awaitHealth waits until each node that is up says of itself what it is.
-func (r *reader) awaitHealth(primary string) {
+// awaitHealth waits until two nodes say of themselves what they are.
+func (r *reader) awaitHealth(primary, standby string) {
 	r.t.Helper()
 	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
 	defer cancel()
 	err := lab.Await(ctx, stateBound, lookEvery, func(ctx context.Context) error {
 		for _, path := range []string{"primary", "replica"} {
-			for _, n := range []string{primary, balancer} {
+			for _, n := range []string{primary, standby} {
 				want := "503"
 				if (path == "primary") == (n == primary) {
 					want = "200"

@@ -90,7 +90,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	r := inLab(t, suffix, config)
 	l := r.Lab
 	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsqld-ip", l.VIPResource(), "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
-		"qnetd.example.com", "n3", "backup.example.com", "n4",
+		"qnetd.example.com", "n3",
 		"fence_ipmilan params ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
 		"fence_ipmilan params ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
 		"fence_ipmilan params ip=10.0.0.3 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
@@ -195,11 +195,6 @@ func (r *reader) tryAbout(page string, about func(task string) bool) {
 	require.NoError(r.t, r.follow(page, about))
 }
 
-// neverPrimary is a constraint by which a node does not get the role. Unlike one of crm_resource --ban, it is no leftover.
-func neverPrimary(node string) string {
-	return `<rsc_location id="` + node + `-never-primary" rsc="` + lab.CloneResource + `" role="Promoted" node="` + node + `" score="-INFINITY"/>`
-}
-
 // firstIsPrimary gives n1 the role where ocf:heartbeat:pgsql has promoted another node, and does what its documentation asks
 // for then: the old primary is let back in by hand.
 func (r *reader) firstIsPrimary() {
@@ -224,8 +219,6 @@ runs() {
 	corosync-qdevice) pgrep -f /usr/sbin/corosync-qdevice ;;
 	pacemaker) pgrep -x pacemakerd ;;
 	pcsd) pgrep -f '/usr/sbin/pcs[d]' ;;
-	pgsqlms-http.socket) pgrep -f 'pgsqlms http$' ;;
-	haproxy|prometheus|pgbouncer) pgrep -x "$1" ;;
 	*) false ;;
 	esac >/dev/null
 }
@@ -244,24 +237,6 @@ start() {
 		until python3 -c 'import socket; socket.create_connection(("127.0.0.1", 2224), 1)' 2>/dev/null; do
 			n=$((n + 1)); [ $n -lt 60 ] || exit 1; sleep 0.5
 		done ;;
-	pgsqlms-http.socket) # as the units say
-		install -d -m 0700 /run/pgsqlms-http-source
-		source=/run/pgsqlms-http-source.socket
-		export source
-		setsid sh -c 'while :; do
-			rm -f $source
-			(for n in $(seq 300); do chmod 666 $source && break; sleep 0.1; done) &
-			setpriv --no-new-privs systemd-socket-activate -E RUNTIME_DIRECTORY=/run/pgsqlms-http-source -l $source /usr/sbin/pgsqlms http-source
-			sleep 1
-		done' >/dev/null 2>&1 </dev/null &
-		setsid sh -c 'while :; do
-			setpriv --reuid daemon --regid daemon --clear-groups --bounding-set=-all --no-new-privs \
-				systemd-socket-activate -E PGSQLMS_HTTP_SOURCE=$source -l 8008 /usr/sbin/pgsqlms http
-			sleep 1
-		done' >/dev/null 2>&1 </dev/null & ;;
-	haproxy) haproxy -D -f /etc/haproxy/haproxy.cfg ;;
-	pgbouncer) su postgres -c 'pgbouncer -d -q /etc/pgbouncer/pgbouncer.ini' ;;
-	prometheus) setsid prometheus --config.file=/etc/prometheus/prometheus.yml --storage.tsdb.path=/tmp/prometheus >/tmp/prometheus.log 2>&1 </dev/null & ;;
 	postgresql@15-main) su postgres -c 'pg_ctlcluster 15 main start' ;;
 	postgresql-15) su postgres -c '/usr/pgsql-15/bin/pg_ctl start -w -s -D /var/lib/pgsql/15/data -l /tmp/startup.log' ;;
 	*) echo "start of $1 is not known here" >&2; return 1 ;;
@@ -276,7 +251,6 @@ stop() {
 	case $1 in
 	pacemaker) ended pacemakerd ;;
 	corosync) ended pacemakerd; ended corosync ;;
-	haproxy|prometheus|pgbouncer) ended "$1" ;;
 	corosync-qdevice) ! runs "$1" || pkill -f /usr/sbin/corosync-qdevice ;;
 	postgresql@15-main) su postgres -c 'pg_ctlcluster 15 main stop -m fast' ;;
 	postgresql-15) su postgres -c '/usr/pgsql-15/bin/pg_ctl stop -w -s -m fast -D /var/lib/pgsql/15/data' ;;
@@ -297,7 +271,7 @@ for word; do
 		"") verb=$word ;;
 		start|stop) $verb "$unit" || exit ;;
 		restart) stop "$unit" && start "$unit" || exit ;;
-		enable) touch "/etc/enabled-$unit"; case $unit in *.socket) start "$unit" || exit ;; esac ;; # always with --now
+		enable) touch "/etc/enabled-$unit" ;;
 		disable|mask) rm -f "/etc/enabled-$unit" ;;
 		unmask) ;;
 		# Debian's generator has an instance with "auto" in its start.conf wanted by postgresql.service.

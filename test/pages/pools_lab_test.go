@@ -1,4 +1,4 @@
-//go:build lab && cookbook
+//go:build lab
 
 package pages
 
@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,138 +21,121 @@ import (
 )
 
 // rw is the pool of clients.md whose clients write.
-const rw = "host=n3 user=admin dbname=rw"
+const rw = "host=" + balancer + " user=admin dbname=rw"
 
-// knowsPasswords lets PgBouncer know its users, and root their passwords.
-func (r *reader) knowsPasswords() {
-	r.as(balancer, `printf '"%s" "`+password+`"\n' postgres admin > /etc/pgbouncer/userlist.txt
-		echo '*:*:*:*:`+password+`' > /root/.pgpass; chmod 600 /root/.pgpass`)
-}
+// poolAdmin is the node that has the password for PgBouncer's console.
+const poolAdmin = "n3"
 
-// heldClients has clients work through PgBouncer while the role moves, ROUNDS times: each sees a pause and no error, also if what
+// heldClients has clients work through PgBouncer during switchovers, ROUNDS times: each sees a pause and no error, also if what
 // holds them is killed.
-func (r *reader) heldClients(t *testing.T) {
-	r.as(balancer, "HOME=/root pgbench -h localhost -p 6432 -U postgres -i -q rw")
-	t.Run("switchovers", func(t *testing.T) {
+func (c *clients) heldClients() {
+	r := c.r
+	r.as(poolAdmin, "echo '*:6432:*:shop:"+password+"' >>/root/.pgpass; HOME=/root pgbench -h "+balancer+" -p 6432 -U shop -i -q rw")
+	r.part("switchovers", func() {
 		rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
-		require.NoError(t, err)
-		ended := r.bench(t)
-		for n := range rounds {
-			res := r.switchover(t, []string{"n2", "n1"}[n%2], rw)
-			require.Zero(t, res.Code, res.Stdout+res.Stderr)
-			t.Log(lastLine(res.Stdout))
+		require.NoError(r.t, err)
+		ended := r.bench(r.t)
+		for range rounds {
+			res := r.switchoverAsService(r.t, c.nextTarget())
+			require.Zero(r.t, res.Code, res.Stdout+res.Stderr)
+			r.t.Log(lastLine(res.Stdout))
 		}
 		ended()
 	})
-	t.Run("two pools, and a restart in place", func(t *testing.T) {
-		for _, n := range r.Nodes() {
-			for _, sql := range []string{"alter system set max_connections = 90", "select pg_reload_conf()"} {
-				_, err := r.SQL(r.ctx, n.Name, sql)
-				require.NoError(t, err)
-			}
-		}
-		ended := r.bench(t)
-		res, err := r.Exec(r.ctx, balancer, lab.ExecOptions{Env: home},
+	r.part("two pools, and a restart in place", func() {
+		r.as(poolAdmin, "pgsqlms config set max_connections=90 --yes")
+		ended := r.bench(r.t)
+		res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{Env: home},
 			"pgsqlms", "restart", "--pending", "--yes", "--output", "json", "--pool", rw, "--pool", strings.Replace(rw, "dbname=rw", "dbname=ro", 1))
-		require.NoError(t, err)
-		require.Zero(t, res.Code, res.Stdout+res.Stderr)
+		require.NoError(r.t, err)
+		require.Zero(r.t, res.Code, res.Stdout+res.Stderr)
 		var said struct{ Pools []struct{ Name string } }
-		require.NoError(t, json.Unmarshal([]byte(res.Stdout), &said))
-		assert.Len(t, said.Pools, 2)
+		require.NoError(r.t, json.Unmarshal([]byte(res.Stdout), &said))
+		assert.Len(r.t, said.Pools, 2)
 		ended()
 	})
-	t.Run("killed", func(t *testing.T) {
-		r.as(balancer, "mkdir -p /run/systemd/system; mv /usr/bin/systemd-run /tmp/")
-		require.NoError(t, r.WriteFile(balancer, "/usr/bin/systemd-run", []byte(systemdRun), 0o755, ""))
-		defer r.as(balancer, "rmdir /run/systemd/system; mv /tmp/systemd-run /usr/bin/")
-		for who, kill := range map[string]string{
-			"the command":                        "pkill -KILL -f '[p]gsqlms switchover'",
-			"the process that holds the clients": "pkill -KILL -f '[p]gsqlms keep-pools'",
-			"all that its service has started":   endService,
-		} {
-			ended := r.bench(t)
-			target := map[string]string{"n1": "n2", "n2": "n1"}[r.primary(t)]
-			done := make(chan lab.Result, 1)
-			go func() { done <- r.switchover(t, target, rw) }()
-			r.awaitPaused(t, true)
-			r.as(balancer, kill)
-			r.awaitPaused(t, false)
-			res := <-done
-			t.Logf("%s was killed: %s", who, lastLine(res.Stdout+res.Stderr))
-			ended()
-			r.as(balancer, "crm_resource --clear -r "+lab.CloneResource+" --node "+target)
-		}
-	})
+	r.part("killed", c.poolResumesAfterKill)
 	for mode, asks := range map[string]string{"transaction": "begin; select 1;", "session": "select 1;"} {
-		t.Run(mode+" that does not end", func(t *testing.T) { r.holdsUp(t, mode, asks) })
+		r.part(mode+" that does not end", func() { c.holdsUp(mode, asks) })
 	}
 }
 
-// A service's processes are known by a variable here, as they are to systemd by their control group.
-const (
-	ofService  = "SERVICE=switchover"
-	endService = `for p in /proc/[0-9]*; do
-		if tr '\0' '\n' <$p/environ 2>/dev/null | grep -qx ` + ofService + `; then kill -KILL ${p#/proc/}; fi
-	done`
-	systemdRun = `#!/bin/sh
-while case $1 in --*) true ;; *) false ;; esac; do shift; done
-exec env -u SERVICE "$@"
-`
-)
+func (c *clients) poolResumesAfterKill() {
+	r, t := c.r, c.r.t
+	for who, kill := range map[string]string{
+		"the command":                        "kill -KILL $main",
+		"the process that holds the clients": "kill -KILL $(pgrep -P $main -f keep-pools)",
+		"all that its service has started":   "systemctl kill --signal=KILL switchover",
+	} {
+		target, ended := c.nextTarget(), r.bench(t)
+		done := make(chan lab.Result, 1)
+		go func() { done <- r.switchoverAsService(t, target) }()
+		r.awaitPaused(t, true)
+		r.as(poolAdmin, "main=$(systemctl show --value --property=MainPID switchover); [ $main -gt 0 ]; "+kill)
+		r.awaitPaused(t, false)
+		res := <-done
+		t.Logf("%s was killed: %s", who, lastLine(res.Stdout+res.Stderr))
+		ended()
+		r.as(poolAdmin, "crm_resource --clear -r "+lab.CloneResource+" --node "+target)
+	}
+}
+
+// nextTarget waits until a standby can take over, and returns it.
+func (c *clients) nextTarget() string {
+	require.NoError(c.r.t, c.r.await([]string{"ready", "idle"}))
+	target := "n1"
+	if c.write() == target {
+		target = "n2"
+	}
+	require.NoError(c.r.t, c.r.run(step{words: []string{target}, script: "pgsqlms switchover --dry-run " + target, asks: true}))
+	return target
+}
 
 // holdsUp has a client hold its connection to PostgreSQL, so that the pool cannot be paused. The switchover does not begin.
-func (r *reader) holdsUp(t *testing.T, mode, asks string) {
+func (c *clients) holdsUp(mode, asks string) {
+	r, t := c.r, c.r.t
 	r.as(balancer, "sed -i 's/^pool_mode = .*/pool_mode = "+mode+"/' /etc/pgbouncer/pgbouncer.ini; systemctl restart pgbouncer")
-	before := r.primary(t)
+	target, before := c.nextTarget(), c.write()
 	ctx, cancel := context.WithCancel(r.ctx)
 	idle := make(chan error, 1)
 	go func() {
-		_, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: home}, "/bin/sh", "-c",
-			"(echo '"+asks+"'; sleep 1000) | psql -h localhost -p 6432 -U postgres rw")
+		_, err := r.Exec(ctx, poolAdmin, lab.ExecOptions{Env: home}, "/bin/sh", "-c",
+			"(echo '"+asks+"'; sleep 1000) | psql -h client -p 6432 -U shop rw")
 		idle <- err
 	}()
 	defer func() { cancel(); <-idle }()
 	r.awaitConsole(t, "SHOW POOLS", func(row []string) bool { return row[0] == "rw" && row[6] == "1" })
-	res := r.switchover(t, map[string]string{"n1": "n2", "n2": "n1"}[before], rw)
+	res := r.switchoverAsService(t, target)
 	require.Equal(t, 1, res.Code)
-	require.Contains(t, strings.Join(strings.Fields(res.Stdout), " "), "refused, nothing was done: database rw of PgBouncer at n3:6432 was not paused within 10 s")
+	require.Contains(t, strings.Join(strings.Fields(res.Stdout), " "), "refused, nothing was done: database rw of PgBouncer at client:6432 was not paused within 10 s")
 	r.awaitPaused(t, false)
-	require.Equal(t, before, r.primary(t))
+	require.Equal(t, before, c.write())
 }
 
 var home = []string{"HOME=/root", "COLUMNS=200"}
 
-func (r *reader) switchover(t *testing.T, target, pool string) lab.Result {
-	res, err := r.Exec(r.ctx, balancer, lab.ExecOptions{Env: append(slices.Clone(home), ofService)}, "pgsqlms", "switchover", target, "--yes", "--pool", pool)
+func (r *reader) switchoverAsService(t *testing.T, target string) lab.Result {
+	res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{}, "systemd-run", "--quiet", "--pipe", "--collect", "--unit=switchover", "--setenv=HOME=/root",
+		"pgsqlms", "switchover", target, "--yes", "--pool", rw)
 	assert.NoError(t, err)
 	return res
-}
-
-func (r *reader) primary(t *testing.T) string {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
-	defer cancel()
-	require.NoError(t, r.WaitWhole(ctx))
-	node, err := r.Primary(ctx)
-	require.NoError(t, err)
-	return node
 }
 
 // bench has clients write through the pool until the function that it returns is called: that wants no transaction to have failed.
 func (r *reader) bench(t *testing.T) (end func()) {
 	t.Helper()
 	const script = `cd /tmp; rm -f enough bench.*
-		until [ -e enough ]; do pgbench -h localhost -p 6432 -U postgres -n -c 8 -T 3 --log --log-prefix=bench rw || echo "a client failed"; done
+		until [ -e enough ]; do pgbench -h client -p 6432 -U shop -n -c 8 -R 100 -T 3 --log --log-prefix=bench rw || echo "a client failed"; done
 		awk '$3 > longest { longest = $3 } END { print "the longest of", NR, "transactions took", longest / 1e6, "s" }' bench.*`
 	said := make(chan string, 1)
 	go func() {
-		res, err := r.Exec(r.ctx, balancer, lab.ExecOptions{Env: home}, "/bin/sh", "-c", script)
+		res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{Env: home}, "/bin/sh", "-c", script)
 		assert.NoError(t, err)
 		said <- res.Stdout + res.Stderr
 	}()
 	r.awaitConsole(t, "SHOW POOLS", func(row []string) bool { return row[0] == "rw" && row[2] != "0" })
 	return func() {
-		r.as(balancer, "sleep 1; touch /tmp/enough")
+		r.as(poolAdmin, "sleep 1; touch /tmp/enough")
 		out := <-said
 		t.Log(lastLine(out))
 		assert.NotContains(t, out, "a client failed")
@@ -171,7 +153,7 @@ func (r *reader) awaitPaused(t *testing.T, is bool) {
 func (r *reader) awaitConsole(t *testing.T, command string, is func(row []string) bool) {
 	t.Helper()
 	err := lab.Await(r.ctx, stateBound, 50*time.Millisecond, func(ctx context.Context) error {
-		res, err := r.Exec(ctx, balancer, lab.ExecOptions{Env: home}, "psql", "-h", "localhost", "-p", "6432", "-U", "admin", "-Atc", command, "pgbouncer")
+		res, err := r.Exec(ctx, poolAdmin, lab.ExecOptions{Env: home}, "psql", "-h", balancer, "-p", "6432", "-U", "admin", "-Atc", command, "pgbouncer")
 		if err != nil {
 			return err
 		}

@@ -14,43 +14,77 @@ import (
 	"pgsqlms/test/writer"
 )
 
-// A table is dropped, and comes back with pg_basebackup, pgBackRest and Barman. With the last two, a promotion follows the backup. The
-// second one is a failover, whose old primary returns only after the restore, with its data, record and CIB.
-// The adopt after pgBackRest is killed, and that restore is undone by a kept node.
+// backups.md in the quick start's cluster. Each tool is set up, brings a dropped table back, makes a standby, and follows the primary.
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
-	c.dropAndRestoreBaseBackup()
-	givenUp := c.lostRows(c.History())
-
 	r.shareRootsKey()
-	for _, n := range r.Nodes() {
-		r.as(n.Name, "echo \"archive_command = 'true'\" >>"+r.PGConf()+"/postgresql.conf")
+	r.part("basebackup", c.dropAndRestoreBaseBackup)
+
+	r.part("pgbackrest-setup", func() { c.setUpBackups(withPgBackRest) })
+	r.part("pgbackrest-table", func() { c.dropAndGetBack(withPgBackRest, false) })
+	r.part("pgbackrest-restore", c.restoreAndUndo)
+	r.part("pgbackrest-follows", func() { c.backupsFollowPrimary(withPgBackRest) })
+	r.part("pgbackrest-standby", func() { r.giveRole("n1"); r.standbyFromBackup("n3", "pgBackRest") })
+
+	r.part("shared-setup", func() {
+		r.giveRole("n1")
+		require.NoError(r.t, r.onAll(`sed -i '/^\[main\]/,$d' /etc/pgbackrest.conf`))
+		c.setUpBackups(withSharedRepo)
+	})
+	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
+	r.part("shared-follows", func() { c.backupsFollowPrimary(withSharedRepo) })
+	r.part("stop-archiving", c.stopArchiving)
+
+	r.part("barman-role", func() { r.giveRole("n1"); c.keepsPrimary(task{"backups.md", "Prepare for Barman"}) })
+	r.part("slot-setup", func() { assert.Less(r.t, c.setUpBackups(withBarmanSlot), briefGap) })
+	r.part("slot-table", func() { c.dropAndGetBack(withBarmanSlot, false) })
+	r.part("slot-follows", func() { c.backupsFollowPrimary(withBarmanSlot) })
+	r.part("slot-back", func() {
+		r.as(lab.Client, "systemctl mask --runtime --now cron")
+		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots=")
+		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main", "barman receive-wal --drop-slot main")
+		r.as(lab.Client, "rm -r /etc/barman.d/main.conf ~barman/main; systemctl unmask --runtime cron; systemctl start cron")
+		assert.NotContains(r.t, r.sqlOn(c.write(), "select slot_name from pg_replication_slots"), "barman")
+	})
+
+	r.part("rsync-setup", func() { c.setUpBackups(withBarmanRsync) })
+	r.part("rsync-table", func() {
+		r.giveRole(c.nextTarget())
+		r.archiveLatestWAL(withBarmanRsync)
+		c.dropAndGetBack(withBarmanRsync, true)
+	})
+	r.part("rsync-standby", func() { r.standbyFromBackup("n3", "Barman") })
+	r.part("rsync-restore", c.restoreAfterFailover)
+	r.part("rsync-follows", func() { c.backupsFollowPrimary(withBarmanRsync) })
+}
+
+// restoreAndUndo restores across a promotion. The adopt is killed and repeated, and then undone by a kept node.
+func (c *clients) restoreAndUndo() {
+	r, givenUp := c.r, c.lostRows(c.History())
+	if c.write() == "n3" {
+		r.giveRole("n1")
 	}
-	r.as("n1", "pgsqlms config set archive_mode=on --yes; pgsqlms restart --pending --yes")
-	r.giveRole("n1")
-
-	r.typeForBackups("pgBackRest", "barman")
 	r.giveRole("n3")
-	beforeRestore := c.dropAndRestore("pgBackRest", "barman", killedAdopt+"pgsqlms adopt")
+	beforeRestore := c.dropAndRestore(withPgBackRest, killedAdopt+"pgsqlms adopt")
 	c.during("undoing the restore", func() { r.typeForBackups("Undo a restore", "barman") })
-	assert.ElementsMatch(t, givenUp, c.lostRows(beforeRestore))
-	r.as("n3", `su - postgres -c 'psql shop -c "create table orders as select 1 as n"'`) // fails unless it is dropped again
-	r.giveRole("n1")
+	assert.ElementsMatch(r.t, givenUp, c.lostRows(beforeRestore))
+	r.sqlInShop("n3", "set role shop; create table orders as select 1 as n") // fails unless it is dropped again
+}
 
-	r.typeForBackups("Barman with rsync", "pgbackrest")
+// restoreAfterFailover has the old primary return only after the restore, with its data, record and CIB.
+func (c *clients) restoreAfterFailover() {
+	r := c.r
 	r.giveRole("n3")
-	require.NoError(t, r.PullCord(r.ctx, "n3"))
-	require.NotEqual(t, "n3", c.write())
-	c.dropAndRestore("Barman", "pgbackrest", "pgsqlms adopt")
-	before := c.lostRows(c.History())
-	_, lost := c.during("the return of n3", func() {
-		require.NoError(t, r.PlugCord(r.ctx, "n3"))
+	require.NoError(r.t, r.PullCord(r.ctx, "n3"))
+	require.NotEqual(r.t, "n3", c.write())
+	c.dropAndRestore(withBarmanRsync, "pgsqlms adopt")
+	c.losesNoMore("the return of n3", func() {
+		require.NoError(r.t, r.PlugCord(r.ctx, "n3"))
 		r.awaitWhole()
 	})
-	assert.Equal(t, before, lost)
 	r.asked("n3", 0, "all is well", "pgsqlms status")
-	r.asked("n3", 0, "2", `su - postgres -c 'psql shop -Atc "select count(*) from orders"'`)
+	r.asked("n3", 0, r.sqlInShop("n1", "select count(*) from orders"), `su - postgres -c 'psql shop -Atc "select count(*) from orders"'`)
 }
 
 // dropAndRestoreBaseBackup gets a table back from a backup of n3. As a standby, n1 must then use its own slot instead of the backup's.
@@ -73,40 +107,50 @@ kill -KILL $!; wait $! || true
 
 // dropAndRestore drops a table with a new row, and types the restore, with adopt as its last step. It wants all commits from before the
 // target back. It returns the commits from before the restore.
-func (c *clients) dropAndRestore(tool, otherTool, adopt string) writer.History {
+func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	r, primary := c.r, c.write()
-	inShop := func(node, sql string) string { return r.output(node, `su - postgres -c 'psql shop -Atc "`+sql+`"'`) }
-	inShop(primary, "insert into orders values (1)")
-	rows, history := inShop(primary, "select count(*) from orders"), c.History()
+	const archiving = "select current_setting('archive_command'), current_setting('restore_command')"
+	commands := r.sqlOn(primary, archiving)
+	r.sqlInShop(primary, "insert into orders values (1)")
+	rows, history := r.sqlInShop(primary, "select count(*) from orders"), c.History()
 	earlier := c.lostRows(history)
 	target := r.sqlOn(primary, "select now()")
-	timeline := r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
-	inShop(primary, "drop table orders")
+	timeline := r.currentTimeline(primary)
+	c.write() // so the recovery pauses before the table is locked
+	r.sqlInShop(primary, "drop table orders")
 	c.write()
 	beforeRestore := c.History()
-	c.during("restore with "+tool, func() {
-		r.typeForBackups("Restore the cluster", otherTool, "2027-01-15 09:30:00+00", target, "timeline=7", "timeline="+timeline, "tli 7", "tli "+timeline,
+	c.during("restore with "+m.heading, func() {
+		r.archiveLatestWAL(m)
+		r.typeForBackups("Restore the cluster", m.otherTool, targetOnPage, target, "timeline=7", "timeline="+timeline, "tli 7", "tli "+timeline,
 			"pgsqlms adopt", adopt, "pgsqlms status", "pgsqlms status || true") // a node may be off
 	})
 	r.t.Logf("%d of these rows were lost before", len(earlier))
-	assert.Equal(r.t, rows, inShop("n1", "select count(*) from orders"))
+	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
 	assert.Equal(r.t, earlier, c.lostRows(history))
+	assert.Equal(r.t, commands, r.sqlOn("n1", archiving))
 	return beforeRestore
 }
 
-// typeForBackups types a task of backups.md without the blocks for the other tool. The client is the backup machine.
+// archiveLatestWAL types the step that both kinds of restore begin with.
+func (r *reader) archiveLatestWAL(m backupMethod) {
+	require.NoError(r.t, r.do(r.backupSteps(droppedTable, m.otherTool)[0]))
+}
+
+// backupSteps returns a task of backups.md without the blocks for the other tool.
+func (r *reader) backupSteps(heading, otherTool string) []step {
+	steps, err := parse(read(r.t, "docs/backups.md"))
+	require.NoError(r.t, err)
+	steps = slices.DeleteFunc(steps, func(s step) bool { return s.task != heading || strings.Contains(s.script, otherTool) })
+	require.NotEmpty(r.t, steps, heading)
+	return steps
+}
+
+// typeForBackups types those steps. The client is the backup machine.
 func (r *reader) typeForBackups(heading, otherTool string, replaced ...string) {
 	r.t.Helper()
 	r.here = strings.NewReplacer(append(replaced, "backup.example.com", lab.Client)...)
-	steps, err := parse(read(r.t, "docs/backups.md"))
-	require.NoError(r.t, err)
-	for _, s := range steps {
-		if s.task != heading || strings.Contains(s.script, otherTool) {
-			continue
-		}
-		if slices.Equal(s.words, []string{"n4"}) {
-			s.words = []string{lab.Client}
-		}
+	for _, s := range r.backupSteps(heading, otherTool) {
 		require.NoError(r.t, r.do(s), "docs/backups.md:%d\n%s", s.line, s.script)
 		if s.kind == "on" {
 			r.t.Logf("backups.md:%d\n%s", s.line, r.said)

@@ -33,7 +33,6 @@ var cookbook = []task{
 	{"operations.md", "Stop and start the cluster"},
 	{"operations.md", "Maintenance mode"},
 	{"operations.md", "Change the monitor intervals"},
-	{"backups.md", "pg_basebackup"},
 }
 
 // ownCluster are the tasks that other tests type, because they need another kind of cluster.
@@ -93,7 +92,7 @@ func TestEveryTaskIsListed(t *testing.T) {
 		}
 	}
 	assert.Subset(t, found, listed)
-	assert.Subset(t, listed, slices.DeleteFunc(found, func(k task) bool { return k.page == "backups.md" })) // TestBackups has the rest
+	assert.Subset(t, listed, slices.DeleteFunc(found, func(k task) bool { return k.page == "backups.md" })) // TestRestoreOnHosts types those
 	for _, name := range []string{"Commits hang without sync", "Put the setting back"} {
 		assert.NotEmpty(t, blockUnder(read(t, "docs/troubleshooting.md"), name), name)
 	}

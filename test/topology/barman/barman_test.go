@@ -90,7 +90,7 @@ func up(t *testing.T, config lab.Config) cluster {
 	config.Ops = lab.RecommendedOps(agent)
 	for n, op := range config.Ops {
 		if op.Name == "promote" {
-			config.Ops[n].Timeout = 2 * time.Minute // as docs/backups.md says
+			config.Ops[n].Timeout = 2 * time.Minute // as docs/topologies.md says
 		}
 	}
 	l, err := lab.Up(t.Context(), config, nil)
