@@ -206,10 +206,9 @@ matrix: root host-tools build failpoint-agent ## the tests on other releases of 
 	$(BUILD) -o bin/faults ./test/cmd/faults
 	GO="$(GO)" tools/matrix.sh $(SLICE)
 
-# TASKS is a pattern for headings of the list "cookbook" in test/pages/tasks_test.go; only these tasks are done then.
 .PHONY: cookbook
-cookbook: root host-tools build ## type the procedures of the manual (operations, recovery, backups, migration and more) in the lab (root, 20 min)
-	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -run '$(if $(TASKS),^TestCookbook$$,.)' -skip 'OnHosts$$' ./test/pages
+cookbook: root host-tools build ## type the manual's procedures for clusters that were set up by hand, such as a migration (root)
+	$(GO) test -tags lab,cookbook -count=1 -v -timeout $(TEST_TIMEOUT) -skip 'OnHosts$$' ./test/pages
 
 .PHONY: soak
 soak: root host-tools packages ## run pgbench on busy CPUs in the quick start's cluster, where no node may be fenced (root, 25 min)

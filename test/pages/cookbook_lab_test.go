@@ -3,9 +3,6 @@
 package pages
 
 import (
-	"os"
-	"regexp"
-	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -13,28 +10,7 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// These take longer than the other tests; "make cookbook" runs them.
-
-// The tasks of the list cookbook, in the cluster that the manual setup for Debian makes. TASKS is for whoever writes a task: only
-// those are tried whose heading it matches.
-func TestCookbook(t *testing.T) {
-	about := regexp.MustCompile(os.Getenv("TASKS"))
-	tasks := slices.DeleteFunc(slices.Clone(cookbook), func(k task) bool { return !about.MatchString(k.heading) })
-	require.NotEmpty(t, tasks, "TASKS matches no heading")
-	r := newDebian(t, "c")
-	for _, k := range tasks {
-		r.startPcsd()
-		r.perform(k)
-	}
-}
-
-// startPcsd starts pcsd on the nodes that were rebooted. The stand-in for systemd starts nothing at a boot.
-func (r *reader) startPcsd() {
-	r.t.Helper()
-	for _, n := range r.Nodes() {
-		r.as(n.Name, "systemctl start pcsd")
-	}
-}
+// The procedures for clusters that were set up by hand; "make cookbook" runs them.
 
 // suffers lets a fault befall a node, and waits for states.
 func (r *reader) suffers(fault, node string, states ...string) {

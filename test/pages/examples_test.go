@@ -1,13 +1,11 @@
 package pages
 
 import (
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 )
 
 var (
@@ -35,11 +33,7 @@ func harmfulExamples(page string) (found []string) {
 
 // Readers paste examples into production.
 func TestExamplesAskAndOverwriteNothing(t *testing.T) {
-	manual, err := filepath.Glob(root + "/docs/*.md")
-	require.NoError(t, err)
-	require.NotEmpty(t, manual)
-	for _, path := range append(manual, "README.md", "CHANGELOG.md") {
-		page := strings.TrimPrefix(path, root+"/")
+	for _, page := range append(namesIn(t, ".", "docs/*.md"), "README.md", "CHANGELOG.md") {
 		assert.Empty(t, harmfulExamples(read(t, page)), `%s: use "answering" or "adding to", see doc.go`, page)
 	}
 }

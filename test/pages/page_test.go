@@ -17,7 +17,7 @@ const root = "../.."
 
 // tried are the pages whose blocks are run in the lab.
 var tried = []string{"install.md", "quickstart.md", "setup.md", "manual-setup.md", "manual-setup-el.md", "production.md", "migration.md", "fencing.md", "configuration.md", "second-site.md",
-	"operations.md", "recovery.md", "topologies.md", "backups.md", "clients.md", "monitoring.md", "nodes.md", "upgrades.md"}
+	"operations.md", "recovery.md", "topologies.md", "backups.md", "clients.md", "monitoring.md", "nodes.md", "upgrades.md", "security.md"}
 
 func read(t *testing.T, name string) string {
 	t.Helper()

@@ -1,7 +1,12 @@
 package pages
 
 import (
+	"io/fs"
+	"os"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,7 +19,6 @@ type task struct{ page, heading string }
 // Tasks that tests refer to.
 var (
 	timedSwitchover  = task{"operations.md", "Switchover at a set time"}
-	rotation         = task{"operations.md", "Rotate passwords and certificates"}
 	forcedPromotion  = task{"recovery.md", "Force a promotion"}
 	twoLost          = task{"recovery.md", "Two of three nodes are lost"}
 	replaceNode      = task{"nodes.md", "Replace a node"}
@@ -24,20 +28,6 @@ var (
 	returnToThree    = task{"nodes.md", "Return to three nodes"}
 	networkWork      = task{"nodes.md", "Network work"}
 )
-
-// cookbook are the tasks that TestCookbook types in one cluster, in this order. Each can be typed alone.
-var cookbook = []task{
-	{"operations.md", "Check status"},
-	{"operations.md", "Switchover"},
-	{"operations.md", "Take a node out of service"},
-	{"operations.md", "Stop and start the cluster"},
-	{"operations.md", "Maintenance mode"},
-	{"operations.md", "Change the monitor intervals"},
-}
-
-// ownCluster are the tasks that other tests type, because they need another kind of cluster.
-var ownCluster = []task{timedSwitchover, rotation, forcedPromotion, twoLost,
-	replaceNode, replaceBesideOne, removeNode, removeDeadNode, returnToThree, networkWork, {"upgrades.md", "Upgrade"}, {"upgrades.md", "The way back"}}
 
 // The tasks of TestRecoveryOnHosts.
 var (
@@ -57,9 +47,6 @@ var (
 	lostSocket      = task{"troubleshooting.md", "The agent cannot ask PostgreSQL"}
 	collectEvidence = task{"troubleshooting.md", "Collect the evidence"}
 	changeSync      = task{"data-safety.md", "Managed synchronous replication"}
-
-	recoveryTasks = []task{checkFailover, clearFailures, rejoinDiverged, rejoinInPlace, reclone, replaceDatabase, rejoinByHand, saveRows, adoptData,
-		bannedRole, hangingCommits, failedFencing, keepPromotion, lostSocket, collectEvidence, changeSync}
 )
 
 // The tasks of topologies_lab_test.go.
@@ -75,25 +62,43 @@ var (
 	quorumOnlyNode     = task{"topologies.md", "A quorum-only node"}
 	synchronousBarman  = task{"topologies.md", "Barman as a synchronous standby"}
 	logicalReplication = task{"topologies.md", "Logical replication"}
-
-	topologyTasks = []task{addNode, changeVirtualIP, reportingStandby, nodeAttributes, delayedStandby, readOnlyIP, twoNodes, qdevice, quorumOnlyNode,
-		synchronousBarman, logicalReplication}
 )
 
+// typedWhole are the pages whose tests go through all headings.
+var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md", "migration.md"}
+
+var taskInSource = regexp.MustCompile(`(?:task\{|\t\{|tryTask\()"([a-z-]+\.md)", "([^"]+)"`)
+
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
-func TestEveryTaskIsListed(t *testing.T) {
-	listed := slices.Concat(topologyTasks, recoveryTasks, cookbook, ownCluster)
-	var found []task
-	for _, page := range []string{"operations.md", "recovery.md", "troubleshooting.md", "data-safety.md", "topologies.md", "backups.md", "nodes.md", "upgrades.md"} {
+func TestEveryTaskHasATest(t *testing.T) {
+	var source strings.Builder
+	for _, name := range namesIn(t, "test/pages", "*.go") {
+		source.WriteString(read(t, "test/pages/"+name))
+	}
+	found := map[task]bool{}
+	for _, page := range namesIn(t, "docs", "*.md") {
 		steps, err := parse(read(t, "docs/"+page))
 		require.NoError(t, err, page)
 		for _, s := range steps {
-			found = append(found, task{page, s.task})
+			found[task{page, s.task}] = true
 		}
 	}
-	assert.Subset(t, found, listed)
-	assert.Subset(t, listed, slices.DeleteFunc(found, func(k task) bool { return k.page == "backups.md" })) // TestRestoreOnHosts types those
+	for k := range found {
+		assert.True(t, slices.Contains(typedWhole, k.page) || strings.Contains(source.String(), strconv.Quote(k.heading)), "no test names %v", k)
+	}
+	for _, m := range taskInSource.FindAllStringSubmatch(source.String(), -1) {
+		assert.True(t, found[task{m[1], m[2]}], "%s has no steps under %q", m[1], m[2])
+	}
 	for _, name := range []string{"Commits hang without sync", "Put the setting back"} {
 		assert.NotEmpty(t, blockUnder(read(t, "docs/troubleshooting.md"), name), name)
 	}
+}
+
+// namesIn returns the names of the matching files in a directory of the source tree.
+func namesIn(t *testing.T, dir, pattern string) []string {
+	t.Helper()
+	names, err := fs.Glob(os.DirFS(root+"/"+dir), pattern)
+	require.NoError(t, err)
+	require.NotEmpty(t, names)
+	return names
 }
