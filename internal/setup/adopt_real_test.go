@@ -191,6 +191,23 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 	}
 }
 
+// The restored files lack the archive's commands, which only `pgsqlms config` has.
+func TestRealAdoptUsesTheArchiveOfTheClustersSettings(t *testing.T) {
+	i, fork := keptAfterRestore(t)
+	require.NoError(t, os.WriteFile(i.Root+"/00000004.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
+	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "archive_mode = on", "archive_command = false"))
+	assert.Contains(t, fmt.Sprint(i.adoption(nil).Checks), "as Barman leaves it")
+	made := i.adoption(func(p *adoptPlanner) {
+		p.resource.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
+	})
+	assert.NotContains(t, fmt.Sprint(made.Checks), "as Barman leaves it")
+	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+	require.Positive(t, n)
+	require.NoError(t, made.Steps[n].Do(t.Context(), nil))
+	require.NoError(t, i.lookAtData(t.Context()))
+	assert.EqualValues(t, 5, i.data.control.Timeline)
+}
+
 // Another node's adopt has deleted the record. The subtransactions keep this standby from accepting connections.
 func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	i, fork := keptAfterRestore(t)

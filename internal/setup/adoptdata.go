@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -86,11 +87,20 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	if values(s).number("recovery_min_apply_delay") > 0 {
 		p.Refuse(checkData, "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted", "remove that setting; the instance then replays all its WAL")
 	}
-	p.warnOfArchive(s)
+	if err == nil {
+		p.warnOfArchive(s)
+	}
 	return err
 }
 
+// clusterSettings returns those of `pgsqlms config`. The agent writes them before it starts the new data, unless it cannot parse them.
+func (p *adoptPlanner) clusterSettings() settings.List {
+	list, _ := settings.Parse(p.resource.Params[metadata.Settings])
+	return list
+}
+
 func (p *adoptPlanner) warnOfArchive(s values) {
+	maps.Copy(s, p.clusterSettings())
 	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
 	archives := !slices.Contains([]string{"", "(disabled)"}, s["archive_command"]) // see show_archive_command in xlog.c
 	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {

@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/wal"
@@ -62,6 +64,7 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	if err := errors.Join(err, unread); err != nil {
 		return err
 	}
+	maps.Copy(s, p.clusterSettings())
 	last := end.Timeline
 	if found {
 		p.reportFork(record.History.Shared(h, end), record.History.Timeline)
@@ -109,7 +112,10 @@ func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) err
 	if err != nil || end.Timeline > last {
 		return err
 	}
-	if err := p.db.SetStandby(ctx); err != nil {
+	if command, set := p.clusterSettings()["restore_command"]; set { // it was removed with the recovery target
+		err = settings.Write(ctx, p.db.Config(), "restore_command", command)
+	}
+	if err := errors.Join(err, p.db.SetStandby(ctx)); err != nil {
 		return err
 	}
 	config := p.db.Config()
