@@ -22,7 +22,7 @@ func Command() cli.Command {
 		Name:    "rejoin",
 		Purpose: "rewind or re-clone this node, if it has diverged or needs WAL that is gone",
 		Effect: "Gives up the commits that only this node has. The primary keeps running, and this node serves no reads until the repair " +
-			"ends. If the command is interrupted, run it again: with --in-place, the data may be unusable until then.",
+			"ends. If the command is interrupted, run it again: with --in-place or --discard-old, the data may be unusable until then.",
 		Example: "pgsqlms rejoin --dry-run        # what is wrong here, what would be lost, what would be done\n" +
 			"pgsqlms rejoin                  # asks first; keeps the old data\n" +
 			"pgsqlms rejoin --in-place       # makes no copy, and keeps only the diverged WAL\n",

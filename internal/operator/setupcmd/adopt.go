@@ -19,8 +19,9 @@ func AdoptCommand() cli.Command {
 	return cli.Command{
 		Name:    "adopt",
 		Purpose: "after a restore or an upgrade: make this node's data the cluster's",
-		Effect: "Promotes this node. The other nodes delete their data and are re-cloned, except those in --keep. Commits that only they " +
-			"have are lost. Clients cannot write until the promotion, or until a standby streams if commits need one.",
+		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned, except those in --keep. " +
+			"Commits that only other nodes have are lost. " +
+			"Clients cannot write until the promotion, or until a standby streams if commits need one.",
 		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +
 			"pgsqlms adopt --keep n3              # n3 keeps its old data, and stays stopped\n" +
 			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",

@@ -43,7 +43,7 @@ func Command() cli.Command {
 			Name:    "promote",
 			Purpose: "make this standby site the active one",
 			Effect: "Promotes a node of this site. Commits that this site has not received are lost; after a planned pgsqlms site follow, " +
-				"--lsn rules that out.",
+				"--lsn rules that out. Unlogged tables are empty afterwards.",
 			Example: "pgsqlms site promote --dry-run       # what may be lost\n" +
 				"pgsqlms site promote --lsn 0/5000A0  # after pgsqlms site follow at the other site, which names the LSN\n",
 			Setup: func(f *pflag.FlagSet) cli.Action {
