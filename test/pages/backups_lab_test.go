@@ -56,7 +56,7 @@ func (c *clients) stopArchiving() {
 }
 
 // dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not committed.
-func (c *clients) dropAndGetBack(m backupMethod, promotedSinceBackup bool) {
+func (c *clients) dropAndGetBack(m backupMethod, promotedSinceBackup bool, replaced ...string) {
 	r, primary := c.r, c.write()
 	r.sqlInShop(primary, "insert into orders values (1)")
 	state := func() []string {
@@ -69,7 +69,8 @@ func (c *clients) dropAndGetBack(m backupMethod, promotedSinceBackup bool) {
 	if promotedSinceBackup {
 		target += " " + m.timeline + "=" + r.currentTimeline(primary)
 	}
-	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target) })
+	replaced = append(replaced, targetOnPage+`"`, target)
+	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, replaced...) })
 	assert.Less(r.t, gap, briefGap)
 	assert.Equal(r.t, before, state())
 	r.asked("n3", 0, "all is well", "pgsqlms status")
@@ -91,21 +92,23 @@ func (c *clients) backupsFollowPrimary(m backupMethod) {
 	r := c.r
 	next := c.nextTarget()
 	r.giveRole(next)
-	r.backUp(m)
+	r.backUp(m, "")
 	c.losesNoMore("a failover", func() { require.NoError(r.t, r.PullCord(r.ctx, next)) })
+	r.backUp(m, next)
 	require.NoError(r.t, r.PlugCord(r.ctx, next))
-	if m == withSharedRepo { // every node runs its job
-		r.awaitWhole()
-	}
-	r.backUp(m)
 	r.awaitWhole()
 }
 
 // backUp runs the nightly job, which is the section's last block. A new primary may take a while to have an archive again.
-func (r *reader) backUp(m backupMethod) {
+func (r *reader) backUp(m backupMethod, deadNode string) {
 	r.t.Helper()
 	steps := slices.DeleteFunc(r.backupSteps(m.heading, m.otherTool), func(s step) bool { return s.kind != "on" })
-	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error { return r.run(steps[len(steps)-1]) }))
+	job := steps[len(steps)-1]
+	job.words = slices.DeleteFunc(job.words, func(node string) bool { return node == deadNode })
+	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F /var/lib/barman/main/base/*"
+	before := r.output(job.words[0], list)
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error { return r.run(job) }))
+	assert.NotEqual(r.t, before, r.output(job.words[0], list))
 	assert.Equal(r.t, 1, strings.Count(r.said, "status: ok")+strings.Count(r.said, "Backup completed"), r.said)
 }
 

@@ -31,7 +31,7 @@ func TestClientsOnHosts(t *testing.T) {
 	r := newHosts(t, "cr", lab.HostsEquipped)
 	c := r.quickStart()
 	r.here = strings.NewReplacer("proxy.example.com", balancer, `"PASSWORD"`, `"`+password+`"`, ":PASSWORD", ":"+password)
-	r.faults = map[string]func(context.Context, string) error{"checked": r.haproxyHasChecked}
+	r.faults = map[string]func(context.Context, string) error{"checked": r.haproxyHasChecked, "listed": r.listRuleFile}
 	setUp := func(page, heading string) { assert.Less(r.t, c.keepsPrimary(task{page, heading}), briefGap) }
 	switchesOver := func(page, heading string) {
 		r.giveRole("n1")
@@ -108,6 +108,11 @@ func (r *reader) healthWithoutPacemaker() {
 	r.asked(balancer, 0, `"pause":true`, "curl -s http://n1:8008/patroni")
 	r.as("n1", "systemctl stop pacemaker; systemctl kill --signal=KILL pgsqlms-http.service pgsqlms-http-source.service") // as after their ten minutes
 	r.awaitHealth("n1", "n3")
+}
+
+func (r *reader) listRuleFile(ctx context.Context, host string) error {
+	_, err := r.Run(ctx, host, "sed", "-i", "s/^rule_files:$/rule_files: [pgsqlms.yml]/", "/etc/prometheus/prometheus.yml")
+	return err
 }
 
 // haproxyHasChecked waits for HAProxy's first checks, before which it takes every server for good.

@@ -32,6 +32,9 @@ func TestRestoreOnHosts(t *testing.T) {
 		require.NoError(r.t, r.onAll(`sed -i '/^\[main\]/,$d' /etc/pgbackrest.conf`))
 		c.setUpBackups(withSharedRepo)
 	})
+	r.part("shared-table", func() {
+		c.dropAndGetBack(withSharedRepo, false, "pgbackrest --stanza=main check", "ssh n1 pgbackrest --stanza=main check")
+	})
 	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
 	r.part("shared-follows", func() { c.backupsFollowPrimary(withSharedRepo) })
 	r.part("stop-archiving", c.stopArchiving)
@@ -123,7 +126,7 @@ func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	c.during("restore with "+m.heading, func() {
 		r.archiveLatestWAL(m)
 		r.typeForBackups("Restore the cluster", m.otherTool, targetOnPage, target, "timeline=7", "timeline="+timeline, "tli 7", "tli "+timeline,
-			"pgsqlms adopt", adopt, "pgsqlms status", "pgsqlms status || true") // a node may be off
+			"pgsqlms adopt --keep n3", adopt, "pgsqlms status", "pgsqlms status || true") // a node may be off
 	})
 	r.t.Logf("%d of these rows were lost before", len(earlier))
 	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
