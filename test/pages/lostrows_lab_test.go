@@ -43,7 +43,7 @@ func (r *reader) loseOrders() {
 	r.awaitArchived("n1", r.endSegment("n1"))
 	r.as("n1", "touch /run/hold")
 	r.order("n1", beforeFork, "on")
-	r.blockStandbys("n1", "n2", "n3")
+	r.blockStandbys()
 	r.order("n1", lostInWholeSegment, "local")
 	r.endSegment("n1")
 	r.order("n1", lostInLastSegment, "local")

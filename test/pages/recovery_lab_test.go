@@ -16,9 +16,12 @@ import (
 
 // recovery.md, troubleshooting.md and data-safety.md in the quick start's cluster. After the first failover, n2 is the primary and n1 is repaired.
 func TestRecoveryOnHosts(t *testing.T) {
-	r := newHosts(t, "y", lab.HostsInstalled)
+	r := newHosts(t, "b", lab.HostsInstalled)
 	r.part("archive", r.archiveFromStart)
 	c := r.quickStart()
+	r.part("commits hang", c.standbysAreBlocked)
+	r.part("without sync", c.blockedWithoutSync)
+	r.part("sync", func() { c.unnoticed(changeSync) })
 	r.part("fencing fails", c.fencingFails)
 	r.part("automatic repair", c.oldPrimaryReturns)
 	r.part("rows from WAL", c.lostRowsComeBack)
@@ -26,8 +29,8 @@ func TestRecoveryOnHosts(t *testing.T) {
 		r.transcript(collectEvidence, nil)
 		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep postgresql-15-main.log")
 	})
-	r.part("sync", func() { r.ensurePrimary("n2"); c.unnoticed(changeSync) })
 	r.part("rows from data", func() {
+		r.giveRole("n2")
 		c.divergeByHand()
 		c.saveRows("recovery.signal")
 		assert.Equal(r.t, fmt.Sprintln(afterPromotionByHand), r.output("n1", "cat /root/orders.*/lost"))
@@ -37,13 +40,12 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("by hand", func() { c.divergeByHand(); c.unnoticed(rejoinByHand) })
 	r.part("re-clone", func() { c.unnoticed(reclone) })
 	r.part("another database", c.anotherDatabase)
-	r.part("commits hang", c.standbysAreBlocked)
 	r.part("ban", c.roleIsBanned)
 	r.part("adopt", c.promotionIsKept)
 	r.part("socket", c.socketIsRemoved)
 	r.part("primary dies", c.primaryDies)
 	r.part("replacement", func() { r.newMachine("n2"); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
-	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.ensurePrimary("n2") }) })
+	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.giveRole("n2") }) })
 }
 
 // fencingFails loses the primary while the watchdog does not count as fencing.
@@ -93,10 +95,13 @@ func (c *clients) anotherDatabase() {
 	r.as("n1", "test -f ~postgres/15/other/global/pg_control")
 }
 
-func (r *reader) blockStandbys(primary string, standbys ...string) {
-	for _, standby := range standbys {
-		require.NoError(r.t, r.BlockPort(r.ctx, primary, standby, 5432))
+// blockStandbys has a firewall end the replication from n1.
+func (r *reader) blockStandbys() {
+	for _, standby := range []string{"n2", "n3"} {
+		require.NoError(r.t, r.BlockPort(r.ctx, "n1", standby, 5432))
 	}
+	_, err := r.SQL(r.ctx, "n1", "select pg_terminate_backend(pid) from pg_stat_replication") // as wal_sender_timeout would
+	require.NoError(r.t, err)
 }
 
 // standbysAreBlocked wants clients to write again before the firewall admits the standbys.
@@ -107,12 +112,24 @@ func (c *clients) standbysAreBlocked() {
 		return r.Unblock(ctx, node)
 	}}
 	c.losesNoMore(hangingCommits.heading, func() {
-		r.blockStandbys("n2", "n1", "n3")
-		_, err := r.SQL(r.ctx, "n2", "select pg_terminate_backend(pid) from pg_stat_replication") // as wal_sender_timeout would
-		require.NoError(r.t, err)
+		r.blockStandbys()
 		r.transcript(hangingCommits, nil)
 	})
-	r.asked("n2", 0, "n2 needs 1 of n1, n3", "pgsqlms status")
+	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
+}
+
+func (c *clients) blockedWithoutSync() {
+	r, page := c.r, read(c.r.t, "docs/troubleshooting.md")
+	r.as("n1", "pcs resource update pgsqld sync=; crm_resource --wait")
+	c.losesNoMore("Commits hang without sync", func() {
+		r.blockStandbys()
+		r.asked("n1", 1, "commits hang", "pgsqlms status")
+		assert.Contains(r.t, r.output("n1", blockUnder(page, "Commits hang without sync")), "ALTER SYSTEM")
+	})
+	require.NoError(r.t, r.Unblock(r.ctx, "n1"))
+	r.awaitWhole()
+	r.as("n1", blockUnder(page, "Put the setting back")+"pcs resource update pgsqld sync=prefer")
+	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 }
 
 func (c *clients) roleIsBanned() {
@@ -122,7 +139,7 @@ func (c *clients) roleIsBanned() {
 		r.asked("n1", 1, "cli-ban", "pgsqlms explain")
 		r.transcript(bannedRole, nil)
 	})
-	r.ensurePrimary("n2")
+	r.giveRole("n2")
 }
 
 // promotionIsKept loses what the old primary has acknowledged since the promotion, and nothing from before.
@@ -141,6 +158,7 @@ func (c *clients) promotionIsKept() {
 
 func (c *clients) socketIsRemoved() {
 	r := c.r
+	require.Equal(r.t, "n1", c.write())
 	r.as("n1", "rm /run/postgresql/.s.PGSQL.5432")
 	r.asked("n1", 0, "the agent cannot ask PostgreSQL", "crm_mon -1")
 	c.losesNoMore(lostSocket.heading, func() {
@@ -154,7 +172,7 @@ func (c *clients) socketIsRemoved() {
 
 func (c *clients) primaryDies() {
 	r := c.r
-	r.ensurePrimary("n2")
+	r.giveRole("n2")
 	r.asked("n1", 0, "n2 needs 1 of n1, n3", "pgsqlms status")
 	r.asked("n1", 0, "Promoted: [ n2 ]", "pcs status")
 	c.losesNoMore(checkFailover.heading, func() {
@@ -162,13 +180,6 @@ func (c *clients) primaryDies() {
 		assert.NotEqual(r.t, "n2", c.write())
 		assert.Regexp(r.t, `n2 was fenced +no commit`, r.transcript(checkFailover, nil))
 	})
-}
-
-// ensurePrimary switches over to a node, unless it has the primary.
-func (r *reader) ensurePrimary(node string) {
-	require.NoError(r.t, r.await([]string{"ready", "candidate " + node, "idle"}))
-	require.NoError(r.t, r.takesRole(r.ctx, node))
-	require.NoError(r.t, r.await([]string{"ready", "primary " + node, "idle"}))
 }
 
 // unnoticed types a task that promises no downtime, and leaves a healthy cluster.
