@@ -242,7 +242,7 @@ func (p *initPlanner) compareOptions(followers []string) {
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
 		p.Warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say",
-			"to change it: ip= of the virtual IP with pcs resource update, and host= in primary_conninfo on every node")
+			`to change it: docs/nodes.md, "Change the virtual IP"`)
 	}
 	if dir := p.o.DataDir; dir != "" && dir != p.Layout.DataDir && !strings.Contains(p.Layout.StartOpts, dir+"/") {
 		p.Refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.Layout.DataDir, dir, "for a second instance: add --resource NAME")

@@ -27,7 +27,7 @@ func (j *checker) repairNeeds() {
 		return
 	}
 	j.Add("repair-role", check, j.Node, n.Source.Allowed, diagnosis.LevelWarning, "the role in primary_conninfo "+map[bool]string{true: "may", false: "may not"}[n.Source.Allowed]+" run pg_rewind",
-		"the right to call four functions, for "+setting, `docs/production.md, "The replication role"`)
+		"the right to call four functions, for "+setting, `docs/security.md, "The replication role"`)
 	if n.InPlace {
 		j.repairRoomInPlace(setting)
 		return

@@ -19,7 +19,8 @@ func AdoptCommand() cli.Command {
 	return cli.Command{
 		Name:    "adopt",
 		Purpose: "after a restore or an upgrade: make this node's data the cluster's",
-		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned, except those in --keep. " +
+		Effect: "Promotes this node. Unless repair is off, the other nodes delete their data and are re-cloned. " +
+			"A node keeps its data if --keep names it, an earlier adopt has kept it, or a constraint of yours bans it. " +
 			"Commits that only other nodes have are lost. " +
 			"Clients cannot write until the promotion, or until a standby streams if commits need one.",
 		Example: "pgsqlms adopt                        # after a restore; the other nodes are re-cloned\n" +

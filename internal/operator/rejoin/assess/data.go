@@ -267,7 +267,7 @@ func (j *checker) primaryAgainstRewind() string {
 		j.refuseIfUnanswered()
 		return "the primary cannot be asked by SQL: " + console.FirstLine(j.SQLErr)
 	case !j.UpstreamSQL.Allowed:
-		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/production.md)"
+		return "the role in primary_conninfo may not read the primary's files: pg_rewind needs a superuser, or the right to call four functions (docs/security.md)"
 	case !j.UpstreamSQL.FullPageWrites:
 		return "full_page_writes is off on the primary"
 	}
