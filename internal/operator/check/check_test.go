@@ -558,6 +558,23 @@ func TestMendedOperationsKeepTheirOptions(t *testing.T) {
 	}, todo)
 }
 
+// An address may run with any instance only if it prefers a standby of this resource.
+func TestCheckAcceptsAReadOnlyAddress(t *testing.T) {
+	for second, warns := range map[crm.Colocation]bool{
+		{Resource: "ro", With: "pgsqld-clone", Score: 100}:    false,
+		{Resource: "ro", With: "pgsqld-clone", Score: -100}:   true,
+		{Resource: "ro", With: "other-clone", Score: 100}:     true,
+		{Resource: "other", With: "pgsqld-clone", Score: 100}: true,
+	} {
+		f := wellSetUp(t)
+		second.WithRole = crm.RoleUnpromoted
+		f.CIB.Colocations = append(f.CIB.Colocations, crm.Colocation{Resource: "ro", With: "pgsqld-clone", Score: crm.Infinity}, second)
+		require.Equal(t, warns, slices.ContainsFunc(ViewOf(f).Findings, func(one diagnosis.Finding) bool {
+			return one.Check == "constraints" && one.Level == diagnosis.LevelWarning
+		}), second)
+	}
+}
+
 // check reports that it does not evaluate colocation sets.
 func TestCheckNamesColocationSets(t *testing.T) {
 	f := wellSetUp(t)

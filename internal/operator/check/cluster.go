@@ -256,6 +256,9 @@ func (j *checker) colocations() {
 		switch {
 		case !ours || l.Score <= 0:
 		case l.WithRole == "" || l.WithRole == crm.RoleStarted:
+			if j.prefersStandby(l.Resource) {
+				continue
+			}
 			j.Warn("colocated-with-any", check, "", fmt.Sprintf("%s: %s runs with any instance of %s", l.ID, l.Resource, l.With), "with the promoted one, unless clients are to reach standbys, too", fix)
 		case l.WithRole == crm.RolePromoted && l.Score < crm.Infinity:
 			j.Warn("colocated-loosely", check, "", fmt.Sprintf("%s: %s prefers to run with the primary (%d)", l.ID, l.Resource, l.Score), "INFINITY: with less, it may stay on a node that has become a standby", fix)
@@ -264,6 +267,13 @@ func (j *checker) colocations() {
 	if len(j.CIB.ColocationSets) > 0 {
 		j.notAsked("colocation-sets", check, "", "colocation sets are not read ("+strings.Join(j.CIB.ColocationSets, ", ")+")", "pcs constraint config, or crm configure show")
 	}
+}
+
+// prefersStandby reports whether a resource is colocated with the unpromoted role, as a read-only virtual IP is.
+func (j *checker) prefersStandby(resource string) bool {
+	return slices.ContainsFunc(j.CIB.Colocations, func(l crm.Colocation) bool {
+		return l.Resource == resource && l.WithRole == crm.RoleUnpromoted && l.Score > 0 && (l.With == j.Resource.Clone || l.With == j.Resource.Name)
+	})
 }
 
 // operationOf finds an operation by its name and role. A monitor without a role is that of unpromoted instances
