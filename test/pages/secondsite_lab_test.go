@@ -89,6 +89,15 @@ func (s sites) staysStandby() {
 	s.typed("n5", 1, "is the standby of the site", "pgsqlms switchover --yes")
 	s.typed("n5", 0, "restarted: n6", "pgsqlms restart n6 --yes")
 	s.typed("n5", 1, "a primary answers at", "pgsqlms site promote --dry-run")
+
+	for _, n := range s.second.Nodes() {
+		s.as(n.Name, "ip route delete 192.0.2.0/24")
+	}
+	s.asked("n5", 2, "no WAL arrives", "pgsqlms status --output nagios")
+	for _, n := range s.second.Nodes() {
+		s.as(n.Name, "ip route add 192.0.2.0/24 dev eth0")
+	}
+	s.asked("n5", 0, "all is well", "pgsqlms status")
 }
 
 func (s sites) noteLSN(context.Context, string) error {

@@ -159,12 +159,12 @@ func (h topologyHosts) changeIP() {
 	const first, second = "192.0.2.10", "192.0.2.20"
 	defer h.rename()
 	steps, _ := h.stepsAround(changeVirtualIP)
-	move := slices.IndexFunc(steps, func(s step) bool { return s.kind == "fault" })
+	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource delete") })
 	for _, address := range []string{second, first} {
 		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[:move]), briefGap)
 		h.Lab = h.Cluster(address, "n1", "n2", "n3")
 		h.c = h.clientsOf(clientLogin())
-		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[move+1:]), 3*briefGap)
+		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[move:]), 3*briefGap)
 		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
 		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
 		h.asked("n2", 0, "all is well", "pgsqlms status")
@@ -248,13 +248,18 @@ func (h topologyHosts) fenceRace() {
 
 // Barman acknowledges commits while both standbys are stopped.
 func TestSynchronousBarmanOnHosts(t *testing.T) {
-	r := newHosts(t, "y", lab.HostsEquipped)
+	r := newHosts(t, "sb", lab.HostsEquipped)
 	h := topologyHosts{r, r.quickStart()}
 	r.faults = map[string]func(context.Context, string) error{"cron": func(context.Context, string) error {
 		r.asked(lab.Client, 0, "", "su - barman -c 'barman cron; barman switch-wal --force --archive --archive-timeout 5 main'")
 		return nil
 	}}
-	r.part("set up", h.streamToBarman)
+	h.rename("backup.example.com", lab.Client)
+	r.part("set up", func() {
+		r.shareRootsKey()
+		r.tryTask("backups.md", "Prepare for Barman")
+		r.tryTask("backups.md", "Barman with a slot")
+	})
 	r.part("apply", func() {
 		forth, _ := r.stepsAround(synchronousBarman)
 		h.keepsRows(synchronousBarman, forth)
@@ -276,18 +281,6 @@ func TestSynchronousBarmanOnHosts(t *testing.T) {
 	})
 }
 
-// streamToBarman makes the client a backup machine, on which Barman streams with a slot.
-func (h topologyHosts) streamToBarman() {
-	h.shareRootsKey()
-	h.sqlOn("n1", "create role barman superuser replication login password '"+password+"'")
-	h.as("n1", `pgsqlms config hba add 'host replication barman client scram-sha-256' --yes
-		pgsqlms config set 'restore_command=barman-wal-restore -U barman client main %f %p' --yes
-		pcs resource update pgsqld permanent_slots=barman`)
-	h.as(lab.Client, `printf '%s\n' '[main]' 'description = main' 'conninfo = host=192.0.2.10 user=barman dbname=postgres' \
-		'backup_method = postgres' 'streaming_archiver = on' 'slot_name = barman' >/etc/barman.d/main.conf`)
-	require.NoError(h.t, h.fault("cron", lab.Client))
-}
-
 // On PostgreSQL 17, the subscriber n4 keeps its slot across a switchover.
 func TestLogicalReplicationOnHosts(t *testing.T) {
 	r := newHostsWithSpares(t, "g", lab.HostsEquipped, 1)
@@ -297,14 +290,10 @@ func TestLogicalReplicationOnHosts(t *testing.T) {
 			apt-get install -y postgresql-17 >/dev/null; test -d /etc/postgresql/17/main || pg_createcluster --start 17 main`}, "")
 	})
 	h := topologyHosts{r, r.quickStart()}
-	r.faults = map[string]func(context.Context, string) error{"subscribe": func(ctx context.Context, node string) error {
-		r.sqlOn(h.c.write(), "create table orders (n int); create publication orders for table orders")
-		r.sqlOn(node, "create table orders (n int)")
-		_, err := r.SQL(ctx, node, "create subscription orders connection 'host="+r.VIP()+" dbname=postgres user=app password="+password+
-			" keepalives_idle=10' publication orders with (failover = true)")
-		return err
-	}}
 	r.part("apply", func() {
+		r.sqlOn("n1", "create table orders (n int); create publication orders for table orders")
+		r.sqlOn("n4", "create table orders (n int)")
+		require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass", []byte("*:*:*:app:"+password+"\n"), 0o600, "postgres"))
 		forth, _ := r.stepsAround(logicalReplication)
 		h.keepsRows(logicalReplication, forth)
 	})
