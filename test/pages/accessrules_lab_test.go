@@ -39,7 +39,7 @@ func TestAccessRulesOnHosts(t *testing.T) {
 		r.expect(step{words: []string{"n2"}, script: "pgsqlms config hba add --yes --output json '" + rule + "'", code: 1}, why)
 	}
 	r.as("n3", "pcs cluster stop")
-	_, lost := c.during("add a rule", func() { r.tryTask("configuration.md", "Change `pg_hba.conf`") })
+	_, lost := c.during("add a rule", func() { r.perform(task{"configuration.md", "Change `pg_hba.conf`"}) })
 	assert.Empty(t, lost)
 	r.as("n3", "pcs cluster start")
 	r.awaitWhole()
@@ -54,7 +54,7 @@ func TestAccessRulesOnHosts(t *testing.T) {
 		assert.NotContains(t, r.output(n.Name, "cat "+r.PGConf()+"/pg_hba.conf"), "barman", n.Name)
 	}
 
-	_, lost = c.during("remove a rule", func() { r.tryTask("configuration.md", "Remove a rule") })
+	_, lost = c.during("remove a rule", func() { r.perform(task{"configuration.md", "Remove a rule"}) })
 	assert.Empty(t, lost)
 	assert.Empty(t, logsIn("disable"))
 	assert.Equal(t, before, state())

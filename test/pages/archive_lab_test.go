@@ -124,7 +124,7 @@ mv /var/lib/barman/new $new; sed -i 's,sudo -u barman,ssh barman@` + store + `,'
 // The archiver is held up, the primary writes, and its node is lost. What had not been archived by then is in the archive after the
 // failover: a restore from there reaches a moment before and one after it.
 func TestArchiveHasNoHole(t *testing.T) {
-	r := newReader(t, "a", lab.Config{
+	r := newReader(t, "ar", lab.Config{
 		Sync: true, PGConf: map[string]string{"archive_mode": "on", "archive_command": "false"},
 		Packages: []string{"openssh-server", "openssh-client", "rsync", "pgbackrest", "barman", "barman-cli"},
 	})

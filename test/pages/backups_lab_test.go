@@ -48,7 +48,7 @@ func (c *clients) setUpBackups(m backupMethod) time.Duration {
 
 func (c *clients) stopArchiving() {
 	r := c.r
-	c.losesNoMore("Stop archiving", func() { r.tryTask("backups.md", "Stop archiving") })
+	c.losesNoMore("Stop archiving", func() { r.perform(task{"backups.md", "Stop archiving"}) })
 	r.typeFromText("backups.md", "n1", "pgsqlms config show archive_mode")
 	for _, n := range r.Nodes() {
 		assert.Equal(r.t, "off", r.sqlOn(n.Name, "show archive_mode"))

@@ -30,25 +30,24 @@ const balancer = lab.Client
 func TestClientsOnHosts(t *testing.T) {
 	r := newHosts(t, "cr", lab.HostsEquipped)
 	c := r.quickStart()
-	r.here = strings.NewReplacer("proxy.example.com", balancer, `"PASSWORD"`, `"`+password+`"`, ":PASSWORD", ":"+password)
+	r.rename("proxy.example.com", balancer, `"PASSWORD"`, `"`+password+`"`, ":PASSWORD", ":"+password)
 	r.faults = map[string]func(context.Context, string) error{"checked": r.haproxyHasChecked, "listed": r.listRuleFile}
-	setUp := func(page, heading string) { assert.Less(r.t, c.keepsPrimary(task{page, heading}), briefGap) }
 	switchesOver := func(page, heading string) {
 		r.giveRole("n1")
-		c.losesNoMore(heading, func() { r.tryTask(page, heading) })
+		c.losesNoMore(heading, func() { r.perform(task{page, heading}) })
 	}
-	r.part("hosts", func() { r.giveRole("n1"); setUp("clients.md", "A list of hosts") })
+	r.part("hosts", func() { r.giveRole("n1"); c.unnoticed(task{"clients.md", "A list of hosts"}) })
 	r.part("health", func() {
-		setUp("clients.md", "Health checks")
+		c.unnoticed(task{"clients.md", "Health checks"})
 		r.as("n3", "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
 		r.awaitHealth("n1", "n3")
 	})
-	r.part("haproxy", func() { setUp("clients.md", "HAProxy") })
-	r.part("pgbouncer", func() { setUp("clients.md", "PgBouncer"); r.reachesBothRoles() })
-	r.part("prometheus", func() { setUp("monitoring.md", "Prometheus and Grafana"); r.scraped("n1") })
+	r.part("haproxy", func() { c.unnoticed(task{"clients.md", "HAProxy"}) })
+	r.part("pgbouncer", func() { c.unnoticed(task{"clients.md", "PgBouncer"}); r.reachesBothRoles() })
+	r.part("prometheus", func() { c.unnoticed(task{"monitoring.md", "Prometheus and Grafana"}); r.scraped("n1") })
 	r.part("nagios", func() {
 		require.NoError(r.t, r.onAll("id nagios || useradd --system nagios"))
-		setUp("monitoring.md", "Nagios and Icinga")
+		c.unnoticed(task{"monitoring.md", "Nagios and Icinga"})
 	})
 	r.part("warnings", r.nagiosWarns)
 	r.part("asked often", func() { r.askedOften(r.t) })

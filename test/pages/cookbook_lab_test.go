@@ -37,7 +37,7 @@ func TestCommitsHangWithoutSync(t *testing.T) {
 // The primary's node is lost for good while n2 is stopped. n2's node is in maintenance, so that its files give no vote either.
 // Commits then hang, and the command says how to end that.
 func TestForcedPromotion(t *testing.T) {
-	r := newReader(t, "g", lab.Config{Sync: true})
+	r := newReader(t, "fp", lab.Config{Sync: true})
 	r.firstIsPrimary()
 	require.NoError(t, r.await([]string{"ready", "primary n1", "idle"}))
 	require.NoError(t, r.SetFencing(r.ctx, lab.FencingMode{Reboot: -1}))

@@ -20,7 +20,7 @@ import (
 func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
 	r.setUpCorosync()
-	r.tryTask(fencingPage, "SBD with a watchdog")
+	r.perform(task{fencingPage, "SBD with a watchdog"})
 	require.NoError(t, r.fault("busy", "n1"))
 	r.runPlaybook(1)
 	r.awaitWhole()
@@ -39,7 +39,7 @@ func TestFencingOnHosts(t *testing.T) {
 	t.Log("IPMI, then the watchdog")
 	require.NoError(t, r.AddIPMI())
 	assert.NotContains(t, r.output("n1", "cibadmin --query"), lab.BMCPassword)
-	r.tryTask(fencingPage, "Try it")
+	r.perform(task{fencingPage, "Try it"})
 	assert.Equal(t, lab.BMC("n3"), r.lastReset("n3").By)
 	r.awaitWhole()
 	unplugged := c.failOver("pull")

@@ -24,6 +24,7 @@ func newHostsWithSpares(t *testing.T, suffix string, hosts lab.Hosts, spares int
 	require.NoError(t, err)
 	r := inLab(t, suffix, lab.Config{Systemd: hosts, Nodes: 3 + spares, Files: []string{file}})
 	r.Reader = OnHosts(r.ctx, r.Cluster(r.VIP(), "n1", "n2", "n3"), root, r.log)
+	r.rename(packageOnPages, filepath.Base(file))
 	return r
 }
 

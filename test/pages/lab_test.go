@@ -32,7 +32,8 @@ const testBound = time.Hour
 
 // The manual setup for Debian from its second step on, and the role that replaces its superuser.
 func TestManualSetupDebian(t *testing.T) {
-	newDebian(t, "d").tryTask("security.md", "The replication role")
+	r, role := newDebian(t, "d"), task{"security.md", "The replication role"}
+	r.perform(role, r.stepsOf(role)[0])
 }
 
 // newDebian is a reader who has gone through the manual setup for Debian.
@@ -174,25 +175,7 @@ func (r *reader) expect(s step, text string) {
 // try goes through a page.
 func (r *reader) try(page string) {
 	r.t.Helper()
-	r.tryAbout(page, func(string) bool { return true })
-}
-
-// tryTask goes through what stands under one heading.
-func (r *reader) tryTask(page, task string) {
-	r.t.Helper()
-	r.tryAbout(page, func(t string) bool { return t == task })
-}
-
-// perform goes through a task.
-func (r *reader) perform(k task) {
-	r.t.Helper()
-	r.tryTask(k.page, k.heading)
-}
-
-// tryAbout goes through those parts of a page whose heading it is told to.
-func (r *reader) tryAbout(page string, about func(task string) bool) {
-	r.t.Helper()
-	require.NoError(r.t, r.follow(page, about))
+	require.NoError(r.t, r.follow(page, func(string) bool { return true }))
 }
 
 // firstIsPrimary gives n1 the role where ocf:heartbeat:pgsql has promoted another node, and does what its documentation asks

@@ -48,7 +48,7 @@ func TestLeaveOnHosts(t *testing.T) {
 		return strings.TrimSpace(r.output("n2", `cd /; runuser -u postgres -- psql -Atc "`+statement+`"`))
 	}
 	sql("create unlogged table cache as select 1")
-	gap, lost := c.during("leave", func() { r.tryTask("install.md", "Leave pgsqlms") })
+	gap, lost := c.during("leave", func() { r.perform(task{"install.md", "Leave pgsqlms"}) })
 	assert.Empty(t, lost)
 	assert.Less(t, gap, time.Minute)
 	assert.Equal(t, "1", sql("select count(*) from cache"))

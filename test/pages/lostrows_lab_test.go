@@ -68,7 +68,7 @@ func (c *clients) lostRowsComeBack() {
 func (c *clients) saveRows(without string) (said string) {
 	c.r.as("n1", "rm -rf /root/orders.*")
 	gap := c.losesNoMore(saveRows.heading, func() {
-		said = c.r.transcript(saveRows, func(s step) bool { return !strings.Contains(s.script, without) })
+		said = c.r.perform(saveRows, c.r.stepsOf(saveRows, without)...)
 	})
 	assert.Less(c.r.t, gap, briefGap)
 	return said

@@ -25,7 +25,7 @@ func TestMajorUpgradeOnHosts(t *testing.T) {
 	r.sqlOn("n1", "create table ballast with (fillfactor = 10) as select repeat('x', 500) from generate_series(1, 128 * "+cmp.Or(os.Getenv("UPGRADE_MB"), "20")+")")
 	t.Log("the data has", r.sqlOn("n1", "select pg_size_pretty(pg_database_size('postgres'))"))
 
-	_, lost := c.during("major upgrade", func() { r.tryTask("upgrades.md", "Major upgrade of PostgreSQL") })
+	_, lost := c.during("major upgrade", func() { r.perform(task{"upgrades.md", "Major upgrade of PostgreSQL"}) })
 	assert.Empty(t, lost)
 	c.assertWroteBeforeStandbys()
 	if os.Getenv("UPGRADE_MB") != "" {
@@ -35,7 +35,7 @@ func TestMajorUpgradeOnHosts(t *testing.T) {
 	r.assertAllRun("17")
 	r.asked("n1", 0, "nothing to do", "pgsqlms adopt --pgdata /var/lib/postgresql/17/main --yes")
 
-	_, lost = c.during("the way back", func() { r.tryTask("upgrades.md", "Undo a major upgrade") })
+	_, lost = c.during("the way back", func() { r.perform(task{"upgrades.md", "Undo a major upgrade"}) })
 	assert.NotEmpty(t, lost, "the commits since the upgrade")
 	r.assertAllRun("15")
 }

@@ -20,9 +20,9 @@ var (
 // tryManualSetupEL goes back and forth between the two manual setups, as the one for Enterprise Linux says.
 func (r *reader) tryManualSetupEL() {
 	r.t.Helper()
-	r.tryTask(manualSetupEL, "2. PostgreSQL")
+	r.perform(task{manualSetupEL, "2. PostgreSQL"})
 	r.tryWithNamesOfEL("2")
-	r.tryTask(manualSetupEL, "3. The remaining steps")
+	r.perform(task{manualSetupEL, "3. The remaining steps"})
 	r.tryWithNamesOfEL("3456")
 }
 

@@ -19,7 +19,7 @@ import (
 // Each node gets the package of an earlier minor version, and then the newest again. Each time one command has all nodes run it,
 // with one switchover, while clients write.
 func TestMinorUpgradeOfPostgreSQL(t *testing.T) {
-	r := newReader(t, "v", lab.Config{Sync: true})
+	r := newReader(t, "mu", lab.Config{Sync: true})
 	for _, deb := range r.twoMinorVersions() {
 		file, err := os.ReadFile(deb)
 		require.NoError(t, err)

@@ -62,16 +62,10 @@ func TestNodesOnHosts(t *testing.T) {
 // keepsPrimary types a task, and returns its write gap. No node may be reset, no further row lost, and the primary not restarted.
 func (c *clients) keepsPrimary(k task) time.Duration {
 	r := c.r
-	state := func() []any {
-		started, err := r.SQL(r.ctx, c.write(), "select pg_postmaster_start_time()")
-		resets, resetsErr := r.Fencings()
-		require.NoError(r.t, errors.Join(err, resetsErr))
-		return []any{started, len(resets)}
-	}
-	before, lostBefore := state(), c.lostRows(c.History())
-	gap, lost := c.during(k.heading, func() { r.perform(k) })
-	assert.Equal(r.t, lostBefore, lost, k.heading)
-	assert.Equal(r.t, before, state(), k.heading)
+	const started = "select pg_postmaster_start_time()"
+	before := r.sqlOn(c.write(), started)
+	gap := c.keepsRows(k, r.stepsOf(k))
+	assert.Equal(r.t, before, r.sqlOn(c.write(), started), k.heading)
 	return gap
 }
 

@@ -45,30 +45,45 @@ type Reader struct {
 
 // follow does the steps under those headings of a page that about accepts.
 func (r *Reader) follow(page string, about func(task string) bool) error {
+	steps, err := r.steps(page, about)
+	if err == nil {
+		_, err = r.doAll(page, steps)
+	}
+	return err
+}
+
+func (r *Reader) steps(page string, about func(task string) bool) ([]step, error) {
 	text, err := r.page(page)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	steps, err := parse(text)
 	if err != nil {
-		return fmt.Errorf("docs/%s: %w", page, err)
+		return nil, fmt.Errorf("docs/%s: %w", page, err)
 	}
-	steps = slices.DeleteFunc(steps, func(s step) bool { return !about(s.task) })
+	return slices.DeleteFunc(steps, func(s step) bool { return !about(s.task) }), nil
+}
+
+// doAll does steps of a page. It logs and returns their output.
+func (r *Reader) doAll(page string, steps []step) (string, error) {
 	if len(steps) == 0 {
-		return fmt.Errorf("docs/%s has no such task with steps", page)
+		return "", fmt.Errorf("docs/%s has no such task with steps", page)
 	}
-	for i, s := range steps {
-		start := time.Now()
+	var all strings.Builder
+	for _, s := range steps {
+		start, before := time.Now(), r.said
 		if err := r.do(s); err != nil {
-			return fmt.Errorf("docs/%s:%d\n%s%w", page, s.line, s.script, err)
+			return "", fmt.Errorf("docs/%s:%d\n%s%w", page, s.line, s.script, err)
 		}
 		if s.kind != "shows" {
 			r.log(fmt.Sprintf("%s:%d %s %s: %.1f s", page, s.line, s.kind, strings.Join(s.words, " "), time.Since(start).Seconds()))
-		} else if i == 0 || steps[i-1].kind != "shows" {
-			r.log(r.said) // for the page's samples
+		}
+		if r.said != before && r.said != "" {
+			r.log(r.said)
+			all.WriteString(r.said)
 		}
 	}
-	return nil
+	return all.String(), nil
 }
 
 func (r *Reader) page(name string) (string, error) {

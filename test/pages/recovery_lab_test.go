@@ -26,7 +26,7 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("automatic repair", c.oldPrimaryReturns)
 	r.part("rows from WAL", c.lostRowsComeBack)
 	r.part("evidence", func() {
-		r.transcript(collectEvidence, nil)
+		r.perform(collectEvidence)
 		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep postgresql-15-main.log")
 	})
 	r.part("rows from data", func() {
@@ -54,7 +54,7 @@ func (c *clients) fencingFails() {
 	r.as("n2", "crm_attribute --name stonith-watchdog-timeout --update 0")
 	c.losesNoMore(failedFencing.heading, func() {
 		r.loseOrders()
-		r.transcript(failedFencing, nil)
+		r.perform(failedFencing)
 	})
 	r.as("n2", "crm_attribute --name stonith-watchdog-timeout --update 10")
 }
@@ -113,7 +113,7 @@ func (c *clients) standbysAreBlocked() {
 	}}
 	c.losesNoMore(hangingCommits.heading, func() {
 		r.blockStandbys()
-		r.transcript(hangingCommits, nil)
+		r.perform(hangingCommits)
 	})
 	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 }
@@ -137,7 +137,7 @@ func (c *clients) roleIsBanned() {
 	c.losesNoMore(bannedRole.heading, func() {
 		r.as("n1", "for node in n1 n3 n2; do pcs resource ban pgsqld-clone $node --promoted; done; crm_resource --wait")
 		r.asked("n1", 1, "cli-ban", "pgsqlms explain")
-		r.transcript(bannedRole, nil)
+		r.perform(bannedRole)
 	})
 	r.giveRole("n2")
 }
@@ -148,8 +148,8 @@ func (c *clients) promotionIsKept() {
 	_, lost := c.during(adoptData.heading, func() {
 		r.promoteByHand()
 		c.write()
-		r.transcript(keepPromotion, nil)
-		r.transcript(adoptData, nil)
+		r.perform(keepPromotion)
+		r.perform(adoptData)
 	})
 	assert.NotEmpty(r.t, lost)
 	assert.Empty(r.t, c.lostRows(earlier))
@@ -162,7 +162,7 @@ func (c *clients) socketIsRemoved() {
 	r.as("n1", "rm /run/postgresql/.s.PGSQL.5432")
 	r.asked("n1", 0, "the agent cannot ask PostgreSQL", "crm_mon -1")
 	c.losesNoMore(lostSocket.heading, func() {
-		r.transcript(lostSocket, nil)
+		r.perform(lostSocket)
 		require.NoError(r.t, r.await([]string{"elsewhere n1", "streams n1", "idle"}))
 	})
 	r.asked("n1", 0, "Failed Resource Actions", "crm_mon -1")
@@ -178,14 +178,13 @@ func (c *clients) primaryDies() {
 	c.losesNoMore(checkFailover.heading, func() {
 		require.NoError(r.t, r.PullCord(r.ctx, "n2"))
 		assert.NotEqual(r.t, "n2", c.write())
-		assert.Regexp(r.t, `n2 was fenced +no commit`, r.transcript(checkFailover, nil))
+		assert.Regexp(r.t, `n2 was fenced +no commit`, r.perform(checkFailover))
 	})
 }
 
 // unnoticed types a task that promises no downtime, and leaves a healthy cluster.
 func (c *clients) unnoticed(k task) {
 	assert.Less(c.r.t, c.keepsPrimary(k), briefGap)
-	c.r.t.Log(c.r.said)
 	c.r.asked("n1", 0, "all is well", "pgsqlms status")
 }
 
@@ -195,22 +194,4 @@ func (c *clients) losesNoMore(name string, procedure func()) time.Duration {
 	gap, lost := c.during(name, procedure)
 	assert.Equal(c.r.t, before, lost, name)
 	return gap
-}
-
-// transcript types the steps of a task that wanted accepts, or all if that is nil. It logs and returns their output.
-func (r *reader) transcript(k task, wanted func(step) bool) (all string) {
-	steps, err := parse(read(r.t, "docs/"+k.page))
-	require.NoError(r.t, err)
-	for _, s := range steps {
-		if s.task != k.heading || wanted != nil && !wanted(s) {
-			continue
-		}
-		before := r.said
-		require.NoError(r.t, r.do(s), "docs/%s:%d", k.page, s.line)
-		if r.said != before {
-			r.t.Logf("%s:%d\n%s", k.page, s.line, r.said)
-			all += r.said
-		}
-	}
-	return all
 }

@@ -3,7 +3,6 @@
 package pages
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
@@ -18,6 +17,7 @@ import (
 func TestRestoreOnHosts(t *testing.T) {
 	r := newHosts(t, "r", lab.HostsEquipped)
 	c := r.quickStart()
+	r.rename("backup.example.com", lab.Client)
 	r.shareRootsKey()
 	r.part("basebackup", c.dropAndRestoreBaseBackup)
 
@@ -142,23 +142,14 @@ func (r *reader) archiveLatestWAL(m backupMethod) {
 
 // backupSteps returns a task of backups.md without the blocks for the other tool.
 func (r *reader) backupSteps(heading, otherTool string) []step {
-	steps, err := parse(read(r.t, "docs/backups.md"))
-	require.NoError(r.t, err)
-	steps = slices.DeleteFunc(steps, func(s step) bool { return s.task != heading || strings.Contains(s.script, otherTool) })
-	require.NotEmpty(r.t, steps, heading)
-	return steps
+	return r.stepsOf(task{"backups.md", heading}, otherTool)
 }
 
-// typeForBackups types those steps. The client is the backup machine.
+// typeForBackups types those steps, with texts replaced.
 func (r *reader) typeForBackups(heading, otherTool string, replaced ...string) {
 	r.t.Helper()
-	r.here = strings.NewReplacer(append(replaced, "backup.example.com", lab.Client)...)
-	for _, s := range r.backupSteps(heading, otherTool) {
-		require.NoError(r.t, r.do(s), "docs/backups.md:%d\n%s", s.line, s.script)
-		if s.kind == "on" {
-			r.t.Logf("backups.md:%d\n%s", s.line, r.said)
-		}
-	}
+	defer r.rename(replaced...)()
+	r.perform(task{"backups.md", heading}, r.backupSteps(heading, otherTool)...)
 }
 
 // shareRootsKey lets postgres and barman log in on all hosts, and gives barman its password.

@@ -29,7 +29,7 @@ func TestSecondSiteOnHosts(t *testing.T) {
 	r.part("machines", s.prepareMachines)
 	r.part("build", func() {
 		r.typed("n1", 1, "--force demotes", "pgsqlms site follow 198.51.100.10 --yes")
-		topologyHosts{r, s.clientsAt(s.first)}.apply(task{"second-site.md", "Build the standby site"})
+		inUse{r, s.clientsAt(s.first)}.apply(task{"second-site.md", "Build the standby site"})
 	})
 	r.part("standby", s.staysStandby)
 	r.part("switchover", s.switchOverAndBack)
@@ -67,10 +67,9 @@ func (s sites) clientsAt(site *lab.Lab) *clients {
 	return s.clientsOf(clientLogin())
 }
 
-func (s sites) typeTask(heading string) {
-	k := task{"second-site.md", heading}
-	steps, _ := s.stepsAround(k)
-	s.typeAndLog(k, steps)
+func (s sites) typeForth(k task) {
+	forth, _ := s.stepsAround(k)
+	s.perform(k, forth...)
 }
 
 // typed runs a command that is on no page, and expects an exit code and a text. asked repeats it until it has both.
@@ -105,7 +104,7 @@ func (s sites) noteLSN(context.Context, string) error {
 	if !found {
 		return errors.New("no LSN in " + s.said)
 	}
-	s.here = strings.NewReplacer("LSN", strings.TrimSpace(lsn))
+	s.rename("LSN", strings.TrimSpace(lsn))
 	return nil
 }
 
@@ -114,7 +113,7 @@ func (s sites) switchOverAndBack() {
 	s.faults = map[string]func(context.Context, string) error{"note": s.noteLSN}
 	before := s.clientsAt(s.first)
 	began := time.Now()
-	s.typeTask("Make this cluster the standby site")
+	s.typeForth(task{"second-site.md", "Make this cluster the standby site"})
 	after := s.clientsAt(s.second)
 	s.t.Logf("clients write at the second site after %.1f s", time.Since(began).Seconds())
 	assert.Empty(s.t, after.lostRows(before.Stop()))
@@ -141,7 +140,7 @@ func (s sites) loseFirst() {
 	s.typed("n5", 1, "without --lsn it is lost", "pgsqlms site promote --lsn F/0 --yes")
 	s.asked("n5", 2, "no WAL arrives", "pgsqlms status --output nagios")
 	s.asked("n4", 0, "both sites will take writes", "pgsqlms site promote --dry-run")
-	s.typeTask("Make it the active site")
+	s.typeForth(task{"second-site.md", "Make it the active site"})
 	lost := s.clientsAt(s.second).lostRows(before.Stop())
 	s.t.Logf("clients write at the second site after %.1f s, %d rows lost", time.Since(began).Seconds(), len(lost))
 }
@@ -155,7 +154,7 @@ func (s sites) returnFirst() {
 	primary, err := s.Primary(s.ctx)
 	require.NoError(s.t, errors.Join(err, s.onAll(routeToSecond)))
 	s.sqlOn(primary, "create table lost ()")
-	topologyHosts{s.reader, s.clientsAt(s.second)}.apply(task{"second-site.md", "The way back after a loss"})
+	inUse{s.reader, s.clientsAt(s.second)}.apply(task{"second-site.md", "The way back after a loss"})
 	assert.Contains(s.t, s.said, "(pg_rewind, ")
 	s.asked("n2", 0, "all is well", "pgsqlms status")
 	assert.Equal(s.t, "kept", s.sqlOn("n3", "select tablename from pg_tables where tablename in ('kept', 'lost')"))

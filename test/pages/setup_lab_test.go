@@ -29,7 +29,7 @@ const pgdgService = `pg_dropcluster --stop 15 main; systemctl disable --now post
 
 // init and join take their instances from the PGDG's service. Their nodes lose power in the middle, and the same commands go on.
 func TestSetupContinuesAfterAPowerLossOnHosts(t *testing.T) {
-	h := serviceHosts{newHosts(t, "r", lab.HostsInstalled)}
+	h := serviceHosts{newHosts(t, "p", lab.HostsInstalled)}
 	h.startPacemaker(10, pgdgService)
 	h.as("n1", `su - postgres -c "psql -c 'create table orders as select 7 n'"`)
 

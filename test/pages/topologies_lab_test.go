@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -19,8 +18,8 @@ import (
 // The quick start's cluster gets other addresses, grows to four nodes, and shrinks to two.
 func TestTopologiesOnHosts(t *testing.T) {
 	r := newHostsWithSpares(t, "t", lab.HostsInstalled, 1)
-	h := topologyHosts{r, r.quickStart()}
-	h.rename()
+	h := inUse{r, r.quickStart()}
+	h.rename("qnetd.example.com", "n3")
 	r.part("read-only IP", h.readOnlyIP)
 	r.part("IPv6", h.readOnlyIPv6)
 	r.part("change the IP", h.changeIP)
@@ -59,17 +58,6 @@ func TestTopologiesOnHosts(t *testing.T) {
 	})
 }
 
-// topologyHosts types procedures and their ways back while clients write.
-type topologyHosts struct {
-	*reader
-	c *clients
-}
-
-// rename sets the names that replace those of the pages.
-func (h topologyHosts) rename(pairs ...string) {
-	h.here = strings.NewReplacer(append(pairs, "qnetd.example.com", "n3")...)
-}
-
 // prepareSpare does to a host what the pages ask of a new machine.
 func (r *reader) prepareSpare(node string) {
 	r.as(node, "dpkg --install /root/pgsqlms_*.deb; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
@@ -77,11 +65,8 @@ func (r *reader) prepareSpare(node string) {
 
 // stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
 func (r *reader) stepsAround(k task) (forth, back []step) {
-	page := read(r.t, "docs/"+k.page)
-	steps, err := parse(page)
-	require.NoError(r.t, err)
-	lines := strings.Split(page, "\n")
-	for _, s := range slices.DeleteFunc(steps, func(s step) bool { return s.task != k.heading }) {
+	lines := strings.Split(read(r.t, "docs/"+k.page), "\n")
+	for _, s := range r.stepsOf(k) {
 		above := lines[slices.Index(lines, "## "+k.heading):s.line]
 		if slices.ContainsFunc(above, func(line string) bool { return strings.HasPrefix(line, "**The way back") }) {
 			back = append(back, s)
@@ -92,55 +77,31 @@ func (r *reader) stepsAround(k task) (forth, back []step) {
 	return forth, back
 }
 
-// typeAndLog does some steps of a task, and logs their output.
-func (r *reader) typeAndLog(k task, steps []step) {
-	require.NotEmpty(r.t, steps, k.heading)
-	for _, s := range steps {
-		require.NoError(r.t, r.do(s), "docs/%s:%d\n%s", k.page, s.line, s.script)
-		if s.kind == "on" {
-			r.t.Logf("%s:%d\n%s", k.page, s.line, r.said)
-		}
-	}
-}
-
 // apply types a task up to its way back, and revert types that. Neither may cause downtime.
-func (h topologyHosts) apply(k task) {
+func (h inUse) apply(k task) {
 	forth, _ := h.stepsAround(k)
-	assert.Less(h.t, h.keepsRows(k, forth), briefGap)
+	assert.Less(h.t, h.c.keepsRows(k, forth), briefGap)
 }
 
-func (h topologyHosts) revert(k task) {
+func (h inUse) revert(k task) {
 	_, back := h.stepsAround(k)
-	assert.Less(h.t, h.keepsRows(k, back), briefGap)
+	assert.Less(h.t, h.c.keepsRows(k, back), briefGap)
 }
 
-// keepsRows types steps that may neither lose a row nor reset a node, and returns the write gap.
-func (h topologyHosts) keepsRows(k task, steps []step) time.Duration {
-	before, err := h.Fencings()
-	require.NoError(h.t, err)
-	gap, lost := h.c.during(k.heading, func() { h.typeAndLog(k, steps) })
-	after, err := h.Fencings()
-	require.NoError(h.t, err)
-	assert.Len(h.t, after, len(before))
-	assert.Empty(h.t, lost)
-	return gap
-}
-
-func (h topologyHosts) readOnlyIP() {
+func (h inUse) readOnlyIP() {
 	h.apply(readOnlyIP)
 	h.asked("n1", 0, "", "crm_resource --locate -r pgsqld-ro | grep 'is running on: n[23]'")
 	h.revert(readOnlyIP)
 }
 
 // readOnlyIPv6 also moves the address. The client must learn of that from the announcement, before it sends anything.
-func (h topologyHosts) readOnlyIPv6() {
+func (h inUse) readOnlyIPv6() {
 	const address = "2001:db8::11"
 	for n, host := range []string{"n1", "n2", "n3", lab.Client} {
 		h.as(host, fmt.Sprintf("ip address replace 2001:db8::%d/64 dev eth0 nodad", n+1))
 	}
 	h.as("n1", "pgsqlms config hba add 'host shop shop 2001:db8::/64 scram-sha-256' --yes")
 	h.rename("192.0.2.11", address)
-	defer h.rename()
 	h.apply(readOnlyIP)
 
 	from := strings.TrimSpace(h.output("n1", "crm_resource --locate --quiet -r pgsqld-ro"))
@@ -155,16 +116,15 @@ func (h topologyHosts) readOnlyIPv6() {
 }
 
 // changeIP types the procedure, and again with the addresses exchanged.
-func (h topologyHosts) changeIP() {
+func (h inUse) changeIP() {
 	const first, second = "192.0.2.10", "192.0.2.20"
-	defer h.rename()
 	steps, _ := h.stepsAround(changeVirtualIP)
 	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource delete") })
 	for _, address := range []string{second, first} {
-		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[:move]), briefGap)
+		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[:move]), briefGap)
 		h.Lab = h.Cluster(address, "n1", "n2", "n3")
 		h.c = h.clientsOf(clientLogin())
-		assert.Less(h.t, h.keepsRows(changeVirtualIP, steps[move:]), 3*briefGap)
+		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), 3*briefGap)
 		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
 		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
 		h.asked("n2", 0, "all is well", "pgsqlms status")
@@ -172,7 +132,7 @@ func (h topologyHosts) changeIP() {
 	}
 }
 
-func (h topologyHosts) template() {
+func (h inUse) template() {
 	const block = "'/^# BEGIN pgsqlms/,/^# END pgsqlms/"
 	file := h.PGConf() + "/postgresql.conf"
 	before := h.output("n2", "sed -n "+block+"p' "+file+"; sed -i "+block+"d' "+file)
@@ -180,7 +140,7 @@ func (h topologyHosts) template() {
 	assert.Equal(h.t, before, h.output("n2", "sed -n "+block+"p' "+file))
 }
 
-func (h topologyHosts) reporting() {
+func (h inUse) reporting() {
 	h.apply(reportingStandby)
 	h.asked("n1", 1, "", "pgsqlms explain n4")
 	h.asked("n1", 0, "", "pgsqlms explain n2")
@@ -193,7 +153,7 @@ func (h topologyHosts) reporting() {
 	h.as("n1", "pcs node attribute n2 pgsqld-priority=")
 }
 
-func (h topologyHosts) delayed() {
+func (h inUse) delayed() {
 	const tables = "select count(*) from pg_tables where tablename = 'late'"
 	h.apply(delayedStandby)
 	h.sqlOn("n1", "create table late ()")
@@ -205,13 +165,13 @@ func (h topologyHosts) delayed() {
 }
 
 // answers waits until the result of a query has a text.
-func (h topologyHosts) answers(node, sql, text string) {
+func (h inUse) answers(node, sql, text string) {
 	h.t.Helper()
 	h.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
 }
 
 // awaitSuccessor waits until both nodes are up, and the standby can take over. It returns the primary and the standby.
-func (h topologyHosts) awaitSuccessor() (primary, standby string) {
+func (h inUse) awaitSuccessor() (primary, standby string) {
 	h.awaitWhole()
 	primary = h.c.write()
 	standby = map[string]string{"n1": "n2", "n2": "n1"}[primary]
@@ -219,7 +179,7 @@ func (h topologyHosts) awaitSuccessor() (primary, standby string) {
 	return primary, standby
 }
 
-func (h topologyHosts) cutOffPrimary() {
+func (h inUse) cutOffPrimary() {
 	h.awaitSuccessor()
 	h.asked("n1", 0, ": no error, ", "pgsqlms check")
 	old := h.c.failOver("cut")
@@ -228,15 +188,14 @@ func (h topologyHosts) cutOffPrimary() {
 	h.awaitWhole()
 }
 
-func (h topologyHosts) twoNodes() {
+func (h inUse) twoNodes() {
 	h.rename("pcs stonith create fence-n3", ":", "n1 n2 n3", "n1 n2")
-	defer h.rename()
-	h.tryTask(fencingPage, "IPMI")
+	h.perform(task{fencingPage, "IPMI"})
 	h.apply(twoNodes)
 }
 
 // fenceRace wants the primary's node to win when the link fails, and the standby to take over when that node is lost.
-func (h topologyHosts) fenceRace() {
+func (h inUse) fenceRace() {
 	primary, standby := h.awaitSuccessor()
 	require.NoError(h.t, h.Separate(h.ctx, standby, []string{primary}))
 	require.NoError(h.t, h.await([]string{"fenced " + standby}))
@@ -249,7 +208,7 @@ func (h topologyHosts) fenceRace() {
 // Barman acknowledges commits while both standbys are stopped.
 func TestSynchronousBarmanOnHosts(t *testing.T) {
 	r := newHosts(t, "sb", lab.HostsEquipped)
-	h := topologyHosts{r, r.quickStart()}
+	h := inUse{r, r.quickStart()}
 	r.faults = map[string]func(context.Context, string) error{"cron": func(context.Context, string) error {
 		r.asked(lab.Client, 0, "", "su - barman -c 'barman cron; barman switch-wal --force --archive --archive-timeout 5 main'")
 		return nil
@@ -257,12 +216,12 @@ func TestSynchronousBarmanOnHosts(t *testing.T) {
 	h.rename("backup.example.com", lab.Client)
 	r.part("set up", func() {
 		r.shareRootsKey()
-		r.tryTask("backups.md", "Prepare for Barman")
-		r.tryTask("backups.md", "Barman with a slot")
+		r.perform(task{"backups.md", "Prepare for Barman"})
+		r.perform(task{"backups.md", "Barman with a slot"})
 	})
 	r.part("apply", func() {
 		forth, _ := r.stepsAround(synchronousBarman)
-		h.keepsRows(synchronousBarman, forth)
+		h.c.keepsRows(synchronousBarman, forth)
 	})
 	r.part("stand in", func() {
 		primary := h.c.write()
@@ -284,18 +243,18 @@ func TestSynchronousBarmanOnHosts(t *testing.T) {
 // On PostgreSQL 17, the subscriber n4 keeps its slot across a switchover.
 func TestLogicalReplicationOnHosts(t *testing.T) {
 	r := newHostsWithSpares(t, "g", lab.HostsEquipped, 1)
-	r.here = strings.NewReplacer("/15/", "/17/", packageOnPages, r.here.Replace(packageOnPages))
+	r.rename("/15/", "/17/")
 	r.part("install", func() {
 		r.expect(step{words: []string{"n1", "n2", "n3", "n4"}, together: true, script: `pg_dropcluster --stop 15 main
 			apt-get install -y postgresql-17 >/dev/null; test -d /etc/postgresql/17/main || pg_createcluster --start 17 main`}, "")
 	})
-	h := topologyHosts{r, r.quickStart()}
+	h := inUse{r, r.quickStart()}
 	r.part("apply", func() {
 		r.sqlOn("n1", "create table orders (n int); create publication orders for table orders")
 		r.sqlOn("n4", "create table orders (n int)")
 		require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass", []byte("*:*:*:app:"+password+"\n"), 0o600, "postgres"))
 		forth, _ := r.stepsAround(logicalReplication)
-		h.keepsRows(logicalReplication, forth)
+		h.c.keepsRows(logicalReplication, forth)
 	})
 	r.part("switchover", func() {
 		require.NotEqual(r.t, "n1", h.c.write())

@@ -14,10 +14,10 @@ import (
 // Each site is a cluster of two nodes: a new site, a planned change, the loss of the link, and a promotion by force.
 func TestTwoClustersAsSites(t *testing.T) {
 	config := lab.Config{Nodes: 2, RestToken: true, Params: map[string]string{"sync": "strict"}}
-	a := newReader(t, "a", config)
+	a := newReader(t, "ta", config)
 	require.NoError(t, a.write(a.primary(t), "create table t (what text)"))
 	config.StandbyOf = a.Config().Name
-	b := newReader(t, "b", config)
+	b := newReader(t, "tb", config)
 
 	require.NoError(t, b.await([]string{"standby b1 b2", "idle"}))
 	b.typed("b1", 0, "this cluster is the standby of the site", "pgsqlms site follow "+a.VIP()+" --yes")
