@@ -59,16 +59,6 @@ func TestNodesOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 }
 
-// keepsPrimary types a task, and returns its write gap. No node may be reset, no further row lost, and the primary not restarted.
-func (c *clients) keepsPrimary(k task) time.Duration {
-	r := c.r
-	const started = "select pg_postmaster_start_time()"
-	before := r.sqlOn(c.write(), started)
-	gap := c.keepsRows(k, r.stepsOf(k))
-	assert.Equal(r.t, before, r.sqlOn(c.write(), started), k.heading)
-	return gap
-}
-
 // newMachine puts a prepared machine in the place of a node whose cord is pulled.
 func (r *reader) newMachine(node string) {
 	require.NoError(r.t, r.Reinstall(r.ctx, node))

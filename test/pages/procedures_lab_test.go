@@ -63,3 +63,76 @@ func (c *clients) keepsRows(k task, steps []step) time.Duration {
 	assert.Equal(c.r.t, before, c.r.resetCount(), "resets during %v", k)
 	return gap
 }
+
+// losesNoMore runs a procedure that may lose no further row, and returns its write gap.
+func (c *clients) losesNoMore(name string, procedure func()) time.Duration {
+	before := c.lostRows(c.History())
+	gap, lost := c.during(name, procedure)
+	assert.Equal(c.r.t, before, lost, name)
+	return gap
+}
+
+// unnoticed types a task that promises no downtime, and leaves a healthy cluster.
+func (c *clients) unnoticed(k task) {
+	assert.Less(c.r.t, c.keepsPrimary(k), briefGap)
+	c.r.asked("n1", 0, "all is well", "pgsqlms status")
+}
+
+// keepsPrimary types a task, and returns its write gap. No node may be reset, no further row lost, and the primary not restarted.
+func (c *clients) keepsPrimary(k task) time.Duration {
+	r := c.r
+	const started = "select pg_postmaster_start_time()"
+	before := r.sqlOn(c.write(), started)
+	gap := c.keepsRows(k, r.stepsOf(k))
+	assert.Equal(r.t, before, r.sqlOn(c.write(), started), k.heading)
+	return gap
+}
+
+// stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
+func (r *reader) stepsAround(k task) (forth, back []step) {
+	lines := strings.Split(read(r.t, "docs/"+k.page), "\n")
+	for _, s := range r.stepsOf(k) {
+		above := lines[slices.Index(lines, "## "+k.heading):s.line]
+		if slices.ContainsFunc(above, func(line string) bool { return strings.HasPrefix(line, "**The way back") }) {
+			back = append(back, s)
+		} else {
+			forth = append(forth, s)
+		}
+	}
+	return forth, back
+}
+
+// apply types a task up to its way back, and revert types that. Neither may cause downtime.
+func (h inUse) apply(k task) {
+	forth, _ := h.stepsAround(k)
+	assert.Less(h.t, h.c.keepsRows(k, forth), briefGap)
+}
+
+func (h inUse) revert(k task) {
+	_, back := h.stepsAround(k)
+	assert.Less(h.t, h.c.keepsRows(k, back), briefGap)
+}
+
+// answers waits until the result of a query has a text.
+func (h inUse) answers(node, sql, text string) {
+	h.t.Helper()
+	h.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
+}
+
+// giveRole switches over as soon as the cluster allows that.
+func (r *reader) giveRole(node string) {
+	r.t.Helper()
+	require.NoError(r.t, r.await([]string{"ready", "idle"}))
+	if primary, _ := r.Primary(r.ctx); primary != node {
+		r.asked(node, 0, "", "pgsqlms switchover --dry-run "+node)
+		r.as(node, "pgsqlms switchover --yes "+node)
+	}
+	r.asked(node, 0, "all is well", "pgsqlms status")
+}
+
+func (r *reader) sqlOn(node, sql string) string {
+	r.t.Helper()
+	out, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "-p", "5432", "-Atc", sql)
+	require.NoError(r.t, err)
+	return strings.TrimSpace(out)
+}

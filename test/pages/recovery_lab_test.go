@@ -6,7 +6,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -180,18 +179,4 @@ func (c *clients) primaryDies() {
 		assert.NotEqual(r.t, "n2", c.write())
 		assert.Regexp(r.t, `n2 was fenced +no commit`, r.perform(checkFailover))
 	})
-}
-
-// unnoticed types a task that promises no downtime, and leaves a healthy cluster.
-func (c *clients) unnoticed(k task) {
-	assert.Less(c.r.t, c.keepsPrimary(k), briefGap)
-	c.r.asked("n1", 0, "all is well", "pgsqlms status")
-}
-
-// losesNoMore runs a procedure that may lose no further row, and returns its write gap.
-func (c *clients) losesNoMore(name string, procedure func()) time.Duration {
-	before := c.lostRows(c.History())
-	gap, lost := c.during(name, procedure)
-	assert.Equal(c.r.t, before, lost, name)
-	return gap
 }

@@ -3,7 +3,6 @@
 package pages
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -158,22 +157,4 @@ func (r *reader) shareRootsKey() {
 		r.as(host, "cp -r /root/.ssh ~postgres/; chown -R postgres: ~postgres/.ssh")
 	}
 	r.as(lab.Client, "cd ~barman; cp -r /root/.ssh .; umask 077; echo '*:*:*:barman:"+password+"' >.pgpass; chown -R barman: .ssh .pgpass")
-}
-
-// giveRole switches over as soon as the cluster allows that.
-func (r *reader) giveRole(node string) {
-	r.t.Helper()
-	require.NoError(r.t, r.await([]string{"ready", "idle"}))
-	if primary, _ := r.Primary(r.ctx); primary != node {
-		r.asked(node, 0, "", "pgsqlms switchover --dry-run "+node)
-		r.as(node, "pgsqlms switchover --yes "+node)
-	}
-	r.asked(node, 0, "all is well", "pgsqlms status")
-}
-
-func (r *reader) sqlOn(node, sql string) string {
-	r.t.Helper()
-	out, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "-p", "5432", "-Atc", sql)
-	require.NoError(r.t, err)
-	return strings.TrimSpace(out)
 }

@@ -63,31 +63,6 @@ func (r *reader) prepareSpare(node string) {
 	r.as(node, "dpkg --install /root/pgsqlms_*.deb; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
 }
 
-// stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
-func (r *reader) stepsAround(k task) (forth, back []step) {
-	lines := strings.Split(read(r.t, "docs/"+k.page), "\n")
-	for _, s := range r.stepsOf(k) {
-		above := lines[slices.Index(lines, "## "+k.heading):s.line]
-		if slices.ContainsFunc(above, func(line string) bool { return strings.HasPrefix(line, "**The way back") }) {
-			back = append(back, s)
-		} else {
-			forth = append(forth, s)
-		}
-	}
-	return forth, back
-}
-
-// apply types a task up to its way back, and revert types that. Neither may cause downtime.
-func (h inUse) apply(k task) {
-	forth, _ := h.stepsAround(k)
-	assert.Less(h.t, h.c.keepsRows(k, forth), briefGap)
-}
-
-func (h inUse) revert(k task) {
-	_, back := h.stepsAround(k)
-	assert.Less(h.t, h.c.keepsRows(k, back), briefGap)
-}
-
 func (h inUse) readOnlyIP() {
 	h.apply(readOnlyIP)
 	h.asked("n1", 0, "", "crm_resource --locate -r pgsqld-ro | grep 'is running on: n[23]'")
@@ -162,12 +137,6 @@ func (h inUse) delayed() {
 	h.revert(delayedStandby)
 	h.answers("n4", tables, "1")
 	h.asked("n1", 0, "", "pgsqlms explain n4")
-}
-
-// answers waits until the result of a query has a text.
-func (h inUse) answers(node, sql, text string) {
-	h.t.Helper()
-	h.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
 }
 
 // awaitSuccessor waits until both nodes are up, and the standby can take over. It returns the primary and the standby.
