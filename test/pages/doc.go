@@ -21,5 +21,7 @@
 // On hosts that boot systemd (hosts.go) a block is typed as it stands, but for the version in a package's name. The other
 // nodes have stand-ins for systemd and the fence device (lab_test.go).
 //
+// A reader's shell lacks -e, so no test shows a missing && before a harmful command.
+//
 // A block without a comment is not run. "make check" reads the pages, and looks where their links lead.
 package pages

@@ -11,8 +11,9 @@ import (
 var (
 	skipsQuestion = regexp.MustCompile(`\s--yes\b`)
 	cannotAsk     = regexp.MustCompile(`systemd-run |ExecStart=|ansible\.builtin\.`)
-	overwrites    = regexp.MustCompile(`\bcat\s*(?:<<-?\s*[^\s>]+\s*)?>[^>]`)
-	inlineCommand = regexp.MustCompile("`(?:pgsqlms|pcs|cat) [^`]*`")
+	overwrites    = regexp.MustCompile(`\bcat\s*(?:<<-?\s*[^\s>]+\s*)?>[^>]|\s[12]?>\s*"?[/~$]`)
+	harmless      = regexp.MustCompile(`\(set -C;.*\)|>\s*/dev/null`)
+	inlineCommand = regexp.MustCompile("`(?:pgsqlms|pcs|cat|echo|printf) [^`]*`")
 )
 
 // harmfulExamples returns the commands of a page that skip a confirmation or replace a file, in blocks and in the text.
@@ -23,7 +24,7 @@ func harmfulExamples(page string) (found []string) {
 			commands = []string{line}
 		}
 		for _, command := range commands {
-			if skipsQuestion.MatchString(command) && !cannotAsk.MatchString(command) || overwrites.MatchString(command) {
+			if skipsQuestion.MatchString(command) && !cannotAsk.MatchString(command) || overwrites.MatchString(harmless.ReplaceAllString(command, "")) {
 				found = append(found, command)
 			}
 		}
@@ -44,6 +45,8 @@ func TestHarmfulExamples(t *testing.T) {
 		"Run `pgsqlms rejoin --yes`.":                      1,
 		"    cat > /etc/a <<'END'":                         1,
 		"    cat <<'END' >/etc/a":                          1,
+		"Run `echo a > /etc/a`.":                           1,
+		"    (set -C; echo a >/etc/a) 2>/dev/null":         0,
 		"    cat >> /etc/a <<'END'":                        0,
 		"`--yes` skips the question.":                      0,
 		"    systemd-run \\\n    pgsqlms switchover --yes": 0,

@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"regexp"
@@ -67,26 +68,50 @@ var (
 // typedWhole are the pages whose tests go through all headings.
 var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md", "migration.md"}
 
-var taskInSource = regexp.MustCompile(`(?:task\{|\t\{|tryTask\()"([a-z-]+\.md)", "([^"]+)"`)
+// untyped are the procedures without a marked block. Step 4 of "Leave pgsqlms" has the command of "Remove".
+var untyped = []task{{"install.md", "Remove"}}
+
+var (
+	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
+	namedTask    = regexp.MustCompile(`(\w+) += (task\{.*\})`)
+)
+
+// testSources returns the other files of this package, with this file's names of tasks replaced by their values.
+func testSources(t *testing.T) (sources []string) {
+	values := map[string]string{"fencingPage": strconv.Quote(fencingPage)}
+	for _, m := range namedTask.FindAllStringSubmatch(read(t, "test/pages/tasks_test.go"), -1) {
+		values[m[1]] = m[2]
+	}
+	word := regexp.MustCompile(`"[^"\n]*"|//.*|\.?\w+`) // a string, a comment or a method is no such name
+	for _, name := range append(namesIn(t, "test/pages", "*lab_test.go"), "hosts.go") {
+		sources = append(sources, word.ReplaceAllStringFunc(read(t, "test/pages/"+name), func(w string) string { return cmp.Or(values[w], w) }))
+	}
+	return sources
+}
 
 // A heading that is renamed or added would otherwise be noticed only in the lab, or not be typed at all.
 func TestEveryTaskHasATest(t *testing.T) {
-	var source strings.Builder
-	for _, name := range namesIn(t, "test/pages", "*.go") {
-		source.WriteString(read(t, "test/pages/"+name))
-	}
-	found := map[task]bool{}
+	sources, found := testSources(t), map[task]bool{}
 	for _, page := range namesIn(t, "docs", "*.md") {
-		steps, err := parse(read(t, "docs/"+page))
+		text := read(t, "docs/"+page)
+		steps, err := parse(text)
 		require.NoError(t, err, page)
 		for _, s := range steps {
 			found[task{page, s.task}] = true
 		}
+		for _, section := range strings.Split(text, "\n## ")[1:] {
+			title, body, _ := strings.Cut(section, "\n")
+			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") && !found[k] {
+				assert.Contains(t, untyped, k, "it has numbered steps, but no marked block")
+			}
+		}
 	}
 	for k := range found {
-		assert.True(t, slices.Contains(typedWhole, k.page) || strings.Contains(source.String(), strconv.Quote(k.heading)), "no test names %v", k)
+		assert.True(t, slices.Contains(typedWhole, k.page) || slices.ContainsFunc(sources, func(source string) bool {
+			return strings.Contains(source, strconv.Quote(k.page)) && strings.Contains(source, strconv.Quote(k.heading))
+		}), "no test names %v", k)
 	}
-	for _, m := range taskInSource.FindAllStringSubmatch(source.String(), -1) {
+	for _, m := range taskInSource.FindAllStringSubmatch(strings.Join(sources, ""), -1) {
 		assert.True(t, found[task{m[1], m[2]}], "%s has no steps under %q", m[1], m[2])
 	}
 	for _, name := range []string{"Commits hang without sync", "Put the setting back"} {
