@@ -3,6 +3,7 @@ package promotion
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -39,7 +40,7 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	p.endSlotSync(ctx, a)
 	w, found := p.Server.StartupProcess()
 	if !found {
-		return nil
+		return p.checkRunning()
 	}
 	if a.startupActivity.title == "" {
 		a.startupActivity.title = w.Doing
@@ -56,6 +57,15 @@ func (p *Promoter) endObstacles(ctx context.Context, a *Attempt) error {
 	case idle >= conflictTimeout && p.waitsAtBarrier(ctx, a):
 		p.endConflicts(ctx, a, idle)
 		p.endArchiveCommand(a)
+	}
+	return nil
+}
+
+// checkRunning fails if PostgreSQL has exited, as it does without space for the new timeline. An attempt without a connection would
+// otherwise wait until its action times out.
+func (p *Promoter) checkRunning() error {
+	if processes, err := p.DB.Processes(); err == nil && processes.Postmaster == 0 {
+		return errors.New("PostgreSQL has exited")
 	}
 	return nil
 }
