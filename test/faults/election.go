@@ -50,7 +50,8 @@ const refused = 5
 func lossOfMajority() Fault {
 	return Fault{
 		ID: "F10", Title: "the primary and one of two synchronous standbys die together", Must: "synchronous: no promotion until a vote that settles it is back; asynchronous: at once",
-		Prepare: ignoreQuorum, Restore: heedQuorum, Fits: threeNodes,
+		NeedsAsync: Shape{NoRepair: true}, // two of three nodes return with acknowledged rows, which no agent discards
+		Prepare:    ignoreQuorum, Restore: heedQuorum, Fits: threeNodes,
 		Play: func(ctx context.Context, p *Play) error {
 			left, confirmed := p.Standbys[0], p.Standbys[1]
 			p.Allow = losing(p)

@@ -32,6 +32,8 @@ type Fault struct {
 	// Needs is the cluster that it is played on, as far as that is not the run's. What is zero is left as the run has it, and so is
 	// the run's own parameter sync.
 	Needs Shape
+	// NeedsAsync is what asynchronous replication adds to that.
+	NeedsAsync Shape
 	// Prepare, if set, is done before the clients write and before anything counts.
 	Prepare func(ctx context.Context, p *Play) error
 	// Play injects and waits until the cluster has dealt with it. It returns a Breach for what the cluster did wrong, and

@@ -141,7 +141,11 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 	run := Run{Agent: agentName(r.options.Agent), Fault: f.ID, Title: f.Title, Variant: f.variant(round, seed), Mode: mode, Round: round + 1,
 		Seed: seed, Begun: time.Now()}
 	say := func(text string) { r.options.Say(fmt.Sprintf("%s %s: %s", f.ID, mode, text)) }
-	if err := r.stand.reshape(ctx, inMode(f.Needs.on(r.config), mode)); err != nil {
+	config := f.Needs.on(r.config)
+	if mode == Async {
+		config = f.NeedsAsync.on(config)
+	}
+	if err := r.stand.reshape(ctx, inMode(config, mode)); err != nil {
 		return run, err
 	}
 	l, err := r.healthy(ctx, mode, say)
