@@ -147,7 +147,8 @@ func (r *reader) backupSteps(heading, otherTool string) []step {
 // typeForBackups types those steps, with texts replaced.
 func (r *reader) typeForBackups(heading, otherTool string, replaced ...string) {
 	r.t.Helper()
-	defer r.rename(replaced...)()
+	undo := r.rename(replaced...)
+	defer undo()
 	r.perform(task{"backups.md", heading}, r.backupSteps(heading, otherTool)...)
 }
 
