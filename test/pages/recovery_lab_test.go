@@ -177,6 +177,7 @@ func (c *clients) primaryDies() {
 	c.losesNoMore(checkFailover.heading, func() {
 		require.NoError(r.t, r.PullCord(r.ctx, "n2"))
 		assert.NotEqual(r.t, "n2", c.write())
-		assert.Regexp(r.t, `n2 was fenced +no commit`, r.perform(checkFailover))
+		r.perform(checkFailover)
 	})
+	r.asked("n1", 0, "no commit", "pgsqlms history | grep 'n2 was fenced'") // once the new primary has completed the record
 }
