@@ -122,6 +122,7 @@ func (s sites) switchOverAndBack() {
 		s.asked("n4", 0, "", "pgsqlms status; pgsqlms site follow 192.0.2.10 --dry-run")
 		s.typed("n4", 0, "--lsn ", "pgsqlms site follow 192.0.2.10 --yes")
 		require.NoError(s.t, s.noteLSN(s.ctx, ""))
+		s.asked(promoted, 0, "", "pgsqlms site promote --lsn LSN --dry-run")
 		s.typed(promoted, 0, "this is the active site", "pgsqlms site promote --lsn LSN --yes")
 	}
 	assert.Empty(s.t, s.clientsAt(s.first).lostRows(after.Stop()))
