@@ -19,7 +19,8 @@ import (
 // primary_conninfo may lack the right to hasten it. So a rejoin asks the primary's agent, by a private attribute. The agent does not
 // hasten it unasked: a checkpoint costs I/O while the clients return, and removes WAL that an absent standby may need.
 
-// checkpointDelay is the time from a promotion to the first look for such a request. From then on each monitor looks.
+// checkpointDelay is the time from a promotion, or a look that has failed, to the next look for such a request. Otherwise each
+// monitor looks.
 const checkpointDelay = 2 * time.Second
 
 // askForCheckpoint makes the request for a repair that has just been started, so that the primary answers it while the repair is
@@ -42,7 +43,9 @@ func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
 // HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
 // the checkpoint, and costs nothing after it.
 func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
-	if j.State.Get().CheckpointedOn == t || system.Within(j.Host, j.Server.PromotedAt(), checkpointDelay) {
+	st := j.State.Get()
+	if st.CheckpointedOn == t || system.Within(j.Host, st.CheckpointFailedAt, checkpointDelay) ||
+		system.Within(j.Host, j.Server.PromotedAt(), checkpointDelay) {
 		return
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -50,6 +53,7 @@ func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 	done, err := j.checkpointIfAsked(ctx, t)
 	if err != nil {
 		j.Log.Infof("a rejoin may have to wait for the first checkpoint on timeline %d: %v", t, err)
+		j.State.Update(func(st *State) { st.CheckpointFailedAt = j.Host.Now() })
 	}
 	if done {
 		j.State.Update(func(st *State) { st.CheckpointedOn = t })

@@ -31,6 +31,7 @@ type Judge struct {
 type State struct {
 	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
 
-	// The timeline on which a checkpoint is complete or requested; see HastenCheckpoint.
-	CheckpointedOn wal.Timeline `json:"checkpointedOn,omitempty"`
+	// The timeline on which a checkpoint is complete or requested, and when a look for it last failed; see HastenCheckpoint.
+	CheckpointedOn     wal.Timeline `json:"checkpointedOn,omitempty"`
+	CheckpointFailedAt time.Time    `json:"checkpointLooked,omitzero"`
 }
