@@ -115,6 +115,7 @@ func (h inUse) certificates(k task) {
 }
 
 func (h inUse) requireTLS(k task) {
+	h.rename("pgsqlms join", "pgsqlms join --yes") // it asks nothing here, but refuses to run without a terminal
 	h.c.unnoticed(k)
 	h.assertOnAll("host reject\nhostssl scram-sha-256",
 		"select distinct type || ' ' || auth_method from pg_hba_file_rules where 'pgsqlms_replicator' = any(user_name) order by 1")
