@@ -33,7 +33,7 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"operations.md", "Maintenance mode", h.c.unnoticed},
 		{"operations.md", "Change the monitor intervals", h.monitors},
 		{"operations.md", "Turn the slots off", h.slotsOff},
-		{"operations.md", "Replication slots", h.c.unnoticed},
+		{"operations.md", "Replication slots", h.slotsOn},
 		{"operations.md", "Data on a separate volume", h.c.unnoticed},
 		{"security.md", "The replication role", h.replaceRole},
 		{"security.md", "Replace the certificates", h.certificates},
@@ -77,6 +77,16 @@ func (h inUse) monitors(k task) {
 	h.rename("=5s", "=1s", "=6s", "=2s")
 	h.expect(step{words: []string{"n1"}, script: blockUnder(read(h.t, "docs/"+k.page), k.heading)}, "interval=2s")
 	assert.Equal(h.t, 2, strings.Count(h.said, "monitor:"))
+}
+
+// slotsOn gives the last step more time than a question has: the standbys may take a minute to use their slots.
+func (h inUse) slotsOn(k task) {
+	steps := h.stepsOf(k)
+	assert.Less(h.t, h.c.keepsRows(k, steps[:2]), briefGap)
+	require.NoError(h.t, lab.Await(h.ctx, stateBound, time.Second, func(context.Context) error {
+		_, err := h.doAll(k.page, steps[2:])
+		return err
+	}))
 }
 
 func (h inUse) slotsOff(k task) {
