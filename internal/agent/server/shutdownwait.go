@@ -75,7 +75,7 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSend
 	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
-// newShutdownWait returns the wait of a shutdown that begins now. A fenced node is not awaited as a standby: its walsender stays
+// newShutdownWait returns the wait of a shutdown that begins now. A node fenced before this transition is no standby: its walsender stays
 // until wal_sender_timeout, and no client could write meanwhile.
 func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	nodes := slices.Concat(s.Req.Notify.Promoted, s.Req.Notify.Unpromoted, s.Req.Notify.Start)
