@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -100,7 +99,7 @@ func (h inUse) changeIP() {
 		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[:move]), briefGap)
 		h.Lab = h.Cluster(address, "n1", "n2", "n3")
 		h.c = h.clientsOf(clientLogin())
-		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), time.Minute)
+		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), 3*briefGap)
 		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
 		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
 		h.asked("n2", 0, "all is well", "pgsqlms status")
