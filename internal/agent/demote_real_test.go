@@ -49,7 +49,6 @@ func TestRealDemotionOfAHalfPromoted(t *testing.T) {
 // demoting makes the request one for a demotion after which another node is promoted.
 func demoting(a agenttest.RealInstance) {
 	a.Req.Notify.Available, a.Req.Notify.Promote = []string{"a", "b"}, []string{"a"}
-	a.Req.Notify.Unpromoted = a.Req.Notify.Available
 }
 
 // A program that archive_command leaves behind keeps PostgreSQL's logger from ending.

@@ -39,9 +39,10 @@ const (
 type shutdownWait struct {
 	began       time.Time
 	senders     map[int]query.WALSender // by PID
-	nodes       []string                // on which an instance runs, or is started
+	nodes       []string                // of the cluster
+	members     []string                // of this partition; none while that is not known
 	startsAgain bool                    // the same action starts the instance again, so its WAL stays available
-	leastWait   time.Duration           // no process is ended before this
+	leastWait   time.Duration           // only a lost node's walsender is ended before this
 	activities  map[int]activity
 	attempts    map[int]int // to end a process, by PID
 }
@@ -75,12 +76,10 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSend
 	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
-// newShutdownWait returns the wait of a shutdown that begins now. A node fenced before this transition is no standby: its walsender stays
-// until wal_sender_timeout, and no client could write meanwhile.
+// newShutdownWait returns the wait of a shutdown that begins now.
 func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
-	nodes := slices.Concat(s.Req.Notify.Promoted, s.Req.Notify.Unpromoted, s.Req.Notify.Start)
 	return &shutdownWait{
-		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: nodes, leastWait: leastWait,
+		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
 		activities: map[int]activity{}, attempts: map[int]int{},
 	}
 }
@@ -94,8 +93,22 @@ func (s *Server) leastWait(ctx context.Context) time.Duration {
 	return 0
 }
 
+// members returns the nodes of this partition, or none if Pacemaker does not answer in time.
+func (s *Server) members(ctx context.Context) []string {
+	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
+	defer cancel()
+	members, err := s.CRM.Members(ctx)
+	if err != nil {
+		return nil
+	}
+	return members
+}
+
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
-func (s *Server) terminateBlockers(w *shutdownWait) {
+func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
+	if len(w.senders) > 0 && time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
+		w.members = s.members(ctx)
+	}
 	workers, err := s.DB.Workers()
 	if err != nil {
 		return // the shutdown just keeps waiting
@@ -130,10 +143,11 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 		w.activities[worker.PID] = last
 	}
 	waited, idle := now.Sub(w.began), now.Sub(last.since)
-	if waited < w.leastWait {
-		return false
-	}
 	switch {
+	case w.servesLostNode(worker):
+		return idle >= externalReceiverTimeout
+	case waited < w.leastWait:
+		return false
 	case worker.Kind == pg.Archiver:
 		return len(worker.Programs) > 0 && (idle >= archiveFileTimeout || waited >= blockerTimeout)
 	case worker.Kind != pg.Walsender:
@@ -144,7 +158,14 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	return w.startsAgain && idle >= blockerTimeout
 }
 
-// isExternal reports whether a walsender is known to serve a client that is not a running standby of the cluster. An unknown one may
+// servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays until
+// wal_sender_timeout, and no client could write meanwhile.
+func (w *shutdownWait) servesLostNode(worker pg.Worker) bool {
+	sender, known := w.senders[worker.PID]
+	return known && len(w.members) > 0 && slices.Contains(w.nodes, sender.Name) && !slices.Contains(w.members, sender.Name)
+}
+
+// isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown one may
 // serve a standby.
 func (w *shutdownWait) isExternal(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
@@ -160,7 +181,7 @@ func (w *shutdownWait) describe(worker pg.Worker) string {
 	case !known:
 		return fmt.Sprintf("a receiver of WAL that no longer reads (walsender %d %s): its connection is ended", worker.PID, worker.Doing)
 	case w.isExternal(worker):
-		return fmt.Sprintf("%s, no running standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
+		return fmt.Sprintf("%s, no standby of the cluster, which has not taken the last WAL (walsender %d): its connection is ended",
 			describeSender(sender), worker.PID)
 	default:
 		return fmt.Sprintf("the standby %s, which no longer reads (walsender %d): its connection is ended", describeSender(sender),

@@ -6,8 +6,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 
-	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
@@ -50,14 +48,21 @@ func TestHowLongAShutdownWaits(t *testing.T) {
 }
 
 func TestAShutdownDoesNotWaitForAFencedStandby(t *testing.T) {
-	s := &Server{View: &View{Env: action.Env{Req: &action.Request{}}}}
-	s.Req.Notify = ocf.Notification{
-		Available: []string{"a", "b", "c", "d"}, Promoted: []string{"a"}, Unpromoted: []string{"b"}, Start: []string{"c"},
+	overdue := func(receiver string, members []string, reads bool) bool {
+		wait := &shutdownWait{began: time.Now(), senders: map[int]query.WALSender{1: {Name: receiver}}, nodes: []string{"a", "b"},
+			members: members, leastWait: time.Minute, activities: map[int]activity{}}
+		worker := pg.Worker{PID: 1, Kind: pg.Walsender}
+		assert.False(t, wait.isOverdue(worker, wait.began))
+		if reads {
+			worker.Doing = "streaming 0/2000000"
+		}
+		return wait.isOverdue(worker, wait.began.Add(externalReceiverTimeout))
 	}
-	for node, want := range map[string]bool{"b": false, "c": false, "d": true} {
-		wait := s.newShutdownWait(map[int]query.WALSender{1: {Name: node}}, false, 0)
-		assert.Equal(t, want, wait.isOverdue(pg.Worker{PID: 1, Kind: pg.Walsender}, wait.began.Add(externalReceiverTimeout)), node)
-	}
+	assert.True(t, overdue("b", []string{"a"}, false))
+	assert.False(t, overdue("b", []string{"a"}, true), "it still reads")
+	assert.False(t, overdue("b", []string{"a", "b"}, false), "a member")
+	assert.False(t, overdue("b", nil, false), "the members are not known")
+	assert.False(t, overdue("barman", []string{"a"}, false), "no node")
 }
 
 func TestAnArchiverThatMakesProgressGetsMoreTime(t *testing.T) {

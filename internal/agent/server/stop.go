@@ -111,7 +111,7 @@ func (s *Server) awaitDown(ctx context.Context, mode pg.ShutdownMode, wait *shut
 			s.Log.Debugf("the shutdown could not be asked for again: %v", err)
 		}
 		if mode == pg.Fast {
-			s.terminateBlockers(wait)
+			s.terminateBlockers(ctx, wait)
 		}
 	}
 }
