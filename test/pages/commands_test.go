@@ -7,6 +7,11 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
+// sampleOutput returns a golden file of the commands, with the name that init gives the virtual IP.
+func sampleOutput(t *testing.T, golden string) string {
+	return strings.ReplaceAll(read(t, "internal/operator/testdata/"+golden+".txt"), "pgsql-vip", "pgsqld-ip")
+}
+
 // Each sample of commands.md is a part of what the command prints.
 func TestSamplesAreRealOutput(t *testing.T) {
 	page := read(t, "docs/commands.md")
@@ -19,8 +24,7 @@ func TestSamplesAreRealOutput(t *testing.T) {
 		"pgsqlms explain":      "explain/failover",
 		"pgsqlms history":      "history/full",
 	} {
-		file := "internal/operator/testdata/" + golden + ".txt"
 		sample := blockUnder(page, title)
-		assert.True(t, sample != "" && strings.Contains(read(t, file), sample), "%s does not have:\n%s", file, sample)
+		assert.True(t, sample != "" && strings.Contains(sampleOutput(t, golden), sample), "%s does not have:\n%s", golden, sample)
 	}
 }
