@@ -21,7 +21,7 @@ const (
 	stateBound    = 3 * time.Minute
 	askBound      = time.Minute
 	terminalBound = 15 * time.Minute // the installation of the packages is the longest
-	lookEvery     = 300 * time.Millisecond
+	lookEvery     = time.Second      // a look starts a dozen programs, which take CPU time from the nodes
 
 	// A node that is back before its fencing was reported takes itself for fenced, and leaves. Real ones take longer.
 	reboot = 12 * time.Second
@@ -134,7 +134,7 @@ func (r *Reader) run(s step) error {
 	}
 	for _, node := range s.words {
 		said, err := r.block(node, s)
-		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && r.ctx.Err() == nil; {
+		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && lab.Pause(r.ctx, lookEvery) == nil; {
 			said, err = r.block(node, s)
 		}
 		if err != nil {
@@ -223,19 +223,7 @@ func (r *Reader) takesRole(ctx context.Context, node string) error {
 
 // await waits until all states hold at one look.
 func (r *Reader) await(states []string) error {
-	ctx, cancel := context.WithTimeout(r.ctx, stateBound)
-	defer cancel()
-	for {
-		err := r.hold(ctx, states)
-		if err == nil {
-			return nil
-		}
-		select {
-		case <-ctx.Done():
-			return fmt.Errorf("not within %s: %w", stateBound, err)
-		case <-time.After(lookEvery):
-		}
-	}
+	return lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error { return r.hold(ctx, states) })
 }
 
 func (r *Reader) hold(ctx context.Context, states []string) error {
