@@ -19,38 +19,58 @@ import (
 // fencing.md on hosts that boot systemd, and the table at its beginning. Each part goes on with the cluster of the one before.
 func TestFencingOnHosts(t *testing.T) {
 	r := newHosts(t, "f", lab.HostsInstalled)
-	r.setUpCorosync()
-	r.perform(task{fencingPage, "SBD with a watchdog"})
-	require.NoError(t, r.fault("busy", "n1"))
-	r.runPlaybook(1)
-	r.awaitWhole()
-	c := r.startClients()
+	r.part("setup", func() {
+		r.setUpCorosync()
+		require.NoError(r.t, r.fencingTask(watchdogSetup.heading))
+		require.NoError(r.t, r.fault("busy", "n1"))
+		r.runPlaybook(1)
+		r.awaitWhole()
+		_, err := r.AdmitClient()
+		require.NoError(r.t, err)
+	})
+	h := inUse{r, r.clientsOf(clientLogin())}
+	h.part("clean stop", func() {
+		h.as("n3", "sed -i /SBD_SYNC_RESOURCE_STARTUP/d /etc/default/sbd")
+		assert.Contains(h.t, h.output("n3", "pgsqlms check --output json || true"), "sbd-sync-unset")
+		h.c.unnoticed(task{fencingPage, "A clean stop"})
+		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "sbd-sync-unset")
+	})
+	h.part("watchdog alone", h.fenceByWatchdog)
+	h.part("both levels", h.fenceByLevels)
+	h.part("ways back", func() {
+		h.revert(task{fencingPage, "The watchdog as the second level"})
+		h.revert(task{fencingPage, "IPMI"})
+		h.apply(task{fencingPage, "IPMI"})
+		_, back := h.stepsAround(watchdogSetup)
+		h.c.keepsRows(watchdogSetup, back)
+		h.as("n2", "! pgrep -x sbd")
+	})
+	h.part("IPMI alone", h.c.waitForConfirmation)
+}
 
-	t.Log("the watchdog alone")
-	frozen := c.failOver("freeze")
-	r.assertResetBeforePromotion(frozen, lab.ByWatchdog)
-	r.awaitWhole()
-	r.runPlaybook(0)
-	cutOff := c.failOver("cut")
-	r.assertResetBeforePromotion(cutOff, lab.ByWatchdog, cutOff) // sbd calls reboot(2) when the watchdog is due
-	require.NoError(t, r.Heal(r.ctx, cutOff))
-	r.awaitWhole()
+var watchdogSetup = task{fencingPage, "SBD with a watchdog"}
 
-	t.Log("IPMI, then the watchdog")
-	require.NoError(t, r.AddIPMI())
-	assert.NotContains(t, r.output("n1", "cibadmin --query"), lab.BMCPassword)
-	r.perform(task{fencingPage, "Try it"})
-	assert.Equal(t, lab.BMC("n3"), r.lastReset("n3").By)
-	r.awaitWhole()
-	unplugged := c.failOver("pull")
-	require.NoError(t, r.PlugCord(r.ctx, unplugged))
-	require.NoError(t, r.AfterPowerLoss())
-	r.awaitWhole()
+func (h inUse) fenceByWatchdog() {
+	frozen := h.c.failOver("freeze")
+	h.assertResetBeforePromotion(frozen, lab.ByWatchdog)
+	h.awaitWhole()
+	h.runPlaybook(0)
+	cutOff := h.c.failOver("cut")
+	h.assertResetBeforePromotion(cutOff, lab.ByWatchdog, cutOff) // sbd calls reboot(2) when the watchdog is due
+	require.NoError(h.t, h.Heal(h.ctx, cutOff))
+	h.awaitWhole()
+}
 
-	t.Log("IPMI alone")
-	r.as("n1", "pcs stonith level clear; pcs stonith delete watchdog; pcs property set stonith-watchdog-timeout=0 --force")
-	r.awaitWhole()
-	c.waitForConfirmation()
+func (h inUse) fenceByLevels() {
+	require.NoError(h.t, h.AddIPMI())
+	assert.NotContains(h.t, h.output("n1", "cibadmin --query"), lab.BMCPassword)
+	h.perform(task{fencingPage, "Try it"})
+	assert.Equal(h.t, lab.BMC("n3"), h.lastReset("n3").By)
+	h.awaitWhole()
+	unplugged := h.c.failOver("pull")
+	require.NoError(h.t, h.PlugCord(h.ctx, unplugged))
+	require.NoError(h.t, h.AfterPowerLoss())
+	h.awaitWhole()
 }
 
 // setUpCorosync leaves a cluster that was never started, and has the agent.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"pgsqlms/test/lab"
@@ -56,8 +57,13 @@ func (r *Reader) AddIPMI() error {
 // AfterPowerLoss types what is to be done when a BMC has power again.
 func (r *Reader) AfterPowerLoss() error { return r.fencingTask("After a power loss") }
 
+// fencingTask types a task without its way back.
 func (r *Reader) fencingTask(task string) error {
-	return r.follow(fencingPage, func(heading string) bool { return heading == task })
+	steps, err := r.steps(fencingPage, func(heading string) bool { return heading == task })
+	if err == nil {
+		_, err = r.doAll(fencingPage, slices.DeleteFunc(steps, func(s step) bool { return s.back }))
+	}
+	return err
 }
 
 func clientLogin() writer.Config {

@@ -23,6 +23,8 @@ type step struct {
 	answers []answer
 	// together says that the block runs on all its nodes at the same time.
 	together bool
+	// back says that the step follows its task's paragraph "The way back".
+	back bool
 }
 
 // answer is a line that is typed when its prompt has appeared.
@@ -39,11 +41,12 @@ const indent = "    "
 func parse(page string) ([]step, error) {
 	lines := strings.Split(page, "\n")
 	var steps []step
-	task := ""
+	task, back := "", false
 	for i, line := range lines {
 		if name, ok := strings.CutPrefix(line, "## "); ok {
-			task = name
+			task, back = name, false
 		}
+		back = back || strings.HasPrefix(line, "**The way back")
 		if !strings.HasPrefix(line, "<!--") || strings.Contains(line, "Generated") {
 			continue
 		}
@@ -55,7 +58,7 @@ func parse(page string) ([]step, error) {
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", i+1, err)
 		}
-		s.line, s.task = i+1, task
+		s.line, s.task, s.back = i+1, task, back
 		steps = append(steps, s)
 	}
 	return steps, nil

@@ -90,10 +90,8 @@ func (c *clients) keepsPrimary(k task) time.Duration {
 
 // stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
 func (r *reader) stepsAround(k task) (forth, back []step) {
-	lines := strings.Split(read(r.t, "docs/"+k.page), "\n")
 	for _, s := range r.stepsOf(k) {
-		above := lines[slices.Index(lines, "## "+k.heading):s.line]
-		if slices.ContainsFunc(above, func(line string) bool { return strings.HasPrefix(line, "**The way back") }) {
+		if s.back {
 			back = append(back, s)
 		} else {
 			forth = append(forth, s)

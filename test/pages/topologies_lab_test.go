@@ -159,7 +159,7 @@ func (h inUse) cutOffPrimary() {
 
 func (h inUse) twoNodes() {
 	h.rename("pcs stonith create fence-n3", ":", "n1 n2 n3", "n1 n2")
-	h.perform(task{fencingPage, "IPMI"})
+	require.NoError(h.t, h.fencingTask("IPMI"))
 	h.apply(twoNodes)
 }
 
