@@ -42,8 +42,8 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		return ocf.NotRunning, nil
 	}
 	a.releaseHold(ctx)
-	if a.Req.Recurring() {
-		a.Demoted.StartIfDeferred(ctx)
+	if a.Req.Recurring() && a.Demoted.StartIfDeferred(ctx) { // unfinished: the instance is a standby, as the demotion has reported
+		return ocf.Success, nil
 	}
 	if a.Req.RolePromoted() {
 		a.Primary.AwaitFirstStandby(ctx)

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"pgsqlms/internal/agent/action"
@@ -9,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
 )
 
 // Deferral says until when a demotion defers the start of the standby.
@@ -21,13 +23,24 @@ const (
 	UntilMonitor   Deferral = "monitor"   // for a cluster whose virtual IP would wait for that notification
 )
 
+// StartStep is what a deferred start has to do next.
+type StartStep string
+
+const (
+	stepLaunch StartStep = ""
+	stepAwait  StartStep = "await"  // the postmaster is starting
+	stepBypass StartStep = "bypass" // it is to be restarted without restore_command, and may be down already
+)
+
 // DemotedState is the DemotedStarter's part of the state file. If it is lost, a monitor finds the instance down, and Pacemaker starts it.
 type DemotedState struct {
-	StartDeferred Deferral `json:"startDeferred,omitempty"`
+	StartDeferred Deferral  `json:"startDeferred,omitempty"`
+	StartStep     StartStep `json:"startStep,omitempty"`
+	StartMonitors int       `json:"startMonitors,omitempty"` // that have left the start unfinished
 }
 
-// deferredStartShare is the share of a later action's time that the start gets. Of a monitor's 10 s it leaves enough to find that
-// restore_command hangs, and to start without it.
+// deferredStartShare is the share of a later action's time that the start gets. Of a monitor's 10 s it usually leaves enough to
+// find that restore_command hangs, and to start without it.
 const deferredStartShare = 0.7
 
 // DemotedStarter starts the old primary of a switchover as a standby, after the promotion.
@@ -83,19 +96,82 @@ func (s *DemotedStarter) DeferStart(ctx context.Context, until Deferral) error {
 // Deferral returns until when the start of the standby is deferred.
 func (s *DemotedStarter) Deferral() Deferral { return s.State.Get().StartDeferred }
 
-// StartIfDeferred starts the standby that DeferStart has left. It tries once, and only logs a failure: the caller then finds a server
-// that is down or still starting, and judges it like any other.
-func (s *DemotedStarter) StartIfDeferred(ctx context.Context) {
-	if s.Deferral() == NotDeferred {
-		return
+// StartIfDeferred starts the standby that DeferStart has left. A monitor's timeout is not meant for a start, so monitors may leave
+// it unfinished for timing.Hangs, and the next action continues it. A failure is only logged: the caller then finds a server that
+// is down or still starting, and judges it like any other.
+func (s *DemotedStarter) StartIfDeferred(ctx context.Context) (unfinished bool) {
+	due := s.State.Get()
+	if due.StartDeferred == NotDeferred {
+		return false
 	}
-	s.State.Save(func(m *DemotedState) { m.StartDeferred = NotDeferred })
-	if processes, err := s.DB.Processes(); err != nil || processes.Running() { // somebody has started it
-		return
-	}
+	s.State.Save(func(m *DemotedState) { *m = DemotedState{} })
 	ctx, cancel := timing.Part(ctx, deferredStartShare)
 	defer cancel()
-	if err := s.Server.StartStandby(ctx); err != nil {
-		s.Log.Warnf("the old primary is not up as a standby: %v", err)
+	err := s.take(ctx, due.StartStep)
+	if err == nil {
+		return false
 	}
+	next, continues := s.stepAfter(ctx, err)
+	if continues && s.Req.Recurring() && due.StartMonitors < timing.Hangs.MonitorsAt(s.Req.UnansweredInterval()) {
+		due.StartStep, due.StartMonitors = next, due.StartMonitors+1
+		s.State.Update(func(m *DemotedState) { *m = due })
+		if s.State.Flush() == nil {
+			s.Log.Infof("the next monitor continues the start of the old primary as a standby: %v", err)
+			return true
+		}
+	}
+	s.Log.Warnf("the old primary is not up as a standby: %v", err)
+	return false
+}
+
+// take carries the start out from this step on.
+func (s *DemotedStarter) take(ctx context.Context, from StartStep) error {
+	if from == stepLaunch {
+		if processes, err := s.DB.Processes(); err != nil || processes.Running() { // somebody has started it
+			return err
+		}
+		return s.Server.StartStandby(ctx)
+	}
+	if from == stepAwait {
+		if err := s.awaitStartup(ctx); !errors.Is(err, errArchiveHangs) {
+			return err
+		}
+	}
+	if s.DB.PostmasterStatus() == pg.StatusReady {
+		return nil
+	}
+	_, err := s.Server.bypassArchive(ctx, replayWait)
+	return err
+}
+
+// awaitStartup waits while the postmaster of an earlier action is starting. One that is gone is left to the caller: it may have
+// been up meanwhile, and only the start action examines what a crash has left.
+func (s *DemotedStarter) awaitStartup(ctx context.Context) error {
+	err := timing.Poll(ctx, replayCheckInterval, func() (bool, error) {
+		status := s.DB.PostmasterStatus()
+		switch starting := status == pg.StatusNone || status == pg.StatusStarting; {
+		case !starting, !s.Server.PostmasterRuns(), s.Server.Replay.HasEnded(ctx):
+			return true, nil
+		case s.Server.shouldBypassArchive():
+			return false, errArchiveHangs
+		}
+		return false, nil
+	})
+	if errors.Is(err, context.DeadlineExceeded) {
+		return errNotReady
+	}
+	return err
+}
+
+// stepAfter returns where a start that has ended with err continues, and whether more time could help.
+func (s *DemotedStarter) stepAfter(ctx context.Context, err error) (next StartStep, continues bool) {
+	switch {
+	case errors.Is(err, errNotReady):
+		return stepAwait, true
+	case s.DB.PostmasterStatus() == pg.StatusReady:
+		return stepAwait, false
+	case errors.As(err, new(bypassError)): // its shutdown gives up before ctx ends
+		return stepBypass, true
+	}
+	return stepLaunch, ctx.Err() != nil
 }

@@ -25,8 +25,12 @@ const restoreCheckInterval = 500 * time.Millisecond
 // errArchiveHangs means that a starting server waits for restore_command.
 var errArchiveHangs = errors.New("restore_command does not answer")
 
-// archiveHangs returns a function for a start to poll. It reports whether restore_command hangs and the server can do without it.
-// A restored backup needs the archive unless there is a primary.
+// bypassError is a failure of bypassArchive, which may have left the server down.
+type bypassError struct{ error }
+
+func (e bypassError) Unwrap() error { return e.error }
+
+// archiveHangs returns shouldBypassArchive for a start to poll.
 func (s *Server) archiveHangs() func() bool {
 	checkedAt := time.Now()
 	return func() bool {
@@ -34,8 +38,24 @@ func (s *Server) archiveHangs() func() bool {
 			return false
 		}
 		checkedAt = checkedAt.Add(restoreCheckInterval)
-		return s.DB.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.Req.Notify.Promoted) > 0 || !s.MayBeBackup())
+		return s.shouldBypassArchive()
 	}
+}
+
+// shouldBypassArchive reports whether restore_command hangs and the server can do without it. A restored backup needs the archive
+// unless there is a primary.
+func (s *Server) shouldBypassArchive() bool {
+	return s.DB.RestoreHangs(RestoreCommandTimeout) != "" && (len(s.Req.Notify.Promoted) > 0 || !s.MayBeBackup())
+}
+
+// bypassArchive begins a start again without restore_command. wait and replaying are those of startStandby.
+func (s *Server) bypassArchive(ctx context.Context, wait time.Duration) (replaying bool, err error) {
+	s.Log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
+		s.Conf.DataDir, RestoreCommandTimeout)
+	if replaying, err = s.restartAs(ctx, s.withoutArchive(), wait); err != nil {
+		return false, bypassError{err}
+	}
+	return replaying, nil
 }
 
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.

@@ -25,6 +25,9 @@ const (
 	replayCheckInterval = 200 * time.Millisecond
 )
 
+// errNotReady means that the time has run out while the postmaster was starting.
+var errNotReady = errors.New("still not ready")
+
 // StartStandby sets the instance up as a standby, starts it, and waits until it accepts connections or needs a primary for that.
 func (s *Server) StartStandby(ctx context.Context) error {
 	_, err := s.startStandby(ctx, replayWait)
@@ -51,9 +54,7 @@ func (s *Server) startStandby(ctx context.Context, wait time.Duration) (replayin
 	starter := s.withOutput().keepingUnlogged(ctx)
 	replaying, killed, err := starter.launchStandby(ctx, wait)
 	if errors.Is(err, errArchiveHangs) {
-		s.Log.Warnf("the start of %s is held up by restore_command, which has brought nothing for %s: it is started without it",
-			s.Conf.DataDir, RestoreCommandTimeout)
-		return starter.restartAs(ctx, starter.withoutArchive(), wait)
+		return starter.bypassArchive(ctx, wait)
 	}
 	if err != nil && killed {
 		// Often the kernel has killed it for lack of memory. A failed start would keep the instance off this node until an
@@ -153,8 +154,7 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
 	case errors.Is(err, context.DeadlineExceeded):
-		return false, fmt.Errorf("postmaster %d was still not ready after %s, and replays nothing",
-			launch.postmaster.Pid(), s.Req.Timeout)
+		return false, fmt.Errorf("postmaster %d was %w after %s, and replays nothing", launch.postmaster.Pid(), errNotReady, s.Req.Timeout)
 	case err != nil:
 		return false, fmt.Errorf("%w (postmaster %d)", err, launch.postmaster.Pid())
 	}
