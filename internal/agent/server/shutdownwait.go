@@ -20,8 +20,8 @@ import (
 // are archived once archive_command works again.
 
 const (
-	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining WAL. One
-	// that reads needs only a moment.
+	// externalReceiverTimeout is how long a receiver that is not a standby of the cluster gets to take the remaining WAL, and how
+	// long a lost node may receive nothing. One that reads needs only a moment.
 	externalReceiverTimeout = 3 * time.Second
 
 	// archiveFileTimeout is how long archive_command gets for one file. blockerTimeout is how long it gets for all remaining
