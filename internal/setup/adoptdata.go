@@ -80,11 +80,11 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	if p.Refused() || !p.readPlaces(ctx) {
 		return nil
 	}
-	s, err := p.db.Settings(ctx, "port", "archive_command", "restore_command", "recovery_min_apply_delay")
+	s, err := p.settingsAtStart(ctx, "port", "archive_command", "restore_command", "recovery_min_apply_delay")
 	if err == nil && s["port"] != p.Layout.PortText() {
 		p.Refuse("port", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has", "correct it in "+p.Layout.ConfigFile)
 	}
-	if values(s).number("recovery_min_apply_delay") > 0 {
+	if s.number("recovery_min_apply_delay") > 0 {
 		p.Refuse(checkData, "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted", "remove that setting; the instance then replays all its WAL")
 	}
 	if err == nil {
@@ -99,8 +99,16 @@ func (p *adoptPlanner) clusterSettings() settings.List {
 	return list
 }
 
+// settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its files.
+func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (values, error) {
+	s, err := p.db.Settings(ctx, names...)
+	if err == nil {
+		maps.Copy(s, p.clusterSettings())
+	}
+	return s, err
+}
+
 func (p *adoptPlanner) warnOfArchive(s values) {
-	maps.Copy(s, p.clusterSettings())
 	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
 	archives := !slices.Contains([]string{"", "(disabled)"}, s["archive_command"]) // see show_archive_command in xlog.c
 	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {

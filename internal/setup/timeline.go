@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"time"
 
 	"pgsqlms/internal/election"
@@ -60,11 +59,10 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 		return nil
 	}
 	h, end, err := p.lineage(ctx, p.data.control)
-	s, unread := p.db.Settings(ctx, "restore_command")
+	s, unread := p.settingsAtStart(ctx, "restore_command")
 	if err := errors.Join(err, unread); err != nil {
 		return err
 	}
-	maps.Copy(s, p.clusterSettings())
 	last := end.Timeline
 	if found {
 		p.reportFork(record.History.Shared(h, end), record.History.Timeline)
