@@ -128,6 +128,14 @@ func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 	assert.Contains(t, refusalsIn(i.adoption(nil)), "is not finished")
 }
 
+func TestRealAdoptRemovesTheSlotNameOfAnotherNode(t *testing.T) {
+	i := withTable(t)
+	for slot, removed := range map[string]bool{"pgsqlms_c": true, "pgsqlms_a": false, "by_hand": false} {
+		require.NoError(t, os.WriteFile(i.db.Path(autoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
+		assert.Equal(t, removed, strings.Contains(commandsIn(i.adoption(nil)), "sets primary_slot_name"), slot)
+	}
+}
+
 func TestRealARebuildDeletesOnlyWhatAdoptHasGivenUp(t *testing.T) {
 	i := withTable(t)
 	require.NoError(t, i.lookAtData(t.Context()))

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
@@ -160,6 +161,7 @@ func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
 		return err
 	}
 	p.addTargetRemoval()
+	p.addSlotRemoval()
 	if major, name := p.DebianName(p.Layout); major != "" {
 		p.addLogName(major, name)
 	}
@@ -182,6 +184,16 @@ func (p *adoptPlanner) addTargetRemoval() {
 	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
 	if len(names) > 0 || fetchesPartialWAL(valueIn(strings.Split(text, "\n"), "restore_command")) {
 		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
+	}
+}
+
+// addSlotRemoval appends the step that removes the slot name which the agent has set on the node that was backed up. After a demotion,
+// two standbys would otherwise compete for that slot.
+func (p *adoptPlanner) addSlotRemoval() {
+	reset := p.resetEdit(diagnosis.SlotSetting)
+	text, _ := p.Read(reset) // the validation reports that error
+	if slot := valueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
+		p.AddEdit(reset)
 	}
 }
 
