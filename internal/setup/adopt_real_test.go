@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -197,6 +198,27 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 		i.sql("postgres", "table later")
 		i.ctl("stop")
 	}
+}
+
+// The recovery has replayed a promotion, but has written no page since, so pg_control still has the backup's timeline.
+func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
+	from, i := withTable(t), newInstance(t)
+	require.NoError(t, from.db.SetStandby(t.Context()))
+	require.NoError(t, os.RemoveAll(i.Layout.DataDir))
+	require.NoError(t, exec.Command("cp", "-a", from.Layout.DataDir, i.Layout.DataDir).Run())
+	from.ctl("start")
+	from.ctl("promote")
+	from.sql("postgres", "select pg_create_restore_point('target')")
+	from.ctl("stop")
+	require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'", "recovery_target_name = 'target'",
+		"restore_command = 'cp "+from.db.Path("pg_wal")+"/%f %p'"))
+	i.ctl("start")
+	i.sql("postgres", "set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); end loop; end$$")
+	control, err := i.db.Control(t.Context())
+	require.NoError(t, err)
+	_, end, err := i.lineage(t.Context(), control)
+	require.NoError(t, err)
+	assert.EqualValues(t, 2, end.Timeline)
 }
 
 // The restored files lack the archive's commands, which only `pgsqlms config` has.

@@ -23,6 +23,8 @@ func (p *planner) lineage(ctx context.Context, c datadir.ControlData) (wal.Histo
 	var report query.Report
 	if p.withConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err }) != nil {
 		report.End, _ = p.db.ReplayEnd(ctx, c, c.Replayed()) // after an error, how far it got
+	} else if held, err := p.db.WALPosition(ctx); err == nil { // pg_control may show the timeline of a recovery late
+		report.End.Timeline = max(report.End.Timeline, held.Replayed.Timeline)
 	}
 	end := c.ReplayedOr(report.End)
 	end.Timeline = max(end.Timeline, c.LatestTimeline())
