@@ -67,6 +67,7 @@ const (
 	InStatus Shown = 1 << iota
 	InCheck
 	InAlerts // with InStatus: even as a notice it is a warning for Nagios
+	InTitle  // with InStatus: until this notice has passed, the title says "not ready yet"
 )
 
 // Blocks is the set of operations that a condition prevents.

@@ -49,7 +49,7 @@ var followerConditions = []Condition{
 				f.Name+" runs on "+strings.Join(f.Nodes, " and ")+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
-	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus,
+	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus | InTitle,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
 			return ReportIf(f.pending != "", f.Name+": "+f.pending, "", "")
 		}),

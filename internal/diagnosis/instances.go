@@ -30,7 +30,7 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had")
 		}},
-	{Code: UnderRepair, Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
+	{Code: UnderRepair, Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusRepair, "", "wait; its log says how far it is")
 		}},
@@ -53,7 +53,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: StorageHangs, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksMoveFrom,
 		OfNode: func(_ *Diagnosis, v *Node) []Case { return v.statusOf(election.StatusStorageHangs, "", "") }},
-	{Code: "standby-closed", Check: "target", Level: LevelWarning, Shown: InStatus, Blocks: BlocksMoveTo,
+	{Code: "standby-closed", Check: "target", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksMoveTo,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusClosed, "the standby ", "wait, or end that transaction; a failover can promote this standby meanwhile")
 		}},
@@ -81,7 +81,7 @@ var instanceConditions = []Condition{
 			}
 			return found
 		}},
-	{Code: "just-started", Level: LevelWarning, Shown: InStatus,
+	{Code: "just-started", Level: LevelWarning, Shown: InStatus | InTitle,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			age, young := d.startedAgo(v)
 			return ReportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
@@ -122,7 +122,7 @@ var instanceConditions = []Condition{
 			return Report(fmt.Sprintf("it streams from %s port %s%s, a server outside this cluster: %s has no connection from it", r.Host, r.Port, text, d.Primary), "",
 				"pgsqlms status again, since the two nodes were asked one after the other; if it stays, correct host in primary_conninfo on "+v.Name)
 		}},
-	{Code: "catching-up", Level: LevelWarning, Shown: InStatus,
+	{Code: "catching-up", Level: LevelWarning, Shown: InStatus | InTitle,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.withoutStatus() && v.State == StateCatchingUp, "the standby catches up with what it has missed", "", "")
 		}},
@@ -138,7 +138,7 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "instance-unknown", Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksPromotion,
 		OfNode: (*Diagnosis).unopened},
-	{Code: "silent-here", Level: LevelError, Shown: InStatus,
+	{Code: "silent-here", Level: LevelError, Shown: InStatus | InTitle,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || !v.Here || probe.Failure(d.Local.Err) == nil || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
 				return nil
@@ -155,7 +155,7 @@ var instanceConditions = []Condition{
 			}
 			return found
 		}},
-	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
+	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker probes the instance again, as after a cleanup or a refresh, and does not know it yet", "", "")
@@ -208,7 +208,7 @@ var instanceConditions = []Condition{
 			}
 			return AsExpected(v.Name + ": no instance runs there")
 		}},
-	{Code: "under-way", Check: "transition", Level: LevelWarning, Shown: InStatus, Blocks: BlocksFailover,
+	{Code: "under-way", Check: "transition", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
 		}},
@@ -457,7 +457,7 @@ func NamesScore(code Code) bool {
 }
 
 func ofScore(c Code, l Level, is func(*Diagnosis, *Node) bool, meaning, todo string) Condition {
-	return Condition{Code: c, Level: l, Shown: InStatus, OfNode: func(d *Diagnosis, v *Node) []Case {
+	return Condition{Code: c, Level: l, Shown: InStatus | InTitle, OfNode: func(d *Diagnosis, v *Node) []Case {
 		return v.explainScore(is(d, v) && !d.IsStandbySite() && (v.Description.MayBePrimary || v.Role == RolePrimary), meaning, todo)
 	}}
 }

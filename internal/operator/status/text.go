@@ -51,6 +51,8 @@ func (v View) title(s console.Style) string {
 		verdict = s.Paint("no other node could be promoted", console.Yellow)
 	case len(v.alerts()) > 0:
 		verdict = s.Paint(console.Plural(len(v.alerts()), "warning"), console.Yellow)
+	case slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InTitle != 0 }):
+		verdict = s.Paint("not ready yet", console.Yellow)
 	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
 }

@@ -64,7 +64,7 @@ func TestSwitchoverOnStorageThatHangs(t *testing.T) {
 	w.requireConstraintRemoved()
 }
 
-// status says that all is well as soon as a standby streams, which is before the primary has given it a score.
+// A standby streams before the primary has given it a score.
 func TestASwitchoverWaitsForTheScoreOfAStandbyThatStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		_, cluster := operatortest.BusySurvey(t, "pgsqld")
