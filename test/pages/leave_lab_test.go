@@ -44,15 +44,12 @@ func TestLeaveOnHosts(t *testing.T) {
 	})
 	assert.Empty(t, lost)
 
-	sql := func(statement string) string {
-		return strings.TrimSpace(r.output("n2", `cd /; runuser -u postgres -- psql -Atc "`+statement+`"`))
-	}
-	sql("create unlogged table cache as select 1")
+	r.sqlOn("n2", "create unlogged table cache as select 1")
 	gap, lost := c.during("leave", func() { r.perform(task{"install.md", "Leave pgsqlms"}) })
 	assert.Empty(t, lost)
 	assert.Less(t, gap, time.Minute)
-	assert.Equal(t, "1", sql("select count(*) from cache"))
-	assert.Empty(t, sql("select slot_name from pg_replication_slots union select rolname from pg_roles where rolname ~ 'pgsqlms'"))
+	assert.Equal(t, "1", r.sqlOn("n2", "select count(*) from cache"))
+	assert.Empty(t, r.sqlOn("n2", "select slot_name from pg_replication_slots union select rolname from pg_roles where rolname ~ 'pgsqlms'"))
 	for _, n := range r.Nodes() {
 		assert.Empty(t, r.output(n.Name, "apt-mark showhold; find /etc -name 'pgsqlms*.conf'; pgrep -x sbd || true; "+
 			"sed -n /pgsqlms/p ~postgres/.pgpass "+r.PGConf()+"/*.conf"), n.Name)

@@ -5,6 +5,7 @@ package pages
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -18,7 +19,7 @@ import (
 // reinstall stands for an upgrade, since the hosts know only one version of each package.
 const reinstall = "DEBIAN_FRONTEND=noninteractive apt-get install --yes --reinstall"
 
-// The routine work on the quick start's cluster. Each part but the last begins and ends with a healthy cluster, and n1 as its primary.
+// The routine work on the quick start's cluster. The parts that need n1 as the primary come first, and the last two end the cluster.
 func TestOperationsOnHosts(t *testing.T) {
 	r := newHosts(t, "o", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
@@ -28,35 +29,42 @@ func TestOperationsOnHosts(t *testing.T) {
 	}{
 		{"operations.md", "Check status", h.c.unnoticed},
 		{"operations.md", "Switchover", h.withDowntime},
-		{"operations.md", "Take a node out of service", h.withDowntime},
 		{"operations.md", "Stop and start the cluster", h.stopAndStart},
-		{"operations.md", "Maintenance mode", h.c.unnoticed},
-		{"operations.md", "Change the monitor intervals", h.monitors},
 		{"operations.md", "Turn the slots off", h.slotsOff},
 		{"operations.md", "Replication slots", h.slotsOn},
+		{"operations.md", "Maintenance mode", h.c.unnoticed},
+		{"production.md", "Apply the recommended settings", h.recommended},
+		{"operations.md", "Change the monitor intervals", h.monitors},
 		{"operations.md", "Data on a separate volume", h.c.unnoticed},
 		{"security.md", "The replication role", h.replaceRole},
 		{"security.md", "Replace the certificates", h.certificates},
 		{"security.md", "Require TLS", h.requireTLS},
 		{"security.md", "Rotate the replication password", h.rotatePassword},
-		{"configuration.md", "Change a setting", h.changeSetting},
-		{"configuration.md", "Show and unset", h.unsetSetting},
-		{"production.md", "Apply the recommended settings", h.recommended},
-		{"production.md", "Limits of the operating system", h.withDowntime},
 		{"install.md", "Upgrade", h.upgradeAgent},
+		{"operations.md", "Take a node out of service", h.withDowntime},
+		{"configuration.md", "Change a setting", h.changeSetting},
+		{"production.md", "Limits of the operating system", h.limits},
+		{"configuration.md", "Show and unset", h.unsetSetting},
 		{"upgrades.md", "Minor upgrade of PostgreSQL", h.upgradeMinor},
 		{"upgrades.md", "Upgrade the system or Pacemaker", h.upgradeSystem},
 	} {
 		r.part(p.heading, func() {
 			p.do(task{p.page, p.heading})
-			r.giveRole("n1")
+			require.NoError(r.t, r.await([]string{"ready", "idle"}))
+			r.asked("n1", 0, "all is well", "pgsqlms status")
 		})
 	}
-	last := task{"install.md", "Leave without a primary"}
-	r.part(last.heading, func() { h.leaveWithoutPrimary(last) })
+	leave, remove := task{"install.md", "Leave without a primary"}, task{"install.md", "Remove"}
+	r.part(leave.heading, func() { h.leaveWithoutPrimary(leave) })
+	r.part(remove.heading, func() { h.removePackage(remove) })
 }
 
 func (h inUse) withDowntime(k task) { h.c.keepsRows(k, h.stepsOf(k)) }
+
+// unnoticedSteps is unnoticed for some steps of a task.
+func (h inUse) unnoticedSteps(k task, steps []step) {
+	assert.Less(h.t, h.c.keepsPrimary(k, steps...), briefGap)
+}
 
 func (h inUse) assertOnAll(want, sql string) {
 	h.t.Helper()
@@ -104,12 +112,15 @@ func (h inUse) replaceRole(k task) {
 	h.answers("n1", roles, "{pgsqlms_replicator,pgsqlms_replicator}")
 }
 
-// recommended first takes away what needs no restart.
+// recommended first removes the parameters, as the way back does.
 func (h inUse) recommended(k task) {
-	h.as("n1", "pgsqlms config set wal_keep_size=0 --yes; pcs resource update pgsqld sync= repair= repair_in_place=; crm_resource --wait")
-	h.c.unnoticed(k)
-	h.assertOnAll("1GB", "show wal_keep_size")
+	const source = "select setting, sourcefile ~ 'auto.conf' from pg_settings where name = 'wal_keep_size'"
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, slices.Concat(back[:2], forth))
+	h.assertOnAll("1024|t", source)
 	h.asked("n1", 0, "prefer", "crm_resource -r pgsqld --get-parameter sync")
+	h.unnoticedSteps(k, back[1:])
+	h.assertOnAll("1024|f", source)
 }
 
 func (h inUse) certificates(k task) {
@@ -126,15 +137,17 @@ func (h inUse) certificates(k task) {
 
 func (h inUse) requireTLS(k task) {
 	h.rename("pgsqlms join", "pgsqlms join --yes") // it asks nothing here, but refuses to run without a terminal
-	h.c.unnoticed(k)
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, forth)
+	h.asked("n1", 0, "all is well", "pgsqlms status")
 	h.assertOnAll("host reject\nhostssl scram-sha-256",
 		"select distinct type || ' ' || auth_method from pg_hba_file_rules where 'pgsqlms_replicator' = any(user_name) order by 1")
 	h.assertOnAll("t", "select current_setting('primary_conninfo') ~ 'sslmode=require'")
 	require.NoError(h.t, h.onAll("grep hostssl /var/lib/pgsqlms/pgsqld.blocks"))
 	h.assertStandbysReconnect()
 
-	require.NoError(h.t, h.onAll("cd "+h.PGConf()+`; for file in pg_hba.conf postgresql.conf; do mv $file.[0-9]* $file; done
-		su - postgres -c "psql -c 'select pg_reload_conf()'"; pgsqlms join`))
+	h.unnoticedSteps(k, back)
+	h.assertOnAll("f", "select current_setting('primary_conninfo') ~ 'sslmode'")
 	h.as("n2", "PGPASSWORD="+password+" psql 'host="+h.VIP()+" user=shop sslmode=disable' -c select")
 }
 
@@ -156,25 +169,47 @@ func (h inUse) changeSetting(k task) {
 	h.assertOnAll("256MB", "show shared_buffers")
 }
 
+const hasFileLimit = "select pg_read_file('/proc/self/limits') ~ 'open files +4096 '"
+
+// limits and unsetSetting leave the restart of their way back to upgradeMinor.
+func (h inUse) limits(k task) {
+	h.withDowntime(k)
+	h.assertOnAll("t", hasFileLimit)
+}
+
 func (h inUse) unsetSetting(k task) {
+	h.rename("unset work_mem", "unset work_mem shared_buffers")
 	h.c.unnoticed(k)
 	h.assertOnAll("4MB", "show work_mem")
 }
 
+// upgradeAgent begins with the way back. The old package is this one with a lower number.
 func (h inUse) upgradeAgent(k task) {
-	h.rename("apt-get install", reinstall)
-	h.c.unnoticed(k)
+	const isOld = "dpkg-query --show pgsqlms | grep -F 0.0.0+1"
+	require.NoError(h.t, h.onAll("dir=$(mktemp -d); dpkg-deb --raw-extract "+packageOnPages+` $dir/old
+		sed -i 's/^Version:.*/Version: 0.0.0+1/' $dir/old/DEBIAN/control; dpkg-deb -Znone --build $dir/old pgsqlms_OLD_amd64.deb`))
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, back)
+	require.NoError(h.t, h.onAll(isOld))
+	h.unnoticedSteps(k, forth)
+	require.NoError(h.t, h.onAll("! "+isOld))
 	assert.Contains(h.t, h.output("n1", "pgsqlms --version"), strings.TrimSpace(read(h.t, "cmd/pgsqlms/VERSION")))
 }
 
-// upgradeMinor restarts without --pending, since the version stays. TestMinorUpgradeOfPostgreSQL has two versions.
+// upgradeMinor keeps the version, so only a setting is pending. TestMinorUpgradeOfPostgreSQL has two versions.
 func (h inUse) upgradeMinor(k task) {
-	h.rename("apt-get update", "", "apt-get install --only-upgrade", reinstall, " --pending", "")
-	h.withDowntime(k)
+	h.rename("apt-get update", "", "apt-get install --only-upgrade", reinstall, "apt-get install", reinstall,
+		"=VERSION", "=$(dpkg-query --show postgresql-15 | cut -f 2)")
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, append(back, forth[0]))
+	h.c.keepsRows(k, forth[1:])
 	require.NoError(h.t, h.onAll("apt-mark showhold | grep -x postgresql-15"))
+	h.assertOnAll("128MB", "show shared_buffers")
+	h.assertOnAll("f", hasFileLimit)
 }
 
 func (h inUse) upgradeSystem(k task) {
+	h.giveRole("n2")
 	h.rename("apt-get update", "", "apt-get dist-upgrade", reinstall+" pacemaker corosync sbd")
 	h.as("n3", "touch /run/old-boot")
 	h.faults = map[string]func(context.Context, string) error{"rebooted": func(ctx context.Context, node string) error {
@@ -204,4 +239,11 @@ func (h inUse) leaveWithoutPrimary(k task) {
 	assert.Equal(h.t, before, h.resetCount())
 	assert.Equal(h.t, "n1", h.c.write())
 	h.as("n1", "grep ^auto "+h.PGConf()+"/start.conf; systemctl is-enabled postgresql")
+}
+
+func (h inUse) removePackage(k task) {
+	assert.Less(h.t, h.c.keepsPrimary(k), briefGap)
+	assert.Empty(h.t, h.output("n1", "find /usr/sbin /usr/lib/ocf/resource.d/heartbeat /var/lib /var/log -maxdepth 1 -name 'pgsqlms*' ! -name 'pgsqlms-lab*'"))
+	assert.Less(h.t, h.c.keepsPrimary(task{"install.md", "Install"}), briefGap)
+	h.as("n1", "pgsqlms --version")
 }

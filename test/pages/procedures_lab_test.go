@@ -78,12 +78,16 @@ func (c *clients) unnoticed(k task) {
 	c.r.asked("n1", 0, "all is well", "pgsqlms status")
 }
 
-// keepsPrimary types a task, and returns its write gap. No node may be reset, no further row lost, and the primary not restarted.
-func (c *clients) keepsPrimary(k task) time.Duration {
+// keepsPrimary types the given steps of a task, or all of them, and returns the write gap.
+// No node may be reset, no further row lost, and the primary not restarted.
+func (c *clients) keepsPrimary(k task, steps ...step) time.Duration {
 	r := c.r
+	if steps == nil {
+		steps = r.stepsOf(k)
+	}
 	const started = "select pg_postmaster_start_time()"
 	before := r.sqlOn(c.write(), started)
-	gap := c.keepsRows(k, r.stepsOf(k))
+	gap := c.keepsRows(k, steps)
 	assert.Equal(r.t, before, r.sqlOn(c.write(), started), k.heading)
 	return gap
 }

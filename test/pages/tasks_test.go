@@ -68,9 +68,6 @@ var (
 // typedWhole are the pages whose tests go through all headings.
 var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md", "migration.md"}
 
-// untyped are the procedures without a marked block. Step 4 of "Leave pgsqlms" has the command of "Remove".
-var untyped = []task{{"install.md", "Remove"}}
-
 var (
 	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
 	namedTask    = regexp.MustCompile(`(\w+) += (task\{.*\})`)
@@ -101,8 +98,8 @@ func TestEveryTaskHasATest(t *testing.T) {
 		}
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
-			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") && !found[k] {
-				assert.Contains(t, untyped, k, "it has numbered steps, but no marked block")
+			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") {
+				assert.True(t, found[k], "%v has numbered steps, but no marked block", k)
 			}
 		}
 	}
