@@ -56,21 +56,23 @@ func (c *clients) stopArchiving() {
 }
 
 // dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not committed.
-func (c *clients) dropAndGetBack(m backupMethod, promotedSinceBackup bool, replaced ...string) {
+func (c *clients) dropAndGetBack(m backupMethod, namesTimeline bool) {
 	r, primary := c.r, c.write()
+	if namesTimeline {
+		r.archiveLatestWAL(m) // and its history file, which state lists
+	}
 	r.sqlInShop(primary, "insert into orders values (1)")
 	state := func() []string {
 		return []string{r.sqlInShop(primary, "select count(*) from orders"), r.sqlInShop(primary, "select tableowner from pg_tables where tablename = 'orders'"),
 			r.sqlOn(primary, "select pg_postmaster_start_time()"), r.sqlOn("n3", "select pg_postmaster_start_time()"),
-			r.output(lab.Client, "find /var/lib/pgbackrest /var/lib/barman -name '*.history' -printf '%f\\n' | sort -u")}
+			r.output(lab.Client, "find /var/lib/pgbackrest /srv/shared /var/lib/barman -name '*.history' -printf '%f\\n' | sort -u")}
 	}
 	before := state()
 	target := r.sqlInShop(primary, "begin; drop table orders; select clock_timestamp(); commit") + `"`
-	if promotedSinceBackup {
+	if namesTimeline {
 		target += " " + m.timeline + "=" + r.currentTimeline(primary)
 	}
-	replaced = append(replaced, targetOnPage+`"`, target)
-	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, replaced...) })
+	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target) })
 	assert.Less(r.t, gap, briefGap)
 	assert.Equal(r.t, before, state())
 	r.asked("n3", 0, "all is well", "pgsqlms status")
@@ -87,16 +89,26 @@ func (r *reader) currentTimeline(primary string) string {
 	return r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
 }
 
-// backupsFollowPrimary wants a backup after a switchover, and one after a failover.
-func (c *clients) backupsFollowPrimary(m backupMethod) {
-	r := c.r
-	next := c.nextTarget()
-	r.giveRole(next)
-	r.backUp(m, "")
-	c.losesNoMore("a failover", func() { require.NoError(r.t, r.PullCord(r.ctx, next)) })
-	r.backUp(m, next)
-	require.NoError(r.t, r.PlugCord(r.ctx, next))
-	r.awaitWhole()
+// backUpAfterFailover wants a backup while the old primary is off.
+func (c *clients) backUpAfterFailover(m backupMethod) {
+	old := c.powerPrimaryOff()
+	c.r.backUp(m, old)
+	c.powerOnAgain(old)
+}
+
+func (c *clients) powerPrimaryOff() (old string) {
+	c.r.awaitWhole()
+	old = c.write()
+	c.losesNoMore("a failover", func() { require.NoError(c.r.t, c.r.PullCord(c.r.ctx, old)) })
+	return old
+}
+
+func (c *clients) powerOnAgain(node string) {
+	c.losesNoMore("the return of "+node, func() {
+		require.NoError(c.r.t, c.r.PlugCord(c.r.ctx, node))
+		c.r.awaitWhole()
+	})
+	c.r.asked(node, 0, "all is well", "pgsqlms status")
 }
 
 // backUp runs the nightly job, which is the section's last block. A new primary may take a while to have an archive again.
@@ -107,22 +119,27 @@ func (r *reader) backUp(m backupMethod, deadNode string) {
 	job.words = slices.DeleteFunc(job.words, func(node string) bool { return node == deadNode })
 	const list = "echo /var/lib/pgbackrest/backup/main/*F /srv/shared/pgbackrest/backup/main/*F /var/lib/barman/main/base/*"
 	before := r.output(job.words[0], list)
-	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error { return r.run(job) }))
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(context.Context) error {
+		err := r.run(job)
+		r.t.Log(r.said, err)
+		return err
+	}))
 	assert.NotEqual(r.t, before, r.output(job.words[0], list))
 	assert.Equal(r.t, 1, strings.Count(r.said, "status: ok")+strings.Count(r.said, "Backup completed"), r.said)
 }
 
-// standbyFromBackup makes a new copy without the primary: in a new directory, and in the old one, which has the postmaster.pid
+// standbyFromBackup re-clones a node without the primary: in a new directory, and in the old one, which has the postmaster.pid
 // of a server that was killed.
 func (r *reader) standbyFromBackup(node, tool string) {
+	r.cloneFromBackup(node, tool, "")
+	r.leaveAsFenced(node)
+	r.cloneFromBackup(node, tool, "--discard-old")
+}
+
+func (r *reader) cloneFromBackup(node, tool, option string) {
 	r.t.Helper()
-	for _, more := range []string{"", " --discard-old"} {
-		if more != "" {
-			r.leaveAsFenced(node)
-		}
-		r.expect(step{words: []string{node}, script: "pgsqlms rejoin --clone --from-backup --yes" + more}, "("+tool+")")
-		r.awaitWhole()
-	}
+	r.expect(step{words: []string{node}, script: "pgsqlms rejoin --clone --from-backup --yes " + option}, "("+tool+")")
+	require.NoError(r.t, r.await([]string{"ready", "idle"}))
 }
 
 // leaveAsFenced leaves the data directory as a node that was fenced does. Pacemaker starts nothing there until a cleanup.

@@ -20,85 +20,69 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.shareRootsKey()
 	r.part("basebackup", c.dropAndRestoreBaseBackup)
 
-	r.part("pgbackrest-setup", func() { c.setUpBackups(withPgBackRest) })
-	r.part("pgbackrest-table", func() { c.dropAndGetBack(withPgBackRest, false) })
+	r.part("pgbackrest-setup", func() {
+		c.setUpBackups(withPgBackRest) // includes a switchover
+		inUse{r, c}.answers("n1", "select slot_name from pg_stat_wal_receiver", "pgsqlms_n1")
+	})
+	r.part("pgbackrest-follows", func() { c.backUpAfterFailover(withPgBackRest) })
+	r.part("pgbackrest-table", func() { r.giveRole(c.nextTarget()); c.dropAndGetBack(withPgBackRest, true) })
+	r.part("pgbackrest-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
 	r.part("pgbackrest-restore", c.restoreAndUndo)
-	r.part("pgbackrest-follows", func() { c.backupsFollowPrimary(withPgBackRest) })
-	r.part("pgbackrest-standby", func() { r.giveRole("n1"); r.standbyFromBackup("n3", "pgBackRest") })
 
 	r.part("shared-setup", func() {
 		r.giveRole("n1")
 		require.NoError(r.t, r.onAll(`sed -i '/^\[main\]/,$d' /etc/pgbackrest.conf`))
 		c.setUpBackups(withSharedRepo)
 	})
-	r.part("shared-table", func() {
-		c.dropAndGetBack(withSharedRepo, false, "pgbackrest --stanza=main check", "ssh n1 pgbackrest --stanza=main check")
-	})
-	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
-	r.part("shared-follows", func() { c.backupsFollowPrimary(withSharedRepo) })
+	r.part("shared-standby", func() { r.cloneFromBackup("n3", "pgBackRest", "") })
+	r.part("shared-table", func() { c.dropAndGetBack(withSharedRepo, false) })
+	r.part("shared-follows", func() { c.backUpAfterFailover(withSharedRepo) })
 	r.part("stop-archiving", c.stopArchiving)
 
 	r.part("barman-role", func() { r.giveRole("n1"); c.keepsPrimary(task{"backups.md", "Prepare for Barman"}) })
 	r.part("slot-setup", func() { assert.Less(r.t, c.setUpBackups(withBarmanSlot), briefGap) })
-	r.part("slot-table", func() { c.dropAndGetBack(withBarmanSlot, false) })
-	r.part("slot-follows", func() { c.backupsFollowPrimary(withBarmanSlot) })
+	r.part("slot-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanSlot, true) })
+	r.part("slot-follows", func() { c.backUpAfterFailover(withBarmanSlot) })
 	r.part("slot-back", func() {
-		r.as(lab.Client, "systemctl mask --runtime --now cron")
-		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots=")
+		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots= && crm_resource --wait")
+		r.as(lab.Client, "echo 'active = false' >>/etc/barman.d/main.conf")
 		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main", "barman receive-wal --drop-slot main")
-		r.as(lab.Client, "rm -r /etc/barman.d/main.conf ~barman/main; systemctl unmask --runtime cron; systemctl start cron")
+		r.as(lab.Client, "rm -r /etc/barman.d/main.conf ~barman/main")
 		assert.NotContains(r.t, r.sqlOn(c.write(), "select slot_name from pg_replication_slots"), "barman")
 	})
 
 	r.part("rsync-setup", func() { c.setUpBackups(withBarmanRsync) })
-	r.part("rsync-table", func() {
-		r.giveRole(c.nextTarget())
-		r.archiveLatestWAL(withBarmanRsync)
-		c.dropAndGetBack(withBarmanRsync, true)
-	})
+	r.part("rsync-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanRsync, true) })
 	r.part("rsync-standby", func() { r.standbyFromBackup("n3", "Barman") })
-	r.part("rsync-restore", c.restoreAfterFailover)
-	r.part("rsync-follows", func() { c.backupsFollowPrimary(withBarmanRsync) })
+	r.part("rsync-restore", func() { c.powerPrimaryOff(); c.dropAndRestore(withBarmanRsync, "pgsqlms adopt") })
+	r.part("rsync-follows", func() {
+		r.backUp(withBarmanRsync, "n2")
+		c.powerOnAgain("n2") // with its data, record and CIB from before the restore
+		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"), r.sqlInShop("n2", "select count(*) from orders"))
+	})
+	r.part("barman-back", func() { r.typeFromText("backups.md", "n1", "su - postgres -c 'dropuser barman'") })
 }
 
-// restoreAndUndo restores across a promotion. The adopt is killed and repeated, and then undone by a kept node.
+// restoreAndUndo restores across the last promotion. The adopt is killed and repeated, and then undone by a kept standby.
 func (c *clients) restoreAndUndo() {
 	r, givenUp := c.r, c.lostRows(c.History())
-	if c.write() == "n3" {
-		r.giveRole("n1")
-	}
-	r.giveRole("n3")
 	beforeRestore := c.dropAndRestore(withPgBackRest, killedAdopt+"pgsqlms adopt")
 	c.during("undoing the restore", func() { r.typeForBackups("Undo a restore", "barman") })
 	assert.ElementsMatch(r.t, givenUp, c.lostRows(beforeRestore))
 	r.sqlInShop("n3", "set role shop; create table orders as select 1 as n") // fails unless it is dropped again
 }
 
-// restoreAfterFailover has the old primary return only after the restore, with its data, record and CIB.
-func (c *clients) restoreAfterFailover() {
-	r := c.r
-	r.giveRole("n3")
-	require.NoError(r.t, r.PullCord(r.ctx, "n3"))
-	require.NotEqual(r.t, "n3", c.write())
-	c.dropAndRestore(withBarmanRsync, "pgsqlms adopt")
-	c.losesNoMore("the return of n3", func() {
-		require.NoError(r.t, r.PlugCord(r.ctx, "n3"))
-		r.awaitWhole()
-	})
-	r.asked("n3", 0, "all is well", "pgsqlms status")
-	r.asked("n3", 0, r.sqlInShop("n1", "select count(*) from orders"), `su - postgres -c 'psql shop -Atc "select count(*) from orders"'`)
-}
-
-// dropAndRestoreBaseBackup gets a table back from a backup of n3. As a standby, n1 must then use its own slot instead of the backup's.
+// dropAndRestoreBaseBackup gets a table back from a backup of n3, whose slot name n1 must not keep.
 func (c *clients) dropAndRestoreBaseBackup() {
 	r := c.r
 	r.giveRole("n1")
+	inUse{r, c}.answers("n3", "show primary_slot_name", "pgsqlms_n3")
 	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
-	r.as("n1", `su - postgres -c 'psql shop -c "drop table orders"'`)
+	r.sqlInShop("n1", "drop table orders")
 	c.during("restore with pg_basebackup", func() { r.typeForBackups("Restore without an archive", "barman") })
-	r.giveRole("n3")
-	r.as("n3", `su - postgres -c 'psql shop -c "table orders"'`)
-	r.asked("n1", 0, "pgsqlms_n1", `su - postgres -c 'psql -Atc "select slot_name from pg_stat_wal_receiver"'`)
+	r.sqlInShop("n3", "table orders")
+	assert.Empty(r.t, r.sqlOn("n1", "show primary_slot_name"))
+	require.NoError(r.t, r.await([]string{"ready", "idle"}))
 }
 
 // killedAdopt kills an adopt once it has banned n3. The next one must keep that node without being told.
@@ -131,6 +115,7 @@ func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))
 	assert.Equal(r.t, earlier, c.lostRows(history))
 	assert.Equal(r.t, commands, r.sqlOn("n1", archiving))
+	assert.Contains(r.t, []string{"", "pgsqlms_n1"}, r.sqlOn("n1", "show primary_slot_name"))
 	return beforeRestore
 }
 
@@ -139,9 +124,15 @@ func (r *reader) archiveLatestWAL(m backupMethod) {
 	require.NoError(r.t, r.do(r.backupSteps(droppedTable, m.otherTool)[0]))
 }
 
-// backupSteps returns a task of backups.md without the blocks for the other tool.
+// backupSteps returns a task of backups.md without the blocks for the other tool. For a dropped table, n1 stands for the primary.
 func (r *reader) backupSteps(heading, otherTool string) []step {
-	return r.stepsOf(task{"backups.md", heading}, otherTool)
+	steps := r.stepsOf(task{"backups.md", heading}, otherTool)
+	if heading == droppedTable && steps[0].words[0] == "n1" {
+		primary, err := r.Primary(r.ctx)
+		require.NoError(r.t, err)
+		steps[0].words = []string{primary}
+	}
+	return steps
 }
 
 // typeForBackups types those steps, with texts replaced.
