@@ -5,8 +5,6 @@ import (
 	"math"
 	"strconv"
 	"strings"
-
-	"pgsqlms/metadata"
 )
 
 // check reports whether a node matches a path. The answer is 200 if it does, and 503 if not.
@@ -55,7 +53,7 @@ var checks = map[string]check{
 
 // followsSite passes each node of a standby site that streams: Patroni has one leader there, and here all nodes are alike.
 func followsSite(l Snapshot, q conditions) bool {
-	return l.Cluster.Parameters[metadata.RemotePrimary] != "" && l.Database.Streams && replica(l, q)
+	return l.Cluster.StandbySite && l.Database.Streams && replica(l, q)
 }
 
 // units are the memory units of PostgreSQL's settings.

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/recordfile"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/wal"
+	"pgsqlms/metadata"
 )
 
 // Snapshot is the last known state of this node. Each part has its own time.
@@ -43,6 +44,7 @@ type Cluster struct {
 
 	NoLoadBalance bool `json:"noloadbalance,omitempty"` // the administrator keeps readers away
 	Delayed       bool `json:"delayed,omitempty"`       // it has a recovery_min_apply_delay
+	StandbySite   bool `json:"standby_site,omitempty"`  // the cluster follows another site
 }
 
 // Database is the state of the instance, limited to what load balancers may know.
@@ -200,7 +202,7 @@ func clusterOf(f survey.Survey, named time.Time) Cluster {
 	record, err := election.ParseRecord(text)
 	self := f.ReadTopology().Node(f.Node)
 	return Cluster{
-		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0,
+		NoLoadBalance: self.NoLoadBalance, Delayed: self.Delay > 0, StandbySite: r.Params[metadata.RemotePrimary] != "",
 		Asked: f.Taken, Named: named, Node: f.Node, Nodes: f.CIB.NodeNames, Resource: r.Name, Clone: r.Clone, Parameters: r.Params,
 		Record:      text,
 		Confirms:    err == nil && record.WaitsFor(f.Node),

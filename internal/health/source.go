@@ -124,7 +124,7 @@ func (find Sources) answer(ctx context.Context, q sourceQuery) (r reply, err err
 	c := l.Cluster
 	r.Snapshot = Snapshot{Database: l.Database, Cluster: Cluster{ // without the resource's parameters, which may hold a secret
 		Asked: c.Asked, Node: c.Node, Resource: c.Resource, Confirms: c.Confirms, Quorum: c.Quorum, Maintenance: c.Maintenance, Leaving: c.Leaving,
-		NoLoadBalance: c.NoLoadBalance, Delayed: c.Delayed,
+		NoLoadBalance: c.NoLoadBalance, Delayed: c.Delayed, StandbySite: c.StandbySite,
 	}}
 	return r, err
 }

@@ -11,6 +11,9 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/survey"
+	"pgsqlms/metadata"
 )
 
 // remoteOf returns a Remote for a socket that talk serves.
@@ -48,6 +51,17 @@ func TestSourceGivesTheSameAnswers(t *testing.T) {
 			require.Equal(t, want, code, "%s %s", name, path)
 			require.Equal(t, wantBody, body, "%s %s", name, path)
 		}
+	}
+}
+
+// The parameter that makes a standby site is not passed on, but its meaning is.
+func TestSourceTellsOfAStandbySite(t *testing.T) {
+	for remote, want := range map[string]int{"": 503, "host=192.0.2.10": 200} {
+		f, l := survey.Survey{Taken: now, Node: "n1"}, standbyNode()
+		f.Resource.Name, f.Resource.Params = "pgsqld", map[string]string{metadata.RemotePrimary: remote}
+		l.Cluster = clusterOf(f, now)
+		code, _, _ := ask(t, handlerOf(remoteOf(t, supplies(local(t, l)))), "GET /standby-leader HTTP/1.0\r\n\r\n")
+		require.Equal(t, want, code, remote)
 	}
 }
 
