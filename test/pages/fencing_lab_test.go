@@ -84,7 +84,11 @@ func (r *reader) setUpCorosync() {
 func (r *reader) awaitWhole() {
 	r.t.Helper()
 	began := time.Now()
-	require.NoError(r.t, r.await([]string{"powered n1 n2 n3", "ready"}))
+	var states []string
+	for _, n := range r.Nodes() {
+		states = append(states, "powered "+n.Name)
+	}
+	require.NoError(r.t, r.await(append(states, "ready")))
 	r.t.Logf("whole after %.1f s", time.Since(began).Seconds())
 }
 
