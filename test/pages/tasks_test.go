@@ -57,6 +57,8 @@ var (
 	reportingStandby   = task{"topologies.md", "A reporting standby"}
 	nodeAttributes     = task{"topologies.md", "Node attributes"}
 	delayedStandby     = task{"topologies.md", "A delayed standby"}
+	promoteDelayed     = task{"topologies.md", "Promote a delayed standby"}
+	qdeviceWithoutSBD  = task{"topologies.md", "A qdevice without watchdogs"}
 	readOnlyIP         = task{"topologies.md", "A read-only virtual IP"}
 	twoNodes           = task{"topologies.md", "Two nodes"}
 	qdevice            = task{"topologies.md", "A third vote: qdevice"}

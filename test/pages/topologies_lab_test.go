@@ -3,7 +3,6 @@
 package pages
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -15,11 +14,17 @@ import (
 	"pgsqlms/test/lab"
 )
 
-// The quick start's cluster gets other addresses, grows to four nodes, and shrinks to two.
+// newTopology is the quick start's cluster. Both tests give their lab the same name, so the second can go on with the kept hosts of the first.
+func newTopology(t *testing.T, hosts lab.Hosts, spares int) (*reader, inUse) {
+	r := newHostsWithSpares(t, "t", hosts, spares)
+	r.rename("qnetd.example.com", "n3", "backup.example.com", lab.Client)
+	return r, inUse{r, r.quickStart()}
+}
+
+// The quick start's cluster gets other addresses, a fourth node, Barman and a subscriber. Barman comes before the upgrade that the
+// subscriber needs, because the backup machine has the binaries of PostgreSQL 15.
 func TestTopologiesOnHosts(t *testing.T) {
-	r := newHostsWithSpares(t, "t", lab.HostsInstalled, 1)
-	h := inUse{r, r.quickStart()}
-	h.rename("qnetd.example.com", "n3")
+	r, h := newTopology(t, lab.HostsEquipped, 1)
 	r.part("read-only IP", h.readOnlyIP)
 	r.part("IPv6", h.readOnlyIPv6)
 	r.part("change the IP", h.changeIP)
@@ -32,13 +37,45 @@ func TestTopologiesOnHosts(t *testing.T) {
 		r.asked("n4", 0, "all is well", "pgsqlms status")
 	})
 	r.part("reporting", h.reporting)
+	r.part("attributes", func() {
+		h.apply(nodeAttributes)
+		h.revert(nodeAttributes)
+		assert.NotContains(r.t, r.output("n1", "pgsqlms status"), "priority")
+	})
 	r.part("delayed", h.delayed)
+	r.part("promote the delayed", h.promoteDelayed)
 	r.part("remove the fourth", func() {
 		h.revert(addNode)
 		r.asked("n1", 0, "3 nodes configured", "pgsqlms status; crm_mon -1")
 	})
 
 	r.Lab = r.Cluster(r.VIP(), "n1", "n2", "n3")
+	r.part("Barman's slot", func() {
+		r.shareRootsKey()
+		h.apply(task{"backups.md", "Prepare for Barman"})
+		h.apply(task{"backups.md", "Barman with a slot"})
+	})
+	r.part("synchronous Barman", func() { h.applyWithDowntime(synchronousBarman) })
+	r.part("Barman stands in", h.barmanStandsIn)
+	r.part("Barman's way back", h.revertBarman)
+	r.part("upgrade", h.upgradeForSubscriber)
+	r.part("logical", func() { h.applyWithDowntime(logicalReplication) })
+	r.part("logical switchover", func() {
+		require.NotEqual(r.t, "n1", h.c.write())
+		r.giveRole("n1")
+		r.sqlOn("n1", "insert into orders values (4711)")
+		h.answers("n4", "table orders", "4711")
+	})
+	r.part("logical way back", func() {
+		h.revert(logicalReplication)
+		assert.Empty(r.t, r.sqlOn("n1", "show synchronized_standby_slots"))
+		r.sqlOn("n4", "drop subscription orders")
+	})
+}
+
+// The quick start's cluster shrinks to two instances, with each kind of third vote, and with none.
+func TestTwoNodesOnHosts(t *testing.T) {
+	r, h := newTopology(t, lab.HostsInstalled, 0)
 	r.part("quorum-only", func() {
 		h.apply(quorumOnlyNode)
 		h.revert(quorumOnlyNode)
@@ -48,14 +85,18 @@ func TestTopologiesOnHosts(t *testing.T) {
 	r.part("remove the third", func() { h.c.keepsPrimary(removeNode) })
 	r.part("qdevice", func() { h.apply(qdevice) })
 	r.part("failover by qdevice", h.cutOffPrimary)
-	r.part("remove the qdevice", func() { h.revert(qdevice) })
-	r.part("two nodes", h.twoNodes)
-	r.part("fence race", h.fenceRace)
-	r.part("no watchdogs", func() {
-		r.as("n1", blockUnder(read(t, "docs/"+qdevice.page), "A qdevice without watchdogs"))
-		r.asked("n2", 0, "Qdevice", "! grep two_node /etc/corosync/corosync.conf && corosync-quorumtool -s")
-		h.cutOffPrimary()
+	r.part("remove the qdevice", func() {
+		h.revert(qdevice)
+		r.asked("n2", 0, "Quorate WaitForAll AutoTieBreaker", "corosync-quorumtool -s")
 	})
+	r.part("two nodes", h.twoNodes)
+	r.part("no watchdogs", func() {
+		h.apply(qdeviceWithoutSBD)
+		assert.NotContains(r.t, r.output("n2", "cat /etc/corosync/corosync.conf"), "two_node")
+		h.revert(qdeviceWithoutSBD)
+		r.asked("n2", 0, "2Node Quorate", "corosync-quorumtool -s")
+	})
+	r.part("fence race", h.fenceRace)
 }
 
 // prepareSpare does to a host what the pages ask of a new machine.
@@ -94,12 +135,14 @@ func (h inUse) readOnlyIPv6() {
 func (h inUse) changeIP() {
 	const first, second = "192.0.2.10", "192.0.2.20"
 	steps, _ := h.stepsAround(changeVirtualIP)
-	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource delete") })
+	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource update") })
 	for _, address := range []string{second, first} {
 		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[:move]), briefGap)
 		h.Lab = h.Cluster(address, "n1", "n2", "n3")
 		h.c = h.clientsOf(clientLogin())
-		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), 3*briefGap)
+		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), briefGap)
+		assert.NotContains(h.t, h.output("n1", "ip -brief address"), h.here.Replace(first))
+		assert.NotContains(h.t, h.output("n1", "crm_mon -1 --inactive --failcounts"), "new-ip")
 		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
 		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
 		h.asked("n2", 0, "all is well", "pgsqlms status")
@@ -122,10 +165,6 @@ func (h inUse) reporting() {
 	h.answers("n1", "select sync_state from pg_stat_replication where application_name = 'n4'", "async")
 	h.revert(reportingStandby)
 	h.asked("n1", 0, "", "pgsqlms explain n4")
-
-	h.apply(nodeAttributes)
-	h.asked("n1", 0, "priority 10", "pgsqlms status")
-	h.as("n1", "pcs node attribute n2 pgsqld-priority=")
 }
 
 func (h inUse) delayed() {
@@ -137,6 +176,25 @@ func (h inUse) delayed() {
 	h.revert(delayedStandby)
 	h.answers("n4", tables, "1")
 	h.asked("n1", 0, "", "pgsqlms explain n4")
+}
+
+// promoteDelayed loses the primary while the other standbys may not take over.
+func (h inUse) promoteDelayed() {
+	forth, back := h.stepsAround(promoteDelayed)
+	h.apply(delayedStandby)
+	h.as("n1", "for node in n2 n3; do crm_resource --ban --promoted -r pgsqld-clone -N $node; done; crm_resource --wait")
+	h.c.losesNoMore(promoteDelayed.heading, func() {
+		require.NoError(h.t, h.PullCord(h.ctx, "n1"))
+		h.asked("n4", 0, "OFFLINE: [ n1 ]", "crm_mon -1")
+		require.NoError(h.t, h.await([]string{"idle", "standby n2 n3 n4"}))
+		h.asked("n4", 1, "delayed", "pgsqlms explain n4")
+		h.perform(promoteDelayed, forth...)
+	})
+	require.NoError(h.t, h.PlugCord(h.ctx, "n1"))
+	h.as("n4", "crm_resource --clear -r pgsqld-clone")
+	h.awaitWhole()
+	h.asked("n1", 0, "", "pgsqlms switchover --dry-run n1")
+	h.c.keepsRows(promoteDelayed, back)
 }
 
 // awaitSuccessor waits until both nodes are up, and the standby can take over. It returns the primary and the standby.
@@ -171,68 +229,43 @@ func (h inUse) fenceRace() {
 	assert.Equal(h.t, primary, h.c.write())
 	h.awaitSuccessor()
 	assert.Equal(h.t, primary, h.c.failOver("lose"))
+}
+
+// applyWithDowntime is apply for a task that includes a switchover.
+func (h inUse) applyWithDowntime(k task) {
+	forth, _ := h.stepsAround(k)
+	h.c.keepsRows(k, forth)
+}
+
+// barmanStandsIn wants Barman to acknowledge commits while both standbys are stopped.
+func (h inUse) barmanStandsIn() {
+	primary := h.c.write()
+	h.c.losesNoMore("both standbys stop", func() {
+		h.as(primary, "pcs node standby "+strings.Replace("n1 n2 n3", primary, "", 1)+"; crm_resource --wait")
+		h.answers(primary, "select application_name from pg_stat_replication where sync_state = 'sync'", "barman_receive_wal")
+	})
+	h.as(primary, "pcs node unstandby --all")
 	h.awaitWhole()
 }
 
-// Barman acknowledges commits while both standbys are stopped.
-func TestSynchronousBarmanOnHosts(t *testing.T) {
-	r := newHosts(t, "sb", lab.HostsEquipped)
-	h := inUse{r, r.quickStart()}
-	r.faults = map[string]func(context.Context, string) error{"cron": func(context.Context, string) error {
-		r.asked(lab.Client, 0, "", "su - barman -c 'barman cron; barman switch-wal --force --archive --archive-timeout 5 main'")
-		return nil
-	}}
-	h.rename("backup.example.com", lab.Client)
-	r.part("set up", func() {
-		r.shareRootsKey()
-		r.perform(task{"backups.md", "Prepare for Barman"})
-		r.perform(task{"backups.md", "Barman with a slot"})
-	})
-	r.part("apply", func() {
-		forth, _ := r.stepsAround(synchronousBarman)
-		h.c.keepsRows(synchronousBarman, forth)
-	})
-	r.part("stand in", func() {
-		primary := h.c.write()
-		standbys := strings.Replace("n1 n2 n3", primary, "", 1)
-		r.as(primary, "pcs node standby "+standbys+"; crm_resource --wait")
-		h.answers(primary, "select application_name from pg_stat_replication where sync_state = 'sync'", "barman_receive_wal")
-		h.c.write()
-		r.as(primary, "pcs node unstandby --all")
-		r.awaitWhole()
-	})
-	r.part("revert", func() {
-		h.revert(synchronousBarman)
-		r.asked("n1", 1, "", "pgsqlms status | grep -A1 ^Record | grep barman")
-		r.as("n1", "pcs resource update pgsqld sync_outsiders=; crm_resource --wait")
-		r.asked("n1", 0, "all is well", "pgsqlms status")
-	})
+func (h inUse) revertBarman() {
+	_, back := h.stepsAround(synchronousBarman)
+	assert.Less(h.t, h.c.keepsRows(synchronousBarman, back[:1]), briefGap)
+	h.asked("n1", 0, "", "status=$(pgsqlms status); ! echo \"$status\" | grep -A1 ^Record | grep barman")
+	assert.Less(h.t, h.c.keepsRows(synchronousBarman, back[1:]), briefGap)
+	h.asked("n1", 0, "all is well", "pgsqlms status")
 }
 
-// On PostgreSQL 17, the subscriber n4 keeps its slot across a switchover.
-func TestLogicalReplicationOnHosts(t *testing.T) {
-	r := newHostsWithSpares(t, "g", lab.HostsEquipped, 1)
-	r.rename("/15/", "/17/")
-	r.part("install", func() {
-		r.expect(step{words: []string{"n1", "n2", "n3", "n4"}, together: true, script: `pg_dropcluster --stop 15 main
-			apt-get install -y postgresql-17 >/dev/null; test -d /etc/postgresql/17/main || pg_createcluster --start 17 main`}, "")
-	})
-	h := inUse{r, r.quickStart()}
-	r.part("apply", func() {
-		r.sqlOn("n1", "create table orders (n int); create publication orders for table orders")
-		r.sqlOn("n4", "create table orders (n int)")
-		require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass", []byte("*:*:*:app:"+password+"\n"), 0o600, "postgres"))
-		forth, _ := r.stepsAround(logicalReplication)
-		h.c.keepsRows(logicalReplication, forth)
-	})
-	r.part("switchover", func() {
-		require.NotEqual(r.t, "n1", h.c.write())
-		r.giveRole("n1")
-		r.sqlOn("n1", "insert into orders values (4711)")
-		h.answers("n4", "table orders", "4711")
-	})
-	r.part("revert", func() {
-		h.revert(logicalReplication)
-		assert.Empty(r.t, r.sqlOn("n1", "show synchronized_standby_slots"))
-	})
+// upgradeForSubscriber retires Barman, and leaves PostgreSQL 17 with a publication in the cluster, and with its table on n4.
+func (h inUse) upgradeForSubscriber() {
+	h.as("n1", "pgsqlms config unset restore_command --yes; crm_resource -r pgsqld --delete-parameter permanent_slots; crm_resource --wait")
+	h.as(lab.Client, "systemctl stop cron; barman receive-wal --stop main")
+	h.answers(h.c.write(), "select pg_drop_replication_slot('barman')", "")
+	h.giveRole("n1")
+	h.applyWithDowntime(task{"upgrades.md", "Major upgrade of PostgreSQL"})
+	h.as("n4", `pg_dropcluster --stop 15 main; apt-get install -y postgresql-17
+		test -d /etc/postgresql/17/main || pg_createcluster --start 17 main
+		echo '*:*:*:app:`+password+`' >>~postgres/.pgpass`)
+	h.sqlOn("n1", "create table orders (n int); create publication orders for table orders")
+	h.sqlOn("n4", "create table orders (n int)")
 }
