@@ -25,45 +25,114 @@ import (
 // balancer is the machine on which HAProxy, PgBouncer and Prometheus run.
 const balancer = lab.Client
 
+// The addresses at which clients write through that machine.
+const (
+	haproxyAddress   = "192.0.2.200:5000"
+	pgbouncerAddress = "192.0.2.200:6432"
+)
+
+// balancerFiles are the files to which the pages add lines.
+const balancerFiles = "/etc/haproxy/haproxy.cfg /etc/pgbouncer/pgbouncer.ini /etc/pgbouncer/userlist.txt /etc/prometheus/prometheus.yml"
+
+var (
+	listOfHosts     = task{"clients.md", "A list of hosts"}
+	healthChecks    = task{"clients.md", "Health checks"}
+	haproxySetup    = task{"clients.md", "HAProxy"}
+	prometheusSetup = task{"monitoring.md", "Prometheus and Grafana"}
+)
+
 // clients.md and monitoring.md in the quick start's cluster. HAProxy, PgBouncer, Prometheus and libpq's list of hosts then find the
-// primary again after a switchover and after the loss of its node.
+// primary again after a switchover and after the loss of its node. At the end, the hosts get the cluster of cloud.md.
 func TestClientsOnHosts(t *testing.T) {
 	r := newHosts(t, "cr", lab.HostsEquipped)
 	c := r.quickStart()
 	r.rename("proxy.example.com", balancer, `"PASSWORD"`, `"`+password+`"`, ":PASSWORD", ":"+password)
 	r.faults = map[string]func(context.Context, string) error{"checked": r.haproxyHasChecked, "listed": r.listRuleFile}
-	switchesOver := func(page, heading string) {
-		r.giveRole("n1")
-		c.losesNoMore(heading, func() { r.perform(task{page, heading}) })
-	}
-	r.part("hosts", func() { r.giveRole("n1"); c.unnoticed(task{"clients.md", "A list of hosts"}) })
+	r.as(balancer, "for f in "+balancerFiles+"; do [ -e $f.before ] || cp $f $f.before; done")
+	r.part("hosts", func() { c.unnoticed(listOfHosts) })
 	r.part("health", func() {
-		c.unnoticed(task{"clients.md", "Health checks"})
+		c.unnoticed(healthChecks)
 		r.as("n3", "systemd-analyze verify --man=no pgsqlms-http.socket pgsqlms-http.service pgsqlms-http@one.service pgsqlms-http-source.socket pgsqlms-http-source.service")
 		r.awaitHealth("n1", "n3")
 	})
-	r.part("haproxy", func() { c.unnoticed(task{"clients.md", "HAProxy"}) })
+	r.part("restrict", r.restrictHealthChecks)
+	r.part("haproxy", func() { c.unnoticed(haproxySetup) })
 	r.part("pgbouncer", func() { c.unnoticed(task{"clients.md", "PgBouncer"}); r.reachesBothRoles() })
-	r.part("prometheus", func() { c.unnoticed(task{"monitoring.md", "Prometheus and Grafana"}); r.scraped("n1") })
+	r.part("prometheus", func() { c.unnoticed(prometheusSetup); r.scraped("n1") })
 	r.part("nagios", func() {
 		require.NoError(r.t, r.onAll("id nagios || useradd --system nagios"))
 		c.unnoticed(task{"monitoring.md", "Nagios and Icinga"})
+		r.typeFromText("monitoring.md", "n1", "rm /etc/sudoers.d/pgsqlms")
 	})
 	r.part("warnings", r.nagiosWarns)
 	r.part("asked often", func() { r.askedOften(r.t) })
 	r.part("a process for each connection", func() { r.eachConnection(r.t) })
-	r.part("hook", func() {
-		switchesOver("monitoring.md", "Run a hook at each promotion")
-		r.typeFromText("monitoring.md", "n1", "pcs alert remove pgsqlms")
-	})
-	r.part("pause", func() { switchesOver("clients.md", "Pause the pool for a switchover") })
+	r.part("hook and pause", c.hookAndPause)
 	r.part("pool", c.heldClients)
 	r.part("routes", c.routesFollowPrimary)
-	r.part("maintenance without Pacemaker", r.healthWithoutPacemaker)
-	r.part("disable", func() {
-		r.typeFromText("clients.md", "n1", "systemctl disable --now pgsqlms-http.socket")
-		r.asked(balancer, 7, "", "curl -s http://n1:8008/primary")
-	})
+	r.part("maintenance without Pacemaker", c.healthWithoutPacemaker)
+	r.part("disable", r.undoRoutes)
+	r.part("cloud", c.withoutVirtualIP)
+}
+
+// repeatBlock types again the block of a task that contains a text.
+func (r *reader) repeatBlock(k task, text string) {
+	r.perform(k, slices.DeleteFunc(r.stepsOf(k), func(s step) bool { return !strings.Contains(s.script, text) })...)
+}
+
+// curlRefused is curl's exit code for a closed port.
+const curlRefused = 7
+
+func (r *reader) restrictHealthChecks() {
+	const dropIns, ask = "/etc/systemd/system/pgsqlms-http.socket.d", "curl -sf http://127.0.0.1:8008/primary"
+	k := task{"clients.md", "Restrict the health checks"}
+	r.as("n1", "mkdir -p "+dropIns)
+	r.perform(k)
+	r.awaitHealth("n1", "n3")
+	r.asked("n1", curlRefused, "", ask)
+	r.as("n1", "rm "+dropIns+"/listen.conf")
+	r.repeatBlock(k, "systemctl restart")
+	r.asked("n1", 0, "primary", ask)
+}
+
+// hookAndPause has one switchover serve both procedures. The pool's clients see no error, nor on the way back.
+func (c *clients) hookAndPause() {
+	r := c.r
+	hook, pause := task{"monitoring.md", "Run a hook at each promotion"}, task{"clients.md", "Pause the pool for a switchover"}
+	steps := r.stepsOf(hook)
+	switchover := slices.IndexFunc(steps, func(s step) bool { return s.kind == "fault" })
+	assert.Less(r.t, c.keepsRows(hook, steps[:switchover]), briefGap)
+	r.typeFromText(hook.page, "n1", "pcs alert update pgsqlms meta timeout=60s")
+	r.as(poolAdmin, "PGPASSWORD="+password+" pgbench -h "+balancer+" -p 6432 -U shop -i -q rw")
+
+	require.Equal(r.t, "n2", c.nextTarget())
+	ended := r.bench(r.t)
+	c.keepsRows(pause, r.stepsOf(pause))
+	r.perform(hook, steps[switchover+1:]...)
+	r.typeFromText(hook.page, "n1", "pcs alert remove pgsqlms")
+
+	r.rename("switchover n2", "switchover "+c.nextTarget())
+	c.losesNoMore("the way back", func() { r.repeatBlock(pause, "--pool") })
+	ended()
+	assert.Equal(r.t, "n1", c.write())
+	assert.NotContains(r.t, r.output("n1", "journalctl -t on-promotion"), "is the primary")
+}
+
+// undoRoutes types the ways back of Prometheus, PgBouncer, HAProxy and the health checks.
+func (r *reader) undoRoutes() {
+	r.as(balancer, "for f in "+balancerFiles+"; do cp $f.before $f; done")
+	r.repeatBlock(prometheusSetup, "promtool check")
+	r.asked(balancer, 0, `"groups":[]`, "curl -sf http://localhost:9090/api/v1/rules")
+	r.typeFromText("clients.md", balancer, "systemctl restart pgbouncer")
+	r.repeatBlock(haproxySetup, "haproxy -c")
+	closed := []string{haproxyAddress, pgbouncerAddress}
+	for _, n := range r.Nodes() {
+		r.typeFromText("clients.md", n.Name, "systemctl disable --now pgsqlms-http.socket")
+		closed = append(closed, n.Name+":8008")
+	}
+	for _, address := range closed {
+		r.asked(balancer, curlRefused, "", "curl -s --max-time 10 http://"+address)
+	}
 }
 
 func (r *reader) nagiosWarns() {
@@ -82,18 +151,19 @@ func (r *reader) nagiosWarns() {
 
 func (c *clients) routesFollowPrimary() {
 	r := c.r
-	r.giveRole("n1")
-	r.as(balancer, `cd /etc/pgbouncer; echo 'postgres = host=`+r.VIP()+`' >>pgbouncer.ini; echo '"app" "`+password+`"' >>userlist.txt
+	target, old := c.nextTarget(), c.write()
+	r.as(balancer, `rm -f /tmp/read /tmp/reading-*; cd /etc/pgbouncer; echo 'postgres = host=`+r.VIP()+`' >>pgbouncer.ini; echo '"app" "`+password+`"' >>userlist.txt
 		sed -i 's/^pool_mode = .*/pool_mode = transaction\nignore_startup_parameters = statement_timeout/' pgbouncer.ini; systemctl restart pgbouncer`)
-	r.gaps(r.t, func(ctx context.Context) error { return r.takesRole(ctx, "n2") })
-	r.awaitHealth("n2", "n3")
-	r.scraped("n2")
+	c.gaps(func(ctx context.Context) error { return r.takesRole(ctx, target) })
+	r.awaitHealth(target, old)
+	r.scraped(target)
+	r.awaitNagios(0, "PGSQLMS OK - "+target+" is the primary")
 
-	reads := map[string]func() error{"n1": r.readSession(r.t, "n1"), "n3": r.readSession(r.t, "n3")}
-	r.gaps(r.t, func(ctx context.Context) error { return r.PullCord(ctx, "n2") })
-	require.NoError(r.t, r.PlugCord(r.ctx, "n2"))
+	reads := map[string]func() error{old: r.readSession(r.t, old), "n3": r.readSession(r.t, "n3")}
+	c.gaps(func(ctx context.Context) error { return r.PullCord(ctx, target) })
+	require.NoError(r.t, r.PlugCord(r.ctx, target))
 	primary := c.write()
-	standby := map[string]string{"n1": "n3", "n3": "n1"}[primary]
+	standby := map[string]string{old: "n3", "n3": old}[primary]
 	r.awaitHealth(primary, standby)
 	r.scraped(primary)
 	assert.NoError(r.t, reads[standby](), "a session through the read port outlasts the failover")
@@ -101,12 +171,21 @@ func (c *clients) routesFollowPrimary() {
 	c.assertAllKept()
 }
 
-func (r *reader) healthWithoutPacemaker() {
+// healthWithoutPacemaker wants /primary to pass for longer than the 15 s for which Pacemaker's last answer is valid anyway.
+func (c *clients) healthWithoutPacemaker() {
+	r := c.r
 	r.giveRole("n1")
 	r.as("n1", "crm_attribute --name maintenance-mode --update true")
 	r.asked(balancer, 0, `"pause":true`, "curl -s http://n1:8008/patroni")
 	r.as("n1", "systemctl stop pacemaker; systemctl kill --signal=KILL pgsqlms-http.service pgsqlms-http-source.service") // as after their ten minutes
+	r.asked(balancer, 0, "", `seen=$(curl -sf http://n1:8008/primary | grep -oP 'dcs_last_seen":\K\d+'); [ $(($(date +%s) - seen)) -gt 16 ]`)
 	r.awaitHealth("n1", "n3")
+
+	r.as("n1", "systemctl start pacemaker")
+	require.NoError(r.t, r.await([]string{"online n1 n2 n3", "idle"}))
+	r.as("n1", "crm_resource --wait; crm_attribute --name maintenance-mode --delete")
+	require.NoError(r.t, r.await([]string{"ready", "primary n1"}))
+	c.assertAllKept()
 }
 
 func (r *reader) listRuleFile(ctx context.Context, host string) error {
@@ -116,8 +195,13 @@ func (r *reader) listRuleFile(ctx context.Context, host string) error {
 
 // haproxyHasChecked waits for HAProxy's first checks, before which it takes every server for good.
 func (r *reader) haproxyHasChecked(ctx context.Context, host string) error {
+	const script = `python3 -c 'import socket; s = socket.socket(socket.AF_UNIX); s.connect("/run/haproxy/admin.sock"); s.send(b"show stat\n"); print(s.makefile().read())' |
+		awk -F, '$2 ~ /^n/ && $18 ~ /^UP/ { print $1 "/" $2 }' | xargs`
 	return lab.Await(ctx, askBound, lookEvery, func(ctx context.Context) error {
-		_, err := r.Run(ctx, host, "sh", "-c", `[ $(journalctl -u haproxy | grep -oE '(write/n[23]|read/n1) is DOWN' | sort -u | wc -l) = 3 ]`)
+		up, err := r.Run(ctx, host, "sh", "-c", script)
+		if want := "write/n1 read/n2 read/n3"; err == nil && strings.TrimSpace(up) != want {
+			err = fmt.Errorf("HAProxy uses %q, expected %q", up, want)
+		}
 		return err
 	})
 }
@@ -132,11 +216,12 @@ func (r *reader) reachesBothRoles() {
 }
 
 // gaps has clients write by each way while something befalls the cluster, and tells for how long they could not.
-func (r *reader) gaps(t *testing.T, befalls func(context.Context) error) {
+func (c *clients) gaps(befalls func(context.Context) error) {
+	r, t := c.r, c.r.t
 	t.Helper()
 	ids, epoch := writer.IDsAfter(time.Now().UnixMicro()), time.Now()
 	login := clientLogin()
-	ways := map[string]string{"virtual IP": r.VIP() + ":5432", "HAProxy": "192.0.2.200:5000", "PgBouncer": "192.0.2.200:6432"}
+	ways := map[string]string{"virtual IP": r.VIP() + ":5432", "HAProxy": haproxyAddress, "PgBouncer": pgbouncerAddress}
 	writers := map[string]*writer.Writer{}
 	for way, to := range ways {
 		w, err := writer.Start(writer.Config{
@@ -166,6 +251,7 @@ func (r *reader) gaps(t *testing.T, befalls func(context.Context) error) {
 		gap := writer.WriteGap(w.Stop(), fault.Sub(epoch))
 		t.Logf("%s: no write for %.2f s", way, gap.Length().Seconds())
 		assert.False(t, gap.Open)
+		assert.Empty(t, c.lostRows(w.History()), way)
 	}
 	t.Logf("list of hosts: no write for %.2f s", listed(fault).Seconds())
 }
@@ -265,13 +351,14 @@ func (r *reader) askedOften(t *testing.T) {
 	assert.Empty(t, wrong[:min(len(wrong), 3)], "%d requests without an answer", len(wrong))
 }
 
-// hostList has psql write once after the other by a list of hosts, as the page says. What it returns ends that, and tells for how
-// long none was done.
+// hostList has psql write once after the other by a list of hosts, as the page says. What it returns waits for one more write,
+// and tells for how long none was done.
 func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) func(fault time.Time) time.Duration {
 	t.Helper()
-	const script = `until [ -e /tmp/enough ]; do
-		psql -qAt "host=n1,n2,n3 user=shop target_session_attrs=read-write connect_timeout=3 keepalives_idle=5 keepalives_interval=2 tcp_user_timeout=10000" \
-			-c 'set statement_timeout = 1000' -c 'create temporary table written ()' >/dev/null 2>&1 && date +%s.%N
+	script := `while sleep 0.2; do
+		last=false; [ -e /tmp/enough ] && last=true
+		psql -qAt "host=n1,n2,n3 user=shop target_session_attrs=read-write ` + blockUnder(read(t, "docs/clients.md"), "Timeouts") + `" \
+			-c 'set statement_timeout = 1000' -c 'create temporary table written ()' >/dev/null 2>&1 && date +%s.%N && $last && exit
 	done`
 	r.as(balancer, "rm -f /tmp/enough")
 	done := make(chan string, 1)
@@ -283,7 +370,7 @@ func (r *reader) hostList(ctx context.Context, t *testing.T, epoch time.Time) fu
 		done <- res.Stdout
 	}()
 	return func(fault time.Time) time.Duration {
-		r.as(balancer, "sleep 1; touch /tmp/enough")
+		r.as(balancer, "touch /tmp/enough")
 		last, longest := epoch, time.Duration(0)
 		for line := range strings.Lines(<-done) {
 			var seconds float64

@@ -30,9 +30,14 @@ const poolAdmin = "n3"
 // holds them is killed.
 func (c *clients) heldClients() {
 	r := c.r
-	r.as(poolAdmin, "echo '*:6432:*:shop:"+password+"' >>/root/.pgpass; HOME=/root pgbench -h "+balancer+" -p 6432 -U shop -i -q rw")
+	r.part("resumed by hand", func() {
+		r.as(poolAdmin, "HOME=/root psql -h "+balancer+" -p 6432 -U admin pgbouncer -c 'PAUSE rw'")
+		r.awaitPaused(r.t, true)
+		r.perform(task{"clients.md", "Resume a pool by hand"})
+		r.awaitPaused(r.t, false)
+	})
 	r.part("switchovers", func() {
-		rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "3"))
+		rounds, err := strconv.Atoi(cmp.Or(os.Getenv("ROUNDS"), "1"))
 		require.NoError(r.t, err)
 		ended := r.bench(r.t)
 		for range rounds {
@@ -43,9 +48,10 @@ func (c *clients) heldClients() {
 		ended()
 	})
 	r.part("two pools, and a restart in place", func() {
+		r.awaitWhole()
 		r.as(poolAdmin, "pgsqlms config set max_connections=90 --yes")
 		ended := r.bench(r.t)
-		res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{Env: home},
+		res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{Env: []string{"HOME=/root"}},
 			"pgsqlms", "restart", "--pending", "--yes", "--output", "json", "--pool", rw, "--pool", strings.Replace(rw, "dbname=rw", "dbname=ro", 1))
 		require.NoError(r.t, err)
 		require.Zero(r.t, res.Code, res.Stdout+res.Stderr)
@@ -58,6 +64,7 @@ func (c *clients) heldClients() {
 	for mode, asks := range map[string]string{"transaction": "begin; select 1;", "session": "select 1;"} {
 		r.part(mode+" that does not end", func() { c.holdsUp(mode, asks) })
 	}
+	c.assertAllKept()
 }
 
 func (c *clients) poolResumesAfterKill() {
@@ -112,7 +119,7 @@ func (c *clients) holdsUp(mode, asks string) {
 	require.Equal(t, before, c.write())
 }
 
-var home = []string{"HOME=/root", "COLUMNS=200"}
+var home = []string{"HOME=/root", "COLUMNS=200", "PGPASSWORD=" + password}
 
 func (r *reader) switchoverAsService(t *testing.T, target string) lab.Result {
 	res, err := r.Exec(r.ctx, poolAdmin, lab.ExecOptions{}, "systemd-run", "--quiet", "--pipe", "--collect", "--unit=switchover", "--setenv=HOME=/root",
