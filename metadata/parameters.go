@@ -121,7 +121,7 @@ var parameters = []Parameter{
 			`No client can write until the replay ends or a standby is promoted. ` +
 			`The agent restarts the primary in place only if its WAL reaches what the standbys have flushed; it asks them ` +
 			`as pgsqlms status does. If the monitor has an on-fail other than restart, the crash is left to that monitor. ` +
-			`After a failover the crashed node may hold WAL that the new primary does not have, and then needs pgsqlms rejoin.`,
+			`After a failover the crashed node may hold WAL that the new primary does not have, and then needs an automatic repair or pgsqlms rejoin.`,
 		Cases: []Case{
 			{AfterCrashAuto, "with up to 200 MB to replay, or without a standby",
 				"The agent restarts PostgreSQL in place. After a second crash within 5 minutes, Pacemaker restarts it."},
@@ -129,7 +129,7 @@ var parameters = []Parameter{
 				"A standby that is known to hold every acknowledged commit is promoted. Without such a standby, the cluster waits for the replay."},
 			{AfterCrashAuto, "with asynchronous replication, or too few standbys to elect a primary and acknowledge its commits, as with two nodes",
 				"The limit is 500 MB instead of 200 MB."},
-			{AfterCrashRecover, "with any amount to replay", "PostgreSQL is restarted in place."},
+			{AfterCrashRecover, "with any amount to replay", "PostgreSQL is restarted in place. After a second crash within 5 minutes, Pacemaker restarts it."},
 			{AfterCrashFailover, "with synchronous replication",
 				"A standby is promoted at once if it is proved to hold every acknowledged commit."},
 			{AfterCrashFailover, "with asynchronous replication",
@@ -178,7 +178,7 @@ var parameters = []Parameter{
 			`again. With off, it waits for pgsqlms rejoin. rewind: the agent runs pg_rewind as that command does. copy: it also ` +
 			`re-clones the node with pg_basebackup if pg_rewind cannot help. It repairs one node of the cluster at a time, and only if there is disk space for the old data beside ` +
 			`the new data, unless repair_in_place is set. It never repairs a node that may hold acknowledged commits, such as a primary that ran without a standby: pgsqlms ` +
-			`status reports that as an error. repair_attempts limits how often it tries, and repair_keep how many old data directories stay. ` +
+			`status reports that as an error. Asynchronous commits that a failover has lost do not usually prevent a repair. repair_attempts limits how often it tries, and repair_keep how many old data directories stay. ` +
 			`With rewind or copy, the agent also clears the failures that keep PostgreSQL off a node whose data needs no repair. ` +
 			`true means rewind, and false means off.`,
 	},
@@ -186,7 +186,7 @@ var parameters = []Parameter{
 		Name: RepairAttempts, Type: TypeInteger, Default: "3",
 		Short: "With repair: the most repairs of one node from one primary in 24 hours",
 		Long: `At least 1. Repairs that have failed count, too, but not one that has failed as the one before, was interrupted, or has lost ` +
-			`the primary. If a node needs more, the agent gives up, and the standby waits for pgsqlms rejoin, or for the next promotion.`,
+			`the primary. If a node needs more, the agent gives up, and the standby waits for pgsqlms rejoin, or for the next promotion. It also gives up after ten repairs that were interrupted or lost the primary.`,
 	},
 	{
 		Name: RepairKeep, Type: TypeInteger, Default: "2",
@@ -202,7 +202,7 @@ var parameters = []Parameter{
 			`directory that is a mount point, with tablespaces, and with a linked pg_wal. Of the old data only the diverged WAL is kept; ` +
 			`with a base backup it gives the lost rows back. If the primary and another standby hold the WAL up to the fork, it makes no copy. ` +
 			`An interrupted pg_rewind then leaves the data unusable, and the next repair re-clones the node, even with repair=rewind. ` +
-			`Otherwise it keeps a copy of the data until the node streams, and waits if there is no disk space for that.`,
+			`Without such a standby, the repair keeps a copy of the data until the node streams, and waits if there is no disk space for that.`,
 	},
 	{
 		Name: Slots, Type: TypeBoolean, Default: "false",

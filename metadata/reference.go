@@ -89,11 +89,11 @@ func writeProblemsSection(b *strings.Builder, head, column string, problems []Pr
 const whatIsChecked = `
 ## What is checked, and when
 
-- A start checks everything, and refuses before PostgreSQL runs. ` + "`validate-all`" + ` answers the same.
+- A start checks everything, and refuses before PostgreSQL runs. It only warns of a wrong value that it can do without, as in maxlag. ` + "`validate-all`" + ` refuses that, too.
 - A monitor only warns of a wrong parameter. What runs goes on, and a healthy primary stays the primary.
 - A stop checks only what it needs, and succeeds whatever the parameters say. It fails if it cannot prove that nothing runs.
 - [Exit code](reference-messages.md#exit-codes) 6 stops the whole clone, so it is only for what is wrong on all nodes. 2, 4 and 5 keep the instance away from one node.
-- What could not be found out in time, or because a process was killed, is code 1, which bans no node.
+- What could not be found out in time, or because a process was killed, is code 1. By Pacemaker's defaults, that bans a node only if a start has failed, and fences it only if a stop has.
 `
 
 func writeParametersSection(b *strings.Builder) {
@@ -220,7 +220,7 @@ func writeScoresSection(b *strings.Builder, scores []Score) {
 		return
 	}
 	b.WriteString("\n## Promotion scores\n\n`crm_mon -1 -A` shows them as `master-RESOURCE`. Pacemaker promotes the node with the highest score, and never " +
-		"one with a negative score or none.\n\n")
+		"one with a negative score or none, unless a location constraint outweighs that.\n\n")
 	writeRow(b, "score", "the node")
 	writeRule(b, 2)
 	for _, s := range scores {

@@ -35,6 +35,13 @@ var attributes = []Attribute{
 	{"status-RESOURCE", "private node attribute", "the whole of `RESOURCE-status`, with its code and values, for `pgsqlms status`"},
 	{"self-test-RESOURCE", "private node attribute", "the node's low volumes, its libraries, the nodes that refuse its login, and why its standby has failed"},
 	{"next-start-RESOURCE", "private node attribute", "what a restart of PostgreSQL there brings, and SQL does not tell: the version of newer binaries, new values of settings such as `max_connections`"},
+	{"diverged-RESOURCE", "private node attribute", "where the node's WAL has left the cluster's, and how much only it has"},
+	{"takeover-RESOURCE", "private node attribute", "the next promotion makes this standby site the active one"},
+	{"slots-RESOURCE", "private node attribute", "the positions to which the standbys advance their replication slots"},
+	{"permanent-slots-RESOURCE", "private node attribute", "the same for `permanent_slots`"},
+	{"cascade-RESOURCE", "private node attribute", "a cascading standby's position, to which the primary advances its slot"},
+	{"keeps-list-RESOURCE", "private node attribute", "the agent there knows the parameter `sync`"},
+	{"pgsqlms.repairs-RESOURCE-on-NODE", "property in the CIB, permanent", "the node's last five repairs, for `pgsqlms history`"},
 	{"misses-RESOURCE", "private node attribute", "monitors in a row without an answer, where `/run` cannot be written to"},
 }
 

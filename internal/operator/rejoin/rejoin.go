@@ -30,7 +30,7 @@ func Command() cli.Command {
 			var a procedure.Consent
 			var o rejoinOptions
 			a.Flags(f, "check, say what would be done, and do nothing")
-			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove them first")
+			f.BoolVar(&o.discard, "discard-old", false, "do not keep the old data: pg_rewind needs no copy, and pg_basebackup may remove it first")
 			f.BoolVar(&o.inPlace, "in-place", false, "make no copy, and keep only the diverged WAL; works with mount points and tablespaces, too")
 			f.BoolVar(&o.clone, "clone", false, "re-clone with pg_basebackup, even if pg_rewind would be enough or the standby streams")
 			f.BoolVar(&o.fromBackup, "from-backup", false, "re-clone from the last backup of pgBackRest or Barman, not from the primary")
