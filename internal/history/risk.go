@@ -206,17 +206,23 @@ func (s Sources) divergences() (all []past.Entry) {
 	return all
 }
 
-// markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it.
+// markRisks withdraws the record's claim that a promotion lost nothing, if a diverged node contradicts it. A node that has left the timeline
+// before the switch point, and not by a promotion of the cluster, does so only until it is rejoined. Otherwise the next promotion would
+// be blamed for it, however much later that is.
 func (h *builder) markRisks(promotions []Promotion) {
 	for _, e := range h.divergences() {
 		d, diverged := *e.Diverged, h.divergedAtSamePoint(*e.Diverged)
-		if h.Diverged[e.Node] == d && slices.Contains(h.DivergedNow(), e.Node) {
+		lasts := h.Diverged[e.Node] == d && slices.Contains(h.DivergedNow(), e.Node)
+		if lasts {
 			diverged = h.CountAsDiverged(e.Node, d)
 		}
 		risk := h.risk(e.Node, d, diverged)
 		for n := range promotions {
 			p := &promotions[n]
 			if risk == "" || p.Belongs == NotInHistory || p.Parent.Timeline != d.Left.Timeline {
+				continue
+			}
+			if !lasts && d.Left.LSN < p.Parent.End && risk == unexplainedRisk(d) {
 				continue
 			}
 			p.Lost.Settled, p.Lost.Known = false, p.Lost.Bytes > 0
