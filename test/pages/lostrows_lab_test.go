@@ -89,8 +89,14 @@ func (r *reader) endSegment(primary string) string {
 
 func (r *reader) awaitArchived(node, segment string) {
 	r.t.Helper()
+	r.awaitSuccess(node, "test -f /srv/archive/"+segment)
+}
+
+// awaitSuccess waits for a state that a script tests.
+func (r *reader) awaitSuccess(node, script string) {
+	r.t.Helper()
 	require.NoError(r.t, lab.Await(r.ctx, stateBound, lookEvery, func(ctx context.Context) error {
-		_, err := r.Run(ctx, node, "test", "-f", "/srv/archive/"+segment)
+		_, err := r.Run(ctx, node, "sh", "-ec", script)
 		return err
 	}))
 }

@@ -15,18 +15,20 @@ import (
 
 // recovery.md, troubleshooting.md and data-safety.md in the quick start's cluster. After the first failover, n2 is the primary and n1 is repaired.
 func TestRecoveryOnHosts(t *testing.T) {
-	r := newHosts(t, "b", lab.HostsInstalled)
+	r := newHostsWithSpares(t, "b", lab.HostsInstalled, 1)
+	r.part("spare", func() { r.as("n4", "systemctl stop pacemaker corosync pcsd pcsd-ruby postgresql@15-main") })
 	r.part("archive", r.archiveFromStart)
 	c := r.quickStart()
 	r.part("commits hang", c.standbysAreBlocked)
 	r.part("without sync", c.blockedWithoutSync)
 	r.part("sync", func() { c.unnoticed(changeSync) })
+	r.part("no quorum", c.nodesReturnInTurn)
 	r.part("fencing fails", c.fencingFails)
 	r.part("automatic repair", c.oldPrimaryReturns)
 	r.part("rows from WAL", c.lostRowsComeBack)
 	r.part("evidence", func() {
 		r.perform(collectEvidence)
-		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep postgresql-15-main.log")
+		r.as("n1", "tar tf /root/evidence.*/failover.tar* | grep pacemaker.log; test -s /root/evidence.*/postgresql-15-main.log")
 	})
 	r.part("rows from data", func() {
 		r.giveRole("n2")
@@ -45,16 +47,21 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("primary dies", c.primaryDies)
 	r.part("replacement", func() { r.newMachine("n2"); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
 	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.giveRole("n2") }) })
+	r.part("wrong fencing", c.primaryOutlivesPacemaker)
+	r.part("outside", c.followsOutsidePrimary)
 }
 
 // fencingFails loses the primary while the watchdog does not count as fencing.
 func (c *clients) fencingFails() {
 	r := c.r
+	r.giveRole("n1")
+	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
 	r.as("n2", "crm_attribute --name stonith-watchdog-timeout --update 0")
 	c.losesNoMore(failedFencing.heading, func() {
 		r.loseOrders()
 		r.perform(failedFencing)
 	})
+	assert.NotContains(r.t, r.output("n2", "crm_mon -1"), "Failed Fencing Actions")
 	r.as("n2", "crm_attribute --name stonith-watchdog-timeout --update 10")
 }
 
@@ -118,37 +125,61 @@ func (c *clients) standbysAreBlocked() {
 }
 
 func (c *clients) blockedWithoutSync() {
-	r, page := c.r, read(c.r.t, "docs/troubleshooting.md")
-	r.as("n1", "pcs resource update pgsqld sync=; crm_resource --wait")
-	c.losesNoMore("Commits hang without sync", func() {
+	r := c.r
+	forth, back := r.stepsAround(hangWithoutSync)
+	r.as("n1", "crm_resource -r pgsqld --delete-parameter sync; crm_resource --wait")
+	c.losesNoMore(hangWithoutSync.heading, func() {
 		r.blockStandbys()
 		r.asked("n1", 1, "commits hang", "pgsqlms status")
-		assert.Contains(r.t, r.output("n1", blockUnder(page, "Commits hang without sync")), "ALTER SYSTEM")
+		r.perform(hangWithoutSync, forth...)
 	})
 	require.NoError(r.t, r.Unblock(r.ctx, "n1"))
 	r.awaitWhole()
-	r.as("n1", blockUnder(page, "Put the setting back")+"pcs resource update pgsqld sync=prefer")
+	r.perform(hangWithoutSync, back...)
+	r.as("n1", "crm_resource -r pgsqld -p sync -v prefer")
 	r.asked("n1", 0, "n1 needs 1 of n2, n3", "pgsqlms status")
+}
+
+// nodesReturnInTurn stops the cluster, and starts only n3. n2 has lost the agent's files, so it restores the quorum, but not the proof.
+// The first step of adoptData and its way back keep the stop from causing a switchover.
+func (c *clients) nodesReturnInTurn() {
+	r := c.r
+	forth, back := r.stepsAround(adoptData)
+	c.losesNoMore(lostQuorum.heading, func() {
+		r.perform(adoptData, forth[0])
+		require.NoError(r.t, r.onAll("systemctl stop pacemaker"))
+		require.NoError(r.t, r.onAll("systemctl stop corosync"))
+		r.as("n2", "rm /var/lib/pgsqlms/*.record /run/resource-agents/pgsqlms-pgsqld.record")
+		r.as("n3", "systemctl start pacemaker")
+		r.awaitSuccess("n3", "crm_mon -1 | grep 'WITHOUT quorum'")
+		r.perform(adoptData, back...)
+		r.asked("n3", 1, "no quorum", "pgsqlms explain")
+		r.perform(lostQuorum)
+		r.awaitSuccess("n3", "crm_mon -1A | grep 'the vote of n2'")
+		r.perform(uncountedVote)
+	})
 }
 
 func (c *clients) roleIsBanned() {
 	r := c.r
 	c.losesNoMore(bannedRole.heading, func() {
-		r.as("n1", "for node in n1 n3 n2; do pcs resource ban pgsqld-clone $node --promoted; done; crm_resource --wait")
+		r.as("n1", "for node in n1 n3 n2; do crm_resource --ban -r pgsqld-clone --node $node --promoted; done; crm_resource --wait")
 		r.asked("n1", 1, "cli-ban", "pgsqlms explain")
 		r.perform(bannedRole)
 	})
+	assert.Contains(r.t, r.output("n1", "crm_resource --clear -r pgsqld-clone"), "cli-ban-pgsqld-clone-on-n3")
 	r.giveRole("n2")
 }
 
 // promotionIsKept loses what the old primary has acknowledged since the promotion, and nothing from before.
 func (c *clients) promotionIsKept() {
 	r, earlier := c.r, c.History()
+	forth, _ := r.stepsAround(adoptData)
 	_, lost := c.during(adoptData.heading, func() {
 		r.promoteByHand()
 		c.write()
 		r.perform(keepPromotion)
-		r.perform(adoptData)
+		r.perform(adoptData, forth...)
 	})
 	assert.NotEmpty(r.t, lost)
 	assert.Empty(r.t, c.lostRows(earlier))
@@ -180,4 +211,43 @@ func (c *clients) primaryDies() {
 		r.perform(checkFailover)
 	})
 	r.asked("n1", 0, "no commit", "pgsqlms history | grep 'n2 was fenced'") // once the new primary has completed the record
+}
+
+// primaryOutlivesPacemaker takes n2 out of the cluster with its PostgreSQL running. That leaves what a wrong report of fencing does,
+// which a working watchdog would make true.
+func (c *clients) primaryOutlivesPacemaker() {
+	r := c.r
+	r.asked("n1", 0, "n2 needs 1 of n1, n3", "pgsqlms status")
+	c.losesNoMore(wrongFencing.heading, func() {
+		r.as("n2", "crm_attribute --name maintenance-mode --update true; crm_resource --wait; systemctl stop pacemaker corosync")
+		r.as("n1", "crm_attribute --name maintenance-mode --update false")
+		r.awaitSuccess("n1", "crm_mon -1A | grep -E 'still sends|since: a primary|Promoted: . n[13]'")
+		r.perform(wrongFencing)
+	})
+}
+
+// followsOutsidePrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the procedure.
+func (c *clients) followsOutsidePrimary() {
+	const outside = "192.0.2.4"
+	r, primary := c.r, c.write()
+	r.rename("198.51.100.10", outside)
+	require.NoError(r.t, r.WriteFile("n4", "/var/lib/postgresql/.pgpass", []byte(r.output(primary, "cat ~postgres/.pgpass")), 0o600, "postgres"))
+	r.as("n4", `su - postgres -c 'rm -r 15/main && pg_basebackup -D 15/main -h `+primary+` -U pgsqlms_replicator -c fast -R --no-sync'
+		sed -i '/^primary_conninfo/!d' ~postgres/15/main/postgresql.auto.conf
+		echo 'host all,replication pgsqlms_replicator samenet scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
+		pg_conftool set listen_addresses '*'; pg_conftool set wal_log_hints on; pg_ctlcluster 15 main start`)
+	r.sqlOn("n4", "select pg_create_physical_replication_slot('pgsqlms_n' || n, true) from generate_series(1, 3) n")
+	inUse{r, c}.answers("n4", "select status from pg_stat_wal_receiver", "streaming")
+	c.losesNoMore(outsidePrimary.heading, func() {
+		r.as("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Unpromoted; crm_resource --wait")
+		r.sqlOn("n4", "select pg_promote()")
+		require.NoError(r.t, r.onAll(`su - postgres -c "sed -i '/^primary_conninfo/s/host=192.0.2.10/host=`+outside+`/' /etc/postgresql/15/main/postgresql.conf &&
+			psql -c 'select pg_reload_conf()'"`))
+		r.awaitSuccess("n1", "grep 'follows the server at "+outside+"' /var/log/pacemaker/pacemaker.log")
+		r.perform(outsidePrimary)
+		r.sqlOn("n4", "create table outside ()")
+		r.as("n4", "pg_ctlcluster 15 main stop")
+		r.as("n1", "pgsqlms site promote --yes")
+	})
+	r.sqlOn(c.write(), "table outside")
 }

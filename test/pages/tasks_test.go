@@ -41,10 +41,15 @@ var (
 	rejoinByHand    = task{"recovery.md", "Rejoin by hand"}
 	saveRows        = task{"recovery.md", "Save the rows of a diverged node"}
 	adoptData       = task{"recovery.md", "Adopt one node's data"}
-	bannedRole      = task{"troubleshooting.md", "No node is promoted"}
+	bannedRole      = task{"troubleshooting.md", "A constraint bans the promoted role"}
+	lostQuorum      = task{"troubleshooting.md", "The cluster has no quorum"}
+	uncountedVote   = task{"troubleshooting.md", "A vote does not count"}
+	outsidePrimary  = task{"troubleshooting.md", "A primary outside the cluster answers"}
+	wrongFencing    = task{"troubleshooting.md", "After a wrongly reported fencing"}
+	hangWithoutSync = task{"troubleshooting.md", "Commits hang without sync"}
 	hangingCommits  = task{"troubleshooting.md", "Commits hang"}
 	failedFencing   = task{"troubleshooting.md", "Fencing does not work"}
-	keepPromotion   = task{"troubleshooting.md", "Two primaries"}
+	keepPromotion   = task{"troubleshooting.md", "A standby was promoted by hand"}
 	lostSocket      = task{"troubleshooting.md", "The agent cannot ask PostgreSQL"}
 	collectEvidence = task{"troubleshooting.md", "Collect the evidence"}
 	changeSync      = task{"data-safety.md", "Managed synchronous replication"}

@@ -12,7 +12,7 @@ import (
 )
 
 // This file checks the second guarantee of docs/data-safety.md. Some clusters are set up as pgsqlms init does it, and no administrator
-// cleans up or rejoins there. Each exception in this file stands in the manual, under "When the cluster needs a person".
+// cleans up or rejoins there. Each exception in this file stands in the manual, under "Exceptions".
 
 const (
 	// writesWithin is the guarantee's minute. It counts from the last fault, and from the end of a replay.
