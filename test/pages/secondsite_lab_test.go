@@ -50,26 +50,26 @@ func (s sites) prepareMachines() {
 	for _, host := range []string{"n1", "n2", "n3", lab.Client} {
 		s.as(host, routeToSecond)
 	}
-	for _, n := range s.second.Nodes() {
-		s.as(n.Name, "ip -4 address flush dev eth0; ip address add 198.51.100."+n.Name[1:]+`/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
-			sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`)
-		s.prepareSpare(n.Name)
-	}
+	require.NoError(s.t, s.run(step{words: []string{"n4", "n5", "n6"}, together: true, script: `
+		pcs cluster destroy; dpkg --install ` + packageOnPages + `; echo hacluster:` + password + ` | chpasswd
+		ip -4 address flush dev eth0; ip address add 198.51.100.$(uname -n | tr -d n)/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
+		sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`}))
 	script := strings.NewReplacer("n1 n2 n3", "n4 n5 n6", "pcs cluster destroy", "").
 		Replace(blockUnder(read(s.t, "docs/quickstart.md"), "2. The cluster and its fencing"))
 	require.NoError(s.t, s.run(step{words: []string{"n4"}, script: script, answers: []answer{{"Password:", password}}}))
 	require.NoError(s.t, s.standsLoad(s.ctx, "n4"))
 }
 
-func (s sites) clientsAt(site *lab.Lab) *clients {
-	s.Lab = site
-	defer func() { s.Lab = s.first }()
-	return s.clientsOf(clientLogin())
+// clientsAt starts clients that write to another cluster's address.
+func (r *reader) clientsAt(cluster *lab.Lab) *clients {
+	defer func(own *lab.Lab) { r.Lab = own }(r.Lab)
+	r.Lab = cluster
+	return r.clientsOf(clientLogin())
 }
 
-func (s sites) typeForth(k task) {
-	forth, _ := s.stepsAround(k)
-	s.perform(k, forth...)
+func (r *reader) typeForth(k task) {
+	forth, _ := r.stepsAround(k)
+	r.perform(k, forth...)
 }
 
 // typed runs a command that is on no page, and expects an exit code and a text. asked repeats it until it has both.
@@ -119,10 +119,10 @@ func (s sites) switchOverAndBack() {
 	assert.Empty(s.t, after.lostRows(before.Stop()))
 
 	for _, promoted := range []string{"n4", "n1"} {
-		s.asked("n4", 0, "", "pgsqlms status; pgsqlms site follow 192.0.2.10 --dry-run")
+		s.asked("n1", 0, "all is well", "pgsqlms status")
+		s.asked("n4", 0, "all is well", "pgsqlms status")
 		s.typed("n4", 0, "--lsn ", "pgsqlms site follow 192.0.2.10 --yes")
 		require.NoError(s.t, s.noteLSN(s.ctx, ""))
-		s.asked(promoted, 0, "", "pgsqlms site promote --lsn LSN --dry-run")
 		s.typed(promoted, 0, "this is the active site", "pgsqlms site promote --lsn LSN --yes")
 	}
 	assert.Empty(s.t, s.clientsAt(s.first).lostRows(after.Stop()))
@@ -140,7 +140,7 @@ func (s sites) loseFirst() {
 	began := time.Now()
 	s.typed("n5", 1, "without --lsn it is lost", "pgsqlms site promote --lsn F/0 --yes")
 	s.asked("n5", 2, "no WAL arrives", "pgsqlms status --output nagios")
-	s.asked("n4", 0, "both sites will take writes", "pgsqlms site promote --dry-run")
+	s.asked("n4", 0, "both sites will take writes", "pgsqlms site promote --dry-run --output json")
 	s.typeForth(task{"second-site.md", "Make it the active site"})
 	lost := s.clientsAt(s.second).lostRows(before.Stop())
 	s.t.Logf("clients write at the second site after %.1f s, %d rows lost", time.Since(began).Seconds(), len(lost))

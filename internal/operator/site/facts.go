@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
@@ -16,6 +17,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
 )
 
 // furtherAddresses returns the addresses of the nodes that the CIB does not have: those of Corosync's links, and those of this
@@ -37,6 +39,22 @@ func furtherAddresses(s survey.Surveyor) ([]string, error) {
 // askSite queries each host of a site as this node's WAL receiver would connect to it, for as long as ctx allows.
 func askSite(ctx context.Context, s *survey.Survey, address string) []survey.SiteAnswer {
 	return s.Identified(s.AskHosts(ctx, address))
+}
+
+// askShutdown returns the end of this node's WAL if its last record is the checkpoint of a clean shutdown. It returns zero otherwise,
+// and if that is unknown.
+func askShutdown(ctx context.Context, s *survey.Survey) wal.LSN {
+	report := s.ReportOf(s.Node)
+	if report == nil || s.Instance.Instance == nil {
+		return 0
+	}
+	ctx, cancel := command.WithTimeout(ctx, survey.CheckWait)
+	defer cancel()
+	clean, err := survey.Ask(ctx, s.Instance, func(of *pg.Instance) (bool, error) { return of.EndsWithShutdown(ctx, report.End) })
+	if err != nil || !clean {
+		return 0
+	}
+	return report.End.LSN
 }
 
 // Following is what an instance says of its primary_conninfo, and of its replay.

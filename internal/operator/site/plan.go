@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
+	"pgsqlms/internal/wal"
 	"pgsqlms/metadata"
 )
 
@@ -41,6 +42,7 @@ type siteFacts struct {
 	following map[string]probe.Result[Following]
 	version   string
 	versions  probe.Result[map[string]string]
+	shutdown  wal.LSN // see askShutdown; only with --lsn
 
 	// Of site follow.
 	hosts            []survey.SiteAnswer // of each host of the address
@@ -271,7 +273,7 @@ func (p *sitePlanner) planPromote() {
 func (p *sitePlanner) checkSiteIsDown() {
 	const expected = "no primary there"
 	const todo = "at the other site: pgsqlms site follow HOST, with this site's address; or stop its primary. With --force both sites take writes"
-	site, streaming := p.Site, p.StreamingFromOutside()
+	site, streaming := p.Site, slices.DeleteFunc(p.StreamingFromOutside(), p.endsAtDemotion)
 	switch {
 	case site.IsPrimary():
 		p.failUnlessForced(siteText(site), expected, todo)
@@ -290,6 +292,13 @@ func (p *sitePlanner) checkSiteIsDown() {
 	default:
 		p.pass("other site", siteText(site))
 	}
+}
+
+// endsAtDemotion reports whether a node's WAL ends at --lsn, with the checkpoint of a clean shutdown. Its connection is then no sign of
+// a primary, whose promotion would have written more. Such a connection is usual: the node reconnects to the demoted primary just
+// before the virtual IP stops, and nothing tells it of that stop.
+func (p *sitePlanner) endsAtDemotion(node string) bool {
+	return p.o.lsn != 0 && p.facts.shutdown == p.o.lsn && p.ReportOf(node).End.LSN == p.o.lsn
 }
 
 // streamsFromElsewhere reports whether a WAL receiver streams, and not from a node of this cluster. The other site may know a

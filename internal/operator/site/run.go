@@ -58,6 +58,9 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 	} else if receiver := found.Site.Report.Receiver; receiver != nil {
 		found.Resolve(ctx, sitePatience, receiver.Host)
 	}
+	if r.o.lsn != 0 {
+		facts.shutdown = askShutdown(ctx, &found)
+	}
 	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address), r.s.AskVersions(ctx, found)
 	return found, planSite(facts, r.o), procedure.SurveyError(ctx, nil)
 }

@@ -81,6 +81,28 @@ func TestSitePromoteRefusesWhileTheOtherSiteMayHaveAPrimary(t *testing.T) {
 	}
 }
 
+func TestSitePromoteIgnoresAConnectionToTheDemotedPrimary(t *testing.T) {
+	for name, c := range map[string]struct {
+		lsn, shutdown    wal.LSN
+		primary, refused bool
+	}{
+		"after site follow":         {lsn: 0x300, shutdown: 0x300},
+		"without --lsn":             {shutdown: 0x300, refused: true},
+		"an idle primary":           {lsn: 0x300, refused: true},
+		"WAL after the shutdown":    {lsn: 0x100, shutdown: 0x100, refused: true},
+		"an earlier shutdown":       {lsn: 0x300, shutdown: 0x100, refused: true},
+		"a primary answers by then": {lsn: 0x300, shutdown: 0x300, primary: true, refused: true},
+	} {
+		f := lostSite(t, "")
+		f.shutdown = c.shutdown
+		f.change("n2", func(r *query.Report) { r.Receiver = &query.ReceiverReport{Status: "streaming", Host: "far"} })
+		if c.primary {
+			f.Site.Answer = siteReport(false, 0x400)
+		}
+		assert.Equal(t, c.refused, planSite(f, siteOptions{lsn: c.lsn}).Refused, name)
+	}
+}
+
 func TestSitePromoteChoosesAndSaysWhatMayBeLost(t *testing.T) {
 	f := lostSite(t, "")
 	assert.Equal(t, "n2", planSite(f, siteOptions{}).Target)
