@@ -22,6 +22,8 @@ const (
 	HostsInstalled Hosts = "installed"
 	// HostsEquipped also have pgBackRest and Barman, with the client as the backup machine, and PostgreSQL 17 in apt's cache.
 	HostsEquipped Hosts = "equipped"
+	// HostsMigrating are HostsInstalled with Patroni, etcd, and PAF's package.
+	HostsMigrating Hosts = "migrating"
 )
 
 // The addresses of hosts that boot systemd are those of the documentation.
@@ -54,8 +56,8 @@ func (p plan) bootsSystemd(machine string) bool {
 
 func (c Config) validateHosts() error {
 	switch {
-	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled, HostsEquipped}, c.Systemd):
-		return fmt.Errorf("hosts %q: expected %s, %s or %s", c.Systemd, HostsBare, HostsInstalled, HostsEquipped)
+	case !slices.Contains([]Hosts{"", HostsBare, HostsInstalled, HostsEquipped, HostsMigrating}, c.Systemd):
+		return fmt.Errorf("hosts %q: expected %s, %s, %s or %s", c.Systemd, HostsBare, HostsInstalled, HostsEquipped, HostsMigrating)
 	case c.Systemd == "" && len(c.Files) > 0:
 		return errors.New("files are put on hosts that boot systemd only")
 	case c.Systemd != "" && c.Agent != AgentPAF:
@@ -78,6 +80,9 @@ func planHosts(ctx context.Context, cfg Config, progress func(string)) (plan, er
 	p.Facts = facts
 	if cfg.Systemd == HostsBare {
 		p.Tree = serverTree.dir(cfg.Suite)
+	}
+	if err == nil && cfg.Systemd == HostsMigrating {
+		p.Tree, err = migratingTree.get(ctx, cfg.Suite, progress)
 	}
 	if err == nil && cfg.Systemd == HostsEquipped {
 		if p.Tree, err = equippedTree.get(ctx, cfg.Suite, progress); err == nil {

@@ -64,6 +64,15 @@ apt-get -q clean
 apt-get -q -y --download-only install postgresql-17
 `}
 
+// migratingTree adds Patroni and etcd, which do not start, and has PAF's package in root's home directory.
+var migratingTree = &hostTree{name: "migrating", base: installedTree, script: `
+apt-get -q update
+apt-get -q -y --no-install-recommends install etcd-server patroni python3-etcd
+systemctl disable etcd patroni
+cd /root
+apt-get -q download resource-agents-paf
+`}
+
 // vaultTree is that of a client which is also the backup machine, the proxy and the monitoring server.
 var vaultTree = &hostTree{name: "vault", base: clientTree, script: `
 apt-get -q update

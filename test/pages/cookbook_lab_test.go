@@ -64,5 +64,5 @@ func TestManualSetupEL(t *testing.T) {
 func TestMigrationFromPgsql(t *testing.T) {
 	r := newReader(t, "m", lab.Config{Agent: lab.AgentShell, Sync: true})
 	r.firstIsPrimary()
-	r.try("migration.md")
+	r.perform(task{"migration.md", "From ocf:heartbeat:pgsql"})
 }

@@ -73,7 +73,7 @@ var (
 )
 
 // typedWhole are the pages whose tests go through all headings.
-var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md", "migration.md"}
+var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md"}
 
 var (
 	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)

@@ -1,0 +1,95 @@
+//go:build lab
+
+package pages
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// Patroni's cluster becomes that of the quick start, goes to PAF and back, and returns to Patroni.
+func TestMigrationOnHosts(t *testing.T) {
+	r := newHosts(t, "m", lab.HostsMigrating)
+	r.faults = map[string]func(context.Context, string) error{"pacemaker": r.addPacemaker, "recommended": r.restoreParameters}
+	fromPatroni := task{"migration.md", "From Patroni, repmgr or plain replication"}
+	forth, back := r.stepsAround(fromPatroni)
+	r.part("start", r.startPatroni)
+	r.part("from Patroni", func() { r.clientsAt(r.Cluster("192.0.2.1")).keepsRows(fromPatroni, forth) })
+	r.part("to PAF", func() {
+		assert.Less(r.t, r.clientsOf(clientLogin()).keepsPrimary(task{"migration.md", "Back to PAF"}), briefGap)
+		assert.NotContains(r.t, r.said, "Failed")
+	})
+	r.part("from PAF", func() {
+		k := task{"migration.md", "From PAF"}
+		r.clientsOf(clientLogin()).keepsRows(k, r.stepsOf(k))
+	})
+	r.part("leave", func() { r.typeForth(task{"install.md", "Leave pgsqlms"}) })
+	r.part("to Patroni", func() {
+		r.clientsOf(clientLogin()).keepsRows(fromPatroni, back)
+		r.awaitPatroni("n2")
+	})
+}
+
+// forPatroni takes Debian's instance from its service, and configures Patroni with synchronous replication. etcd is on n1.
+const forPatroni = `systemctl stop postgresql@15-main; echo manual >/etc/postgresql/15/main/start.conf
+echo 'host replication replicator all scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
+node=$(uname -n)
+cat >/etc/patroni/config.yml <<END
+scope: pg
+name: $node
+restapi: {listen: "$node:8008", connect_address: "$node:8008"}
+etcd3: {host: "192.0.2.1:2379"}
+watchdog: {mode: "off"}
+bootstrap: {dcs: {loop_wait: 3, synchronous_mode: true}}
+postgresql:
+  listen: "*:5432"
+  connect_address: "$node:5432"
+  use_unix_socket: true
+  data_dir: /var/lib/postgresql/15/main
+  config_dir: /etc/postgresql/15/main
+  bin_dir: /usr/lib/postgresql/15/bin
+  pgpass: /var/lib/postgresql/15-main.pgpass
+  basebackup: {checkpoint: fast}
+  authentication: {superuser: {username: postgres}, replication: {username: replicator, password: ` + password + `}}
+  parameters: {unix_socket_directories: /var/run/postgresql}
+END`
+
+func (r *reader) startPatroni() {
+	r.sqlOn("n1", "create role replicator login replication password '"+password+"'")
+	require.NoError(r.t, r.onAll(forPatroni))
+	r.as("n1", `printf 'ETCD_%s_CLIENT_URLS=http://192.0.2.1:2379\n' LISTEN ADVERTISE >>/etc/default/etcd
+		systemctl start etcd; systemctl enable --now patroni`)
+	r.asked("n1", 0, "Leader", "patronictl -c /etc/patroni/config.yml list")
+	for _, node := range []string{"n2", "n3"} {
+		r.as(node, "rm -r /var/lib/postgresql/15/main; systemctl enable --now patroni")
+	}
+	r.awaitPatroni("n1")
+	_, err := r.AdmitClient()
+	require.NoError(r.t, err)
+}
+
+// awaitPatroni waits until both standbys stream with Patroni's role, and one is synchronous.
+func (r *reader) awaitPatroni(primary string) {
+	inUse{reader: r}.answers(primary, "select array_agg(sync_state order by sync_state) from pg_stat_replication "+
+		"where usename = 'replicator' and state = 'streaming' and replay_lsn is not null", "{async,sync}")
+}
+
+// addPacemaker does steps 1 and 2 of the quick start.
+func (r *reader) addPacemaker(context.Context, string) error {
+	r.installAgent()
+	r.perform(task{"quickstart.md", "2. The cluster and its fencing"})
+	return nil
+}
+
+// restoreParameters sets the recommended settings that the way back to PAF has removed.
+func (r *reader) restoreParameters(_ context.Context, node string) error {
+	r.as(node, "pcs resource update pgsqld sync=prefer slots=true repair=rewind repair_in_place=true "+
+		"op monitor role=Promoted interval=1s timeout=10s op monitor role=Unpromoted interval=2s timeout=10s; crm_resource --wait")
+	r.asked(node, 0, "all is well", "pgsqlms status")
+	return r.await([]string{"ready"})
+}
