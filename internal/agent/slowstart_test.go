@@ -25,6 +25,7 @@ type slowInstance struct {
 
 type slowPostmaster struct {
 	launchTakes time.Duration
+	launchErr   error
 	launched    time.Time // zero while it is down
 	hangs       bool
 	launches    int
@@ -41,6 +42,9 @@ func (db slowInstance) WithSetting(name, _ string) system.Postgres {
 }
 
 func (db slowInstance) Launch(ctx context.Context) (system.Launched, error) {
+	if db.launchErr != nil {
+		return nil, db.launchErr
+	}
 	if err := command.Pause(ctx, db.launchTakes); err != nil {
 		return nil, err
 	}
@@ -135,6 +139,13 @@ func TestWhenASlowStartIsGivenUp(t *testing.T) {
 		ctx := nextShortMonitor(t, a)
 		agenttest.NextAction(a, "promote")
 		assert.False(t, a.Demoted.StartIfDeferred(ctx))
+	}))
+	t.Run("the launch without restore_command fails", agenttest.InBubble(func(t *testing.T) {
+		a, db := afterFirstMonitor(t, time.Second)
+		db.launchErr = agenttest.ErrNoLaunch
+		ctx := nextShortMonitor(t, a)
+		assert.False(t, a.Demoted.StartIfDeferred(ctx))
+		assert.Equal(t, server.NotDeferred, a.Demoted.Deferral())
 	}))
 	t.Run("the postmaster has died", agenttest.InBubble(func(t *testing.T) {
 		a, db := afterFirstMonitor(t, 2*time.Second)

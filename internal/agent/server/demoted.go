@@ -170,8 +170,9 @@ func (s *DemotedStarter) stepAfter(ctx context.Context, err error) (next StartSt
 		return stepAwait, true
 	case s.DB.PostmasterStatus() == pg.StatusReady:
 		return stepAwait, false
-	case errors.As(err, new(bypassError)): // its shutdown gives up before ctx ends
-		return stepBypass, true
+	case errors.As(err, new(bypassError)):
+		left, _ := s.DB.Processes() // its shutdown gives up before ctx ends
+		return stepBypass, ctx.Err() != nil || left.Running()
 	}
 	return stepLaunch, ctx.Err() != nil
 }
