@@ -74,7 +74,8 @@ func TestStepsOfAMode(t *testing.T) {
 
 // The steps of a start that follows a demotion are those of starting the server as a standby, which both do.
 func TestStepsOfADemotionsStart(t *testing.T) {
-	assert.Contains(t, body(t, "server/demoted.go", "StartIfDeferred"), ".StartStandby(ctx)")
+	assert.Contains(t, body(t, "server/demoted.go", "StartIfDeferred"), ".take(ctx, ")
+	assert.Contains(t, body(t, "server/demoted.go", "take"), ".StartStandby(ctx)")
 	assert.Contains(t, body(t, "server/start.go", "StartStandby"), ".startStandby(ctx, ")
 	assert.Contains(t, body(t, "server/start.go", "startStandby"), ".launchStandby(ctx, wait)")
 	passed := body(t, "server/start.go", "startStandby") + body(t, "server/start.go", "launchStandby")
