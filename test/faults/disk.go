@@ -23,13 +23,8 @@ func fullDisk() Fault {
 		Prepare: moveToSmallDisk, Restore: leaveSmallDisk,
 		Play: func(ctx context.Context, p *Play) error {
 			p.Allow = Allowance{
-				AsyncLoss: true, Promotions: Range{1, 6}, Starts: each(8, p.Primary),
+				AsyncLoss: true, Promotions: Range{1, 6}, Starts: each(8, p.Primary), Panicking: p.Standbys,
 				Diverging: []string{p.Primary}, Serve: 120 * time.Second, Whole: streamTime,
-			}
-			for _, standby := range p.Standbys {
-				// A primary that ends in the middle of a record which goes on in the next segment makes a standby of PostgreSQL 15
-				// panic at the begin of the new timeline ("invalid contrecord length"). It comes back.
-				p.Allow.Starts[standby] = 1
 			}
 			if err := p.fillUntilPromotion(ctx); err != nil {
 				return err

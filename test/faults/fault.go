@@ -110,6 +110,8 @@ type Allowance struct {
 	Fencings   map[string]int // how often each node may be fenced at most
 	Diverging  []string       // nodes that may have written what nobody has, and cannot follow any more
 	Forked     []string       // nodes on a timeline of their own: their votes do not count, and they must not be promoted
+	// Panicking are standbys that may be started once more for each panic of PostgreSQL over a missingSegment.
+	Panicking []string
 	// FencedFirst is the node that must have been fenced before any other is promoted.
 	FencedFirst string
 	Serve       time.Duration // from the fault until writes are acknowledged again

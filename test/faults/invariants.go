@@ -412,10 +412,13 @@ func inTime(e Evidence, a Allowance, f *Finding) {
 // nothingNeedless is I7.
 func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 	promotions := allPromotions(e.Logs)
-	starts, fencings := map[string]int{}, map[string]int{}
+	starts, fencings, panics := map[string]int{}, map[string]int{}, map[string]int{}
+	for _, node := range a.Panicking {
+		panics[node] = e.Logs[node].Panics
+	}
 	for node, log := range e.Logs {
 		starts[node] = len(log.Starts)
-		if most := a.recoveries()[node]; len(log.Crashed) > most {
+		if most := a.recoveries()[node] + panics[node]; len(log.Crashed) > most {
 			f.breach("PostgreSQL of %s went through crash recovery %d times, not %s", node, len(log.Crashed), atMost(most))
 		}
 	}
@@ -429,8 +432,8 @@ func nothingNeedless(e Evidence, a Allowance, f *Finding) {
 		f.breach("%d promotions, expected %s", n, a.Promotions)
 	}
 	for _, node := range slices.Sorted(maps.Keys(starts)) {
-		if starts[node] > a.Starts[node] {
-			f.breach("PostgreSQL of %s was started %d times, not %s", node, starts[node], atMost(a.Starts[node]))
+		if most := a.Starts[node] + panics[node]; starts[node] > most {
+			f.breach("PostgreSQL of %s was started %d times, not %s", node, starts[node], atMost(most))
 		}
 	}
 	for _, node := range slices.Sorted(maps.Keys(fencings)) {

@@ -415,3 +415,21 @@ func TestARepairThatNothingExplains(t *testing.T) {
 	a.Diverging = []string{"n1"}
 	assert.Empty(t, breachesOf(e, a))
 }
+
+func TestOnlyAPanicExplainsTheRestartOfAStandby(t *testing.T) {
+	const (
+		panicked = `2027-01-01 04:39:01.698 UTC [950] PANIC:  could not open file "pg_wal/0000000A0000000000000028": No such file or directory` + "\n"
+		started  = "2027-01-01 04:39:03.110 UTC [1427] LOG:  starting PostgreSQL 15.18\n"
+	)
+	breaches := func(text string, panicking ...string) []Breach {
+		var n NodeLog
+		var f Finding
+		n.parsePostgres(text)
+		nothingNeedless(Evidence{Logs: map[string]NodeLog{"n3": n}}, Allowance{Panicking: panicking}, &f)
+		return f.Breaches
+	}
+	assert.Empty(t, breaches(panicked+started+panicked+started, "n3"))
+	assert.Len(t, breaches(started, "n3"), 1)
+	assert.Len(t, breaches(panicked+started+started, "n3"), 1)
+	assert.Len(t, breaches(panicked+started), 1, "the scenario does not expect it")
+}

@@ -27,6 +27,7 @@ type NodeLog struct {
 	Promotions []Promotion
 	Diverged   []string    // PostgreSQL's lines that say that it cannot follow
 	Halves     []string    // those that say that it cannot read past a half received segment
+	Panics     int         // over a missingSegment
 	Down       []time.Time // recurring monitors that found nothing running where something should
 	StaysDown  []string    // Pacemaker's word for why it has ended for good
 	Votes      []Vote
@@ -98,6 +99,7 @@ var postgresRules = []struct {
 	}},
 	{halfSegment,
 		func(n *NodeLog, _ time.Time, m []string) { n.Halves = append(n.Halves, m[0]) }},
+	{missingSegment, func(n *NodeLog, _ time.Time, _ []string) { n.Panics++ }},
 }
 
 // divergence is what PostgreSQL of a standby says when it has WAL that is not the primary's.
@@ -118,6 +120,10 @@ var (
 // the segment begins anew and is empty behind what has come, and PostgreSQL reads it before the complete one of the old
 // timeline. That is no divergence, and no agent's to mend: https://postgr.es/m/CAGWv16+R5zH0orpRYHESXGdkL2HMXYjWJGR1BfpOMDGhhaZ6bg@mail.gmail.com
 var halfSegment = regexp.MustCompile(`WAL location \S+ belongs to timeline \d+, but previous recovered WAL file came from timeline.*`)
+
+// missingSegment is how a standby of PostgreSQL 15 panics when its primary has ended within a record that spans two segments:
+// it opens the new timeline's first segment before it has received it. This can recur with every such crash.
+var missingSegment = regexp.MustCompile(`PANIC:  could not open file "pg_wal/[0-9A-F]{24}": No such file`)
 
 // parsePostgres adds what PostgreSQL's log tells.
 func (n *NodeLog) parsePostgres(text string) {
