@@ -175,7 +175,7 @@ var avoided = map[string]*regexp.Regexp{
 	"with an older package beside the new one a pattern names both":         regexp.MustCompile(`\S*(?:pgsqlms[-_]|resource-agents-paf_)\*\S*`),
 	"a password on a command line is seen by ps, and stays in a history":    regexp.MustCompile(`echo .*\.pgpass`),
 	"pcs of Enterprise Linux 9 and newer warns of it, and will not take it": regexp.MustCompile(`promotable notify=true`),
-	"pcs 0.12 deprecates it: crm_resource --wait works with every pcs":      regexp.MustCompile(`pcs resource [^#|\n]*--wait`),
+	"pcs 0.12 deprecates it: crm_resource --wait works with every pcs":      regexp.MustCompile(`pcs resource [^#|&\n]*--wait`),
 	"pcs 0.12 deprecates a score without score=":                            regexp.MustCompile(`(?m)pcs .*colocation add .* [-+]?(?:\d+|INFINITY)(?: |$)`),
 }
 
