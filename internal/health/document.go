@@ -4,7 +4,7 @@ import "pgsqlms/internal/wal"
 
 // document is the JSON of a node. It has those of Patroni's fields that apply here, under Patroni's names.
 type document struct {
-	State       string       `json:"state"`          // running or stopped
+	State       string       `json:"state"`          // running; or stopped, also if PostgreSQL does not answer
 	Role        string       `json:"role,omitempty"` // primary or replica
 	Timeline    wal.Timeline `json:"timeline,omitempty"`
 	XLog        *xlog        `json:"xlog,omitempty"`

@@ -21,7 +21,7 @@ type configPlan struct {
 	Checks   diagnosis.Findings `json:"checks"`
 	Refused  bool               `json:"refused"`
 	Done     bool               `json:"nothing_to_do"`
-	Settings []settingView      `json:"settings"`       // as they were before
+	Settings []settingView      `json:"settings"`       // wanted is the new value; the nodes' values are from before the change
 	Rules    []string           `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
 	Steps    []string           `json:"steps"`
 

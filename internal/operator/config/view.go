@@ -40,7 +40,7 @@ const (
 // configProgress is one node's state after a change.
 type configProgress struct {
 	Node   string      `json:"node"`
-	State  configState `json:"state"` // a node that is `down` applies it before its next start
+	State  configState `json:"state"` // `applied`, `refused`, `not applied`, `unknown`; or `down`: it applies the change before its next start
 	Reason string      `json:"reason,omitempty"`
 	ToDo   string      `json:"to_do,omitempty"`
 }

@@ -22,7 +22,7 @@ type HistoryView struct {
 	Repairs    []RepairView    `json:"repairs"`    // automatic repairs: all of this node and the last five of each other one, the oldest first
 	Crashes    []crashView     `json:"crashes"`    // recovered in place: all of this node and the last ten of the cluster, the oldest first
 	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
-	Notes      []string        `json:"notes"`      // what could not be read, and why
+	Notes      []string        `json:"notes"`      // commits at risk, what could not be read, and where the journal begins
 
 	verbose bool
 }
@@ -44,9 +44,9 @@ type promotionView struct {
 	LSN       string       `json:"lsn,omitempty"`    // where it left the timeline before it
 	Reason    string       `json:"reason,omitempty"`
 	Command   string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
-	LostBytes *uint64      `json:"wal_lost_bytes"`    // of the old primary's log that the new one did not have; null if not known
+	LostBytes *uint64      `json:"wal_lost_bytes"`    // WAL that the new primary lacked: of wal_lost_on, otherwise of the old primary; null if not known
 	LostOn    string       `json:"wal_lost_on,omitempty"`
-	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not known here
+	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not proved, so some may be lost
 	Risk      history.Risk `json:"commits_at_risk,omitempty"`    // why acknowledged commits may be missing
 	RiskOn    string       `json:"commits_at_risk_on,omitempty"` // the node that came back diverged, and may have held them
 	Lineage   *bool        `json:"in_the_clusters_history"`      // null: not known here

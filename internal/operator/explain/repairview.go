@@ -12,7 +12,7 @@ import (
 type RepairView struct {
 	At        time.Time `json:"time"`
 	Node      string    `json:"node"`                    // whose data was repaired
-	Way       string    `json:"way"`                     // as in rewind
+	Way       string    `json:"way"`                     // `rewind`, `clone`, `sweep`
 	Streams   bool      `json:"streams"`                 // the standby streamed again
 	Reason    string    `json:"reason,omitempty"`        // why it did not
 	Left      string    `json:"lsn,omitempty"`           // where that node's log left the primary's

@@ -19,13 +19,13 @@ type View struct {
 	Verdict string       `json:"verdict"` // one sentence
 	Primary string       `json:"primary,omitempty"`
 	Since   *time.Time   `json:"primary_since"` // null: none, or not known
-	Because []cli.Remark `json:"because"`       // why no node is promoted, the most important cause first
+	Because []cli.Remark `json:"because"`       // why no node is promoted, the most important cause first; with a primary, what endangers its role
 
 	Nodes   []nodeVerdict `json:"nodes"`
 	Changes []changeView  `json:"changes"` // the latest first
 	Crashes []crashView   `json:"crashes"` // recovered in place, as many as --last says, the latest first
 	Log     *logSpan      `json:"log"`     // the agent's journal on this node; null: there is none
-	Notes   []string      `json:"notes"`   // what could not be read, and why
+	Notes   []string      `json:"notes"`   // commits at risk, what could not be read, and where the journal begins
 
 	headline string // Verdict without what causes says
 	causes   []diagnosis.Cause
@@ -38,7 +38,7 @@ type View struct {
 type nodeVerdict struct {
 	Node     string       `json:"node"`
 	Promoted bool         `json:"promoted"`
-	Could    bool         `json:"could_be_promoted"` // it is promoted, or nothing known here prevents it
+	Could    bool         `json:"could_be_promoted"` // it is a primary that answers, or nothing known here prevents it; always false without a primary
 	Verdict  string       `json:"verdict"`
 	Because  []cli.Remark `json:"because"` // what keeps it from being promoted
 	Score    *int         `json:"promotion_score"`
@@ -56,7 +56,7 @@ type changeView struct {
 	Begun   *time.Time     `json:"begun"`            // the first sign of it that is known here
 	Ended   *time.Time     `json:"ended"`            // null: it goes on, or is not known here
 	AtLeast bool           `json:"begun_is_a_bound"` // it began then or before
-	Spent   []spentView    `json:"spent"`            // adds up to the time between the two
+	Spent   []spentView    `json:"spent"`            // adds up to the time from begun to ended, or to now
 	Steps   []stepView     `json:"steps"`
 	Scores  map[string]int `json:"promotion_scores_before"` // by node; the present ones while no node is promoted; null: not known
 	Why     []string       `json:"why_there"`

@@ -12,7 +12,7 @@ import (
 // View is the result of `pgsqlms failover`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	Resource string    `json:"resource"` // the clone's name
 	failoverPlan
 	DryRun  bool              `json:"dry_run"`
 	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`

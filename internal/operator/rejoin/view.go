@@ -18,14 +18,14 @@ import (
 // View is the result of `pgsqlms rejoin`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	Resource string    `json:"resource"` // the clone's name
 	rejoinPlan
 	primitive  string
 	DryRun     bool              `json:"dry_run"`
 	Outcome    procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `not streaming`
 	Reason     string            `json:"reason,omitempty"`
 	Seconds    float64           `json:"seconds,omitempty"`                // from the request to the end
-	Used       assess.Way        `json:"used,omitempty"`                   // how the data was made in the end
+	Used       assess.Way        `json:"used,omitempty"`                   // how the data was made in the end: `rewind` or `clone`
 	Copied     uint64            `json:"bytes_copied,omitempty"`           // or fetched
 	Kept       string            `json:"old_data_kept,omitempty"`          // where the old data is
 	KeptWAL    string            `json:"diverged_wal_kept,omitempty"`      // after a rejoin in place: the directory whose pg_wal has what only this node had
@@ -35,8 +35,8 @@ type View struct {
 	Partial    string            `json:"last_wal_file,omitempty"`          // of the old data: it is not complete, and in no archive
 	Left       string            `json:"old_data_left,omitempty"`          // where what could not be removed of the old data is
 	HalfDone   string            `json:"half_done,omitempty"`              // where work was left that keeps the instance from starting
-	Placed     bool              `json:"new_data_in_place"`                // also if the command then failed or was interrupted
-	Cleared    bool              `json:"constraint_removed"`               // whether the command's own constraint is gone
+	Placed     bool              `json:"new_data_in_place"`                // set only with the outcomes `failed` and `interrupted`; false after a success
+	Cleared    bool              `json:"constraint_removed"`               // the command has removed its own constraint; false if it made none
 	ClearError string            `json:"constraint_error,omitempty"`
 	ToDo       string            `json:"to_do,omitempty"`
 

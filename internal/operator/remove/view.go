@@ -12,8 +12,8 @@ import (
 // View is the result of `pgsqlms remove`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
-	Node     string    `json:"node"` // the node that is removed
+	Resource string    `json:"resource"` // the clone's name
+	Node     string    `json:"node"`     // the node that is removed
 	removalPlan
 	DryRun  bool              `json:"dry_run"`
 	Outcome procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`

@@ -24,7 +24,7 @@ import (
 // restartPlan says which instances are restarted in which order, and whether the checks allow it.
 type restartPlan struct {
 	From      string             `json:"from,omitempty"`   // the primary
-	Target    string             `json:"target,omitempty"` // of the switchover, by the promotion scores before the restarts; empty without one
+	Target    string             `json:"target,omitempty"` // of the switchover: the planned one, then the actual one; empty without one
 	Checks    diagnosis.Findings `json:"checks"`
 	Refused   bool               `json:"refused"`
 	Done      bool               `json:"nothing_to_do"`
@@ -45,9 +45,9 @@ type instanceRestart struct {
 	Settings   []string `json:"settings"`              // that wait for it
 	Version    string   `json:"version,omitempty"`     // of the server that runs
 	NewVersion string   `json:"new_version,omitempty"` // of the installed binaries, if it is another one
-	WritesWait bool     `json:"writes_wait"`           // no commit is acknowledged while it is away
+	WritesWait bool     `json:"writes_wait"`           // of a standby: commits wait while it is away; with sync=prefer, only for a moment
 	Restarted  bool     `json:"restarted"`
-	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again, or until a delayed standby ran again
+	Seconds    float64  `json:"away_seconds,omitempty"` // until it streamed again, a delayed standby ran again, or a primary had its synchronous standbys back
 
 	delay time.Duration // of a delayed standby
 }

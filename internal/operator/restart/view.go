@@ -15,7 +15,7 @@ import (
 // View is the result of `pgsqlms restart`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	Resource string    `json:"resource"` // the clone's name
 	restartPlan
 	options          restartOptions
 	primitive        string

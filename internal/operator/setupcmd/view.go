@@ -19,7 +19,7 @@ type View struct {
 	Resource    string             `json:"resource"`
 	Node        string             `json:"node"`
 	Checks      diagnosis.Findings `json:"checks"`
-	Steps       []setupStep        `json:"steps"`              // those that are left to do
+	Steps       []setupStep        `json:"steps"`              // those that were left when this run began; the first steps_done of them are done
 	Downtime    string             `json:"downtime,omitempty"` // for how long a running PostgreSQL will be down, in words
 	DryRun      bool               `json:"dry_run"`
 	Outcome     procedure.Outcome  `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`

@@ -14,7 +14,7 @@ import (
 // View is the result of `pgsqlms site follow` and `pgsqlms site promote`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	Resource string    `json:"resource"` // the clone's name
 	sitePlan
 	DryRun   bool              `json:"dry_run"`
 	Outcome  procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `incomplete`, `interrupted`, `failed`

@@ -18,19 +18,19 @@ type View struct {
 	Clone    string    `json:"clone,omitempty"`
 	Well     bool      `json:"well"` // there is no problem, and nothing is unknown
 
-	Nodes     []diagnosis.Node `json:"nodes"`
+	Nodes     []diagnosis.Node `json:"nodes"` // role is empty if PostgreSQL does not run, or its role is unknown
 	Pacemaker pacemakerView    `json:"pacemaker"`
 	Site      *followedSite    `json:"standby_of,omitempty"` // the other site, if this cluster is its standby
-	Record    *recordView      `json:"record"`
-	Promotion *eventView       `json:"last_promotion"`
-	Fencing   *fencingView     `json:"last_fencing"`
+	Record    *recordView      `json:"record"`               // the promotion record; null if it is missing or unreadable
+	Promotion *eventView       `json:"last_promotion"`       // null if Pacemaker remembers none
+	Fencing   *fencingView     `json:"last_fencing"`         // null if Pacemaker remembers none
 
 	Followers   []diagnosis.Follower `json:"followers"`
 	Failures    []failureView        `json:"failed_actions"`
 	Constraints []constraintView     `json:"constraints"`
 
 	Problems []cli.Remark `json:"problems"` // what is wrong
-	Notices  []cli.Remark `json:"notices"`  // what is so on purpose, or passes by itself
+	Notices  []cli.Remark `json:"notices"`  // what is intended, temporary, or only a warning, such as low disk space
 	Unknown  []cli.Remark `json:"unknown"`  // what cannot be known from here, and where it can
 
 	causes     []diagnosis.Cause // the same findings for people

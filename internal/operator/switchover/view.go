@@ -16,7 +16,7 @@ import (
 // View is the result of `pgsqlms switchover`, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
-	Resource string    `json:"resource"`
+	Resource string    `json:"resource"` // the clone's name
 	Plan
 	primitive   string
 	commitsWait bool              // they still wait for a standby
@@ -27,12 +27,12 @@ type View struct {
 	Reason           string       `json:"reason,omitempty"`
 	NotStarted       []string     `json:"not_started,omitempty"` // of the followers
 	Primary          string       `json:"primary,omitempty"`     // the promoted node in the end, as Pacemaker says
-	Seconds          float64      `json:"seconds,omitempty"`     // from the request to the end
+	Seconds          float64      `json:"seconds,omitempty"`     // from the request to the outcome, without the cleanup and the wait for standbys
 	GapSeconds       *float64     `json:"without_primary_seconds"`
 	GapSource        string       `json:"without_primary_measured,omitempty"`
 	CommitGapSeconds *float64     `json:"without_commits_seconds"` // until the new primary had its synchronous standbys and its virtual IP; null if not known
 	Pools            []pause.Pool `json:"pools,omitempty"`         // that were paused meanwhile
-	Cleared          bool         `json:"constraint_removed"`      // whether the command's own constraint is gone
+	Cleared          bool         `json:"constraint_removed"`      // the command has removed its own constraint; false if it made none
 	ClearError       string       `json:"constraint_error,omitempty"`
 	ToDo             string       `json:"to_do,omitempty"`
 }
