@@ -125,12 +125,15 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	server, err := sb.DB.FirstServer(wait)
-	if server.Primary || last == sb.Req.Node() {
+	if server.Primary && sb.Conf.RemotePrimary != "" || last == sb.Req.Node() {
 		return false, true
 	}
 	promoted, answered := sb.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
 	if len(promoted) > 0 {
 		return false, true
+	}
+	if server.Primary { // it may have outlived its fencing, and no notification will report its end
+		return false, !answered
 	}
 	if answered && server.Address == "" && query.IsTransient(err) {
 		sb.endDeadConnection(ctx, err)

@@ -46,6 +46,9 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 		if !c.silent {
 			cluster.Attributes["b "+a.Req.Attribute("lsn_location")] = "1#500"
 		}
+		if c.primary {
+			cluster.PromotedNodes = []string{"b"}
+		}
 		a.DB = sender{a.DB, c.primary}
 		a.UseRunDir(t.TempDir())
 		a.Wire()
@@ -56,6 +59,20 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), status)
 		assert.Equal(t, c.want, without, name)
 		assert.Equal(t, !c.silent, settled, "%s: the former primary may vote later", name)
+	}
+}
+
+// The next monitors have to notice when such a primary loses its power.
+func TestAPrimaryThatIsNotPromotedIsCheckedAgain(t *testing.T) {
+	for remotePrimary, want := range map[string]bool{"": false, "far": true} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+		cluster.PromotedNodes, a.DB, a.Conf.RemotePrimary = nil, sender{a.DB, true}, remotePrimary
+		a.UseRunDir(t.TempDir())
+		a.Wire()
+		a.Standby.BeforeStart()
+		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
+		assert.False(t, without)
+		assert.Equal(t, want, settled, "remote_primary=%q", remotePrimary)
 	}
 }
 
