@@ -16,6 +16,9 @@ import (
 
 const topologyCheck = "topology"
 
+// NoSuccessor is the code of a cluster in which no node may become the primary.
+const NoSuccessor Code = "no-successor"
+
 // topologyConditions concern nodes that are not equal.
 var topologyConditions = []Condition{
 	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: (*Diagnosis).neverPrimary},
@@ -39,7 +42,7 @@ var topologyConditions = []Condition{
 			return found
 		}},
 	{Code: "unknown-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, OfNode: unknownAttributes},
-	{Code: "no-successor", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).noSuccessor},
+	{Code: NoSuccessor, Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).noSuccessor},
 	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).tooFewMayConfirm},
 	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck, OfNode: (*Diagnosis).unfitStandbyListed},
 }

@@ -68,3 +68,11 @@ func TestHistoryNamesWhatAPersonDid(t *testing.T) {
 	v.verbose = true
 	assert.Contains(t, v.Text(console.Style{Columns: 120}), "left out")
 }
+
+func TestExplainNamesTheBansOfAllNodes(t *testing.T) {
+	f := explanations(t)["guard"]
+	operatortest.BanRole(&f.Survey, "n1", "n2", "n3")
+	text := ViewOf(f, "", 0).text(console.Style{Columns: 200})
+	assert.Contains(t, text, "no node may be the primary: n1 (banned by constraint never-n1)")
+	assert.NotContains(t, text, "pgsqlms failover")
+}

@@ -142,6 +142,8 @@ func (e *explainer) causes() []cli.Remark {
 	switch {
 	case e.IsStandbySite(): // no election is wanted
 		return causes
+	case e.Primary == "" && e.Has(diagnosis.NoSuccessor): // neither a vote nor force can help
+		return append(causes, remarks(e.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.NoSuccessor }))...)
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
 	case has(diagnosis.NoneWithinLimit), has(diagnosis.ElectionWaits):
