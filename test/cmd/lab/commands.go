@@ -44,6 +44,7 @@ func init() { // refers to functions that use it
 		"boot":      {"NODE", 1, onNode((*lab.Lab).Boot), nil},
 		"pull-cord": {"NODE", 1, onNode((*lab.Lab).PullCord), nil},
 		"plug-cord": {"NODE", 1, onNode((*lab.Lab).PlugCord), nil},
+		"reinstall": {"NODE", 1, onNode((*lab.Lab).Reinstall), nil},
 		"put":       {"FILE ...", -1, put, nil},
 		"kill-pg":   {"NODE", 1, onNode((*lab.Lab).KillPostgres), nil},
 		"cut":       {"NODE", 1, cut, cutFlags},

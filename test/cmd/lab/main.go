@@ -28,6 +28,7 @@ const usage = `lab runs a real Pacemaker cluster with PostgreSQL on this machine
   lab boot NODE             give the power back
   lab pull-cord NODE        with up --systemd: take the power from the node and its BMC
   lab plug-cord NODE        give it back to both
+  lab reinstall NODE        after pull-cord: boot a new machine in its place
   lab cut NODE              pull the cable (-silent: the carrier stays; -corosync: only Corosync's network)
   lab heal NODE             put the cable back
   lab freeze NODE           stop all that runs in the node
