@@ -88,6 +88,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.Scores.RetryPromotion(ctx, a.takeRefusal() && control.State != datadir.StateArchiveRecovery) // a crash is no lasting cause
 	a.Voter.NominateAfterStart(ctx, wasPrimary)
+	a.Standby.AfterOwnStart()
 	return ocf.Success, nil
 }
 

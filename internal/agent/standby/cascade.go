@@ -105,17 +105,26 @@ func (sb *Monitor) AfterStop() {
 	}
 }
 
+// AfterOwnStart is AfterStop for an instance that such a transition restarts, as after a refused promotion: it misses the
+// notifications. One that has a candidacy is checked anyway.
+func (sb *Monitor) AfterOwnStart() {
+	if n := sb.Req.Notify; len(n.Demote) > 0 && len(n.Promote) == 0 && len(sb.Req.StayingPrimaries()) == 0 && !sb.Voter.HasCandidacy() {
+		sb.NoteNotStreaming()
+	}
+}
+
 // streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
 // primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
 //
 // It asks only when the standby has begun to stream again. Until the last primary has voted, the sender may be a standby of another
-// site: then, as without an answer, settled is false, and the next monitor has to ask again.
+// site. It may also be a primary that has outlived its fencing, whose end no notification will report. In both cases, as without an
+// answer, settled is false, and the next monitor has to ask again.
 func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Status) (without, settled bool) {
 	if sb.State.Get().Health() == Streaming && !sb.Voter.HasCandidacy() {
 		return false, true
 	}
-	if _, halted := sb.Receiver.Current(); halted {
-		return false, true
+	if _, halted := sb.Receiver.Current(); halted { // the hold may end during this monitor
+		return false, false
 	}
 	stored := sb.Records.Stored()
 	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
@@ -125,27 +134,25 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	server, err := sb.DB.FirstServer(wait)
-	if server.Primary && sb.Conf.RemotePrimary != "" || last == sb.Req.Node() {
+	mayVote := !server.Primary && last != sb.Req.Node()
+	if !mayVote && sb.Conf.RemotePrimary != "" {
 		return false, true
 	}
 	promoted, answered := sb.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
 	if len(promoted) > 0 {
 		return false, true
 	}
-	if server.Primary { // it may have outlived its fencing, and no notification will report its end
-		return false, !answered
-	}
-	if answered && server.Address == "" && query.IsTransient(err) {
+	if answered && server.Address == "" {
 		sb.endDeadConnection(ctx, err)
 	}
-	without = err == nil && sb.Voter.HasVoted(ctx, last)
+	without = mayVote && err == nil && sb.Voter.HasVoted(ctx, last)
 	return without, without
 }
 
 // endDeadConnection ends a WAL receiver whose sender does not answer. One whose primary has lost power shows "streaming" until
 // wal_receiver_timeout, and the standby would not vote for so long. If the sender is alive after all, the next receiver reaches it.
 func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) {
-	if sb.Conf.RemotePrimary != "" { // no election waits
+	if !query.IsTransient(silence) || sb.Conf.RemotePrimary != "" { // at a standby site no election waits
 		return
 	}
 	switch ended, err := sb.DB.RestartReceiver(ctx); {

@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
@@ -64,15 +65,30 @@ func TestStreamingFromAStandbyIsNoSignOfAPrimary(t *testing.T) {
 
 // The next monitors have to notice when such a primary loses its power.
 func TestAPrimaryThatIsNotPromotedIsCheckedAgain(t *testing.T) {
-	for remotePrimary, want := range map[string]bool{"": false, "far": true} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
-		cluster.PromotedNodes, a.DB, a.Conf.RemotePrimary = nil, sender{a.DB, true}, remotePrimary
+	for name, c := range map[string]struct {
+		last, remote          string
+		failing               error
+		demoted, halted, want bool
+	}{
+		"it has outlived its fencing":   {last: "b"},
+		"Pacemaker does not answer":     {last: "b", failing: context.DeadlineExceeded},
+		"the receiver is still halted":  {last: "b", halted: true},
+		"this node was told to promote": {last: "a"},
+		"and the sender is demoted":     {last: "a", demoted: true},
+		"a standby site":                {last: "b", remote: "far", want: true},
+	} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node="+c.last+" sync="+c.last+":1:c", map[string]string{})
+		cluster.Attributes[c.last+" "+a.Req.Attribute("lsn_location")] = "1#500"
+		cluster.PromotedNodes, cluster.Failing, a.DB, a.Conf.RemotePrimary = nil, c.failing, sender{a.DB, !c.demoted}, c.remote
 		a.UseRunDir(t.TempDir())
 		a.Wire()
+		if c.halted {
+			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
+		}
 		a.Standby.BeforeStart()
 		without, settled := a.Standby.StreamsWithoutPrimary(t.Context(), query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}})
-		assert.False(t, without)
-		assert.Equal(t, want, settled, "remote_primary=%q", remotePrimary)
+		assert.False(t, without, name)
+		assert.Equal(t, c.want, settled, name)
 	}
 }
 
