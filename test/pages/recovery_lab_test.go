@@ -193,8 +193,9 @@ func (c *clients) socketIsRemoved() {
 	r.asked("n1", 0, "the agent cannot ask PostgreSQL", "crm_mon -1")
 	c.losesNoMore(lostSocket.heading, func() {
 		r.perform(lostSocket)
-		require.NoError(r.t, r.await([]string{"elsewhere n1", "streams n1", "idle"}))
+		require.NoError(r.t, r.await([]string{"ready", "idle"})) // n1 is promoted again if pcs lifts its ban before another node is
 	})
+	r.as("n1", "test -S /run/postgresql/.s.PGSQL.5432")
 	r.asked("n1", 0, "Failed Resource Actions", "crm_mon -1")
 	c.unnoticed(clearFailures)
 	assert.NotContains(r.t, r.output("n1", "crm_mon -1"), "Failed Resource Actions")
