@@ -26,6 +26,7 @@ type slowInstance struct {
 type slowPostmaster struct {
 	launchTakes time.Duration
 	launchErr   error
+	shutdownErr error
 	launched    time.Time // zero while it is down
 	hangs       bool
 	launches    int
@@ -54,6 +55,9 @@ func (db slowInstance) Launch(ctx context.Context) (system.Launched, error) {
 }
 
 func (db slowInstance) Shutdown(context.Context, pg.ShutdownMode) error {
+	if db.shutdownErr != nil {
+		return db.shutdownErr
+	}
 	p := db.slowPostmaster
 	p.launched, p.hangs = time.Time{}, false
 	return nil
@@ -124,6 +128,16 @@ func TestTheNextMonitorContinuesASlowStart(t *testing.T) {
 			assert.Equal(t, server.NotDeferred, a.Demoted.Deferral())
 		}))
 	}
+	t.Run("the shutdown gives up before the time ends", agenttest.InBubble(func(t *testing.T) {
+		a, db := afterFirstMonitor(t, 2*time.Second)
+		db.shutdownErr = context.DeadlineExceeded
+		ctx := nextShortMonitor(t, a)
+		require.True(t, a.Demoted.StartIfDeferred(ctx))
+		db.shutdownErr = nil
+		ctx = nextShortMonitor(t, a)
+		assert.False(t, a.Demoted.StartIfDeferred(ctx))
+		assert.Equal(t, pg.StatusReady, db.PostmasterStatus())
+	}))
 }
 
 func TestWhenASlowStartIsGivenUp(t *testing.T) {
