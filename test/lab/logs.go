@@ -54,6 +54,9 @@ func copyIfThere(from, to string) error {
 	if st.IsDir() {
 		return copyTree(from, to)
 	}
+	if !st.Mode().IsRegular() { // the overlay marks a deleted file with a device
+		return nil
+	}
 	if err := os.MkdirAll(filepath.Dir(to), 0o755); err != nil {
 		return err
 	}
