@@ -31,8 +31,9 @@ const keepsFromSQL = `SELECT (SELECT name FROM pg_catalog.pg_ls_waldir()
 WHERE pg_catalog.pg_is_in_recovery() AND pg_catalog.current_setting('archive_mode') = 'on' AND name ~ '^[0-9A-F]{24}$'
 ORDER BY pg_catalog.substr(name, 9) COLLATE "C" LIMIT 1)`
 
-// silentFor is longer than a working receiver takes to reply.
-const silentFor = 3 * time.Second
+// silentFor is longer than a working receiver takes to reply. Without --synchronous, pg_receivewal replies only every 10 s by
+// default, and has unflushed WAL until a segment is full.
+const silentFor = 15 * time.Second
 
 const replayWaitsSQL = `SELECT FROM pg_catalog.pg_stat_activity
 WHERE backend_type = 'startup' AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin'))`
