@@ -159,15 +159,15 @@ func (s Sources) fencings(known []Step) (steps []Step) {
 	return steps
 }
 
-// withWatchdog returns a fencing that includes the wait for the watchdog. The notification cannot be relied on for its start, because
-// Pacemaker may send that afterwards.
+// withWatchdog returns a fencing that lasts as long as the wait for the watchdog. The notification cannot be relied on for its start, because
+// Pacemaker may send that afterwards, or long before it has the quorum to fence.
 func (s Sources) withWatchdog(fencing Step) Step {
 	wait, always := s.CIB.WatchdogWaitFor(fencing.Node)
 	if !always || fencing.Code != 0 {
 		return fencing
 	}
 	fencing.Watchdog = wait
-	if !fencing.Open && fencing.To.Sub(fencing.From) < wait-sameEventWindow {
+	if !fencing.Open && (fencing.To.Sub(fencing.From)-wait).Abs() > sameEventWindow {
 		fencing.From, fencing.StartUnknown, fencing.Coarse = fencing.To.Add(-wait), false, true
 	}
 	return fencing
