@@ -308,7 +308,7 @@ var pastConditions = []Condition{
 		}},
 	{Code: "can-be-forced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(d.Has(ElectionWaits) || d.Has(NoneWithinLimit), CanBeForced, "", ForceCommand)
+			return ReportIf((d.Has(ElectionWaits) || d.Has(NoneWithinLimit)) && !d.NoneMayBePrimary(), CanBeForced, "", ForceCommand)
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {

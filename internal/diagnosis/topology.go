@@ -94,6 +94,9 @@ func (d *Diagnosis) noSuccessor() []Case {
 	return Report(found+d.WhyNoSuccessor(d.Primary), "two nodes that may be the primary", "remove a ban or a delay, or add a node")
 }
 
+// NoneMayBePrimary reports whether there is no primary, and no node may become it. Neither a vote nor a forced promotion can help then.
+func (d *Diagnosis) NoneMayBePrimary() bool { return d.Primary == "" && d.Has(NoSuccessor) }
+
 // tooFewMayConfirm reports that nosync or a delay leaves the managed list fewer standbys than it needs, see election.StandbySet.
 func (d *Diagnosis) tooFewMayConfirm() []Case {
 	mode := survey.Parameters(d.Resource).Sync

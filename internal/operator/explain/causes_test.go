@@ -72,7 +72,18 @@ func TestHistoryNamesWhatAPersonDid(t *testing.T) {
 func TestExplainNamesTheBansOfAllNodes(t *testing.T) {
 	f := explanations(t)["guard"]
 	operatortest.BanRole(&f.Survey, "n1", "n2", "n3")
-	text := ViewOf(f, "", 0).text(console.Style{Columns: 200})
-	assert.Contains(t, text, "no node may be the primary: n1 (banned by constraint never-n1)")
-	assert.NotContains(t, text, "pgsqlms failover")
+	style := console.Style{Columns: 200}
+	for _, text := range []string{ViewOf(f, "", 0).text(style), status.Of(f.Survey).Text(style)} {
+		assert.Contains(t, text, "no node may be the primary: n1 (banned by constraint never-n1)")
+		assert.NotContains(t, text, "pgsqlms failover")
+	}
+}
+
+func TestAPromotionOfFormerDataIsNotTheLast(t *testing.T) {
+	now, earlier, yes, no := time.Now(), time.Now().Add(-time.Hour), true, false
+	e := explainer{past: HistoryView{Promotions: []promotionView{
+		{To: "n1", Timeline: 4, At: &now, Lineage: &yes},
+		{To: "n1", Timeline: 6, At: &earlier, Lineage: &no},
+	}}}
+	assert.Equal(t, wal.Timeline(4), e.lastPromotionOf("n1").Timeline)
 }

@@ -111,10 +111,11 @@ func (e *explainer) promotedAt(primary string) *time.Time {
 	return nil
 }
 
-// lastPromotionOf returns the last promotion of a node; nil if the history has none.
+// lastPromotionOf returns the last promotion of a node; nil if the cluster's history has none. The list is ordered by timeline, so
+// after a major upgrade it may end with promotions of the former data.
 func (e *explainer) lastPromotionOf(node string) *promotionView {
 	for n := range slices.Backward(e.past.Promotions) {
-		if p := &e.past.Promotions[n]; p.To == node && p.At != nil && !p.Skipped {
+		if p := &e.past.Promotions[n]; p.To == node && p.At != nil && (p.Lineage == nil || *p.Lineage) {
 			return p
 		}
 	}
@@ -142,7 +143,7 @@ func (e *explainer) causes() []cli.Remark {
 	switch {
 	case e.IsStandbySite(): // no election is wanted
 		return causes
-	case e.Primary == "" && e.Has(diagnosis.NoSuccessor): // neither a vote nor force can help
+	case e.NoneMayBePrimary():
 		return append(causes, remarks(e.Select(func(one diagnosis.Case) bool { return one.Code == diagnosis.NoSuccessor }))...)
 	case has(diagnosis.RecordOfOtherNodes): // this finding has the remedy; ElectionWaits would repeat it
 		return remarks(slices.DeleteFunc(found, func(one diagnosis.Case) bool { return one.Code == diagnosis.ElectionWaits }))
