@@ -36,6 +36,17 @@ type sitePlan struct {
 	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"` // the unlogged tables and sequences, which are empty at the site that becomes active
 }
 
+// since returns why the confirmation of an earlier plan does not cover this one; empty if it does.
+func (p sitePlan) since(agreed sitePlan) string {
+	switch {
+	case p.Address != agreed.Address || p.From != agreed.From || p.Done:
+		return "since you were asked, the state of the sites has changed; run it again"
+	case len(p.Lost) > len(agreed.Lost):
+		return "since you were asked, more may be lost: " + strings.Join(p.Lost, "; ") + "; run it again, with --query-timeout 10s if a node is slow"
+	}
+	return ""
+}
+
 // siteFacts are what the plan is made of. The survey's Site is the answer of the site in question.
 type siteFacts struct {
 	survey.Survey

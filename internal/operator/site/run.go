@@ -97,10 +97,7 @@ func (r *siteChanger) Recheck(ctx context.Context) (procedure.Outcome, error) {
 	if err != nil {
 		return procedure.Proceed, err
 	}
-	r.v.Reason = cmp.Or(procedure.ErrorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged))
-	if r.v.Reason == "" && (now.Address != r.v.Address || now.From != r.v.From || now.Done || len(now.Lost) > len(r.v.Lost)) {
-		r.v.Reason = "since you were asked, the state of the sites has changed; run it again"
-	}
+	r.v.Reason = cmp.Or(procedure.ErrorsSincePrompt(now.Checks), now.Unlogged.Since(r.v.Unlogged), now.since(r.v.sitePlan))
 	if r.v.Reason != "" {
 		return procedure.OutcomeRefused, nil
 	}

@@ -121,6 +121,14 @@ func TestSitePromoteChoosesAndSaysWhatMayBeLost(t *testing.T) {
 	assert.True(t, planSite(f, siteOptions{lsn: 0x300}).Refused, "only n2 has it all")
 }
 
+func TestSitePromoteNamesALossThatWasNotConfirmed(t *testing.T) {
+	f := lostSite(t, "")
+	agreed := planSite(f, siteOptions{})
+	assert.Empty(t, agreed.since(agreed))
+	f.Others["n2"] = operatortest.NoAnswer(syscall.ECONNREFUSED)
+	assert.Contains(t, planSite(f, siteOptions{}).since(agreed), "more may be lost: what only n2 has received")
+}
+
 func TestSiteFollowPlan(t *testing.T) {
 	at := wal.LSN(1)
 	outsider := func(replay *wal.LSN) func(*siteFacts) {
