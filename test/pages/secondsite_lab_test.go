@@ -119,7 +119,10 @@ func (s sites) switchOverAndBack() {
 	assert.Empty(s.t, after.lostRows(before.Stop()))
 
 	for _, promoted := range []string{"n4", "n1"} {
-		s.asked("n1", 0, "all is well", "pgsqlms status")
+		written := s.sqlOn(after.write(), "select pg_current_wal_lsn()")
+		for _, n := range s.Nodes() { // the page asks for no lag
+			inUse{s.reader, after}.answers(n.Name, "select (pg_last_wal_replay_lsn() >= '"+written+"')::text", "true")
+		}
 		s.asked("n4", 0, "all is well", "pgsqlms status")
 		s.typed("n4", 0, "--lsn ", "pgsqlms site follow 192.0.2.10 --yes")
 		require.NoError(s.t, s.noteLSN(s.ctx, ""))
