@@ -327,12 +327,19 @@ func (r *siteChanger) awaitStandbys(ctx context.Context) error {
 // notFollowing returns the standbys that should stream from the primary, and neither do nor have diverged.
 func notFollowing(d *diagnosis.Diagnosis) (nodes []string) {
 	for _, v := range d.Nodes {
-		seen := v.State == diagnosis.StateStreaming || v.State == diagnosis.StateCatchingUp
+		seen := (v.State == diagnosis.StateStreaming || v.State == diagnosis.StateCatchingUp) && !isApartFromSite(d, v.Name)
 		if (!seen || v.LagBytes == nil) && v.Role == diagnosis.RoleStandby && !v.IsDiverged() && !d.IsPastSite(v.Name) && d.Topology.Node(v.Name).Delay == 0 {
 			nodes = append(nodes, v.Name)
 		}
 	}
 	return nodes
+}
+
+// isApartFromSite reports whether the other site's primary does not list a node, which is not known to be on its timeline either. Such
+// a node may look as if it streams: the demoted primary lists its connection to the stopped virtual IP until wal_sender_timeout.
+func isApartFromSite(d *diagnosis.Diagnosis, node string) bool {
+	own := d.ReportOf(node)
+	return d.Site.IsPrimary() && survey.RowOf(&d.Site.Report, node) == nil && (own == nil || own.End.Timeline != d.Site.Report.End.Timeline)
 }
 
 // endOfWAL returns where the WAL of the nodes that answer ends, and the silent nodes that may have more. None has if the primary

@@ -242,6 +242,16 @@ func TestSiteFollowNamesTheEndOfWALOnlyIfNoNodeMayHaveMore(t *testing.T) {
 	}
 }
 
+func TestSiteFollowWaitsForANodeThatOnlyTheDemotedPrimaryLists(t *testing.T) {
+	f, at := lostSite(t, ""), operatortest.LSN(0x100)
+	rows := []query.StandbyReport{{Standby: query.Standby{ApplicationName: "n2", State: "streaming", Write: at, Flush: at, Replay: at}}}
+	f.Site.Answer, f.Others["n2"] = siteReport(false, 0x400), operatortest.NoAnswer(syscall.ETIMEDOUT)
+	f.Local.Report.Standbys = rows
+	assert.Contains(t, notFollowing(diagnosis.Of(f.Survey)), "n2")
+	f.Site.Report.Standbys = rows
+	assert.NotContains(t, notFollowing(diagnosis.Of(f.Survey)), "n2")
+}
+
 func TestAnInterruptedChangeOfSitesGoesOn(t *testing.T) {
 	f := lostSite(t, "")
 	assert.True(t, planSite(f, siteOptions{address: "far"}).Done)
