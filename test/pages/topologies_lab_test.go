@@ -93,6 +93,7 @@ func TestTwoNodesOnHosts(t *testing.T) {
 	r.part("no watchdogs", func() {
 		h.apply(qdeviceWithoutSBD)
 		assert.NotContains(r.t, r.output("n2", "cat /etc/corosync/corosync.conf"), "two_node")
+		h.cutOffPrimary()
 		h.revert(qdeviceWithoutSBD)
 		r.asked("n2", 0, "2Node Quorate", "corosync-quorumtool -s")
 	})
@@ -229,6 +230,7 @@ func (h inUse) fenceRace() {
 	assert.Equal(h.t, primary, h.c.write())
 	h.awaitSuccessor()
 	assert.Equal(h.t, primary, h.c.failOver("lose"))
+	h.awaitWhole()
 }
 
 // applyWithDowntime is apply for a task that includes a switchover.
