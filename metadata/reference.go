@@ -196,7 +196,8 @@ func writeReasonsSection(b *strings.Builder, reasons []Reason) {
 		return
 	}
 	b.WriteString("\n## Exit reasons\n\nPacemaker shows the reason of a failed action in `crm_mon` and `pcs status`; " +
-		"the agent logs it as well. An ellipsis stands for what was found.\n\n")
+		"the agent logs it as well. An ellipsis stands for what was found. On a primary, code 190 is 191. " +
+		"Only `validate-all` exits with 6 for a parameter's value; a start or a monitor warns of it.\n\n")
 	writeRow(b, "reason", "code", "text", "what to do")
 	writeRule(b, 4)
 	for _, r := range reasons {
@@ -205,8 +206,8 @@ func writeReasonsSection(b *strings.Builder, reasons []Reason) {
 }
 
 func writeWarningsSection(b *strings.Builder) {
-	b.WriteString("\n## Warnings\n\nA line of the log with `WARNING` says that the action went on. Ignore a warning that appears once, during a " +
-		"failover or under load. Act on one that repeats. pacemaker-attrd and pacemaker-based are processes of Pacemaker on that node: its log " +
+	b.WriteString("\n## Warnings\n\nA line of the log with `WARNING` says that the action went on. Some lasting problems are logged only once. " +
+		"The agent also logs a node's new status as a warning, which `pgsqlms status` explains. pacemaker-attrd and pacemaker-based are processes of Pacemaker on that node: its log " +
 		"says what is wrong with them.\n\n")
 	writeRow(b, "the line begins with", "what it means, what to do")
 	writeRule(b, 2)
