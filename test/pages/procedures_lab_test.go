@@ -104,6 +104,17 @@ func (r *reader) stepsAround(k task) (forth, back []step) {
 	return forth, back
 }
 
+func (r *reader) typeForth(k task) {
+	forth, _ := r.stepsAround(k)
+	r.perform(k, forth...)
+}
+
+// applyWithDowntime is apply for a task that includes a switchover.
+func (h inUse) applyWithDowntime(k task) {
+	forth, _ := h.stepsAround(k)
+	h.c.keepsRows(k, forth)
+}
+
 // apply types a task up to its way back, and revert types that. Neither may cause downtime.
 func (h inUse) apply(k task) {
 	forth, _ := h.stepsAround(k)

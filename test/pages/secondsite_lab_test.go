@@ -67,11 +67,6 @@ func (r *reader) clientsAt(cluster *lab.Lab) *clients {
 	return r.clientsOf(clientLogin())
 }
 
-func (r *reader) typeForth(k task) {
-	forth, _ := r.stepsAround(k)
-	r.perform(k, forth...)
-}
-
 // typed runs a command that is on no page, and expects an exit code and a text. asked repeats it until it has both.
 func (r *reader) typed(node string, code int, text, command string) {
 	r.t.Helper()

@@ -233,12 +233,6 @@ func (h inUse) fenceRace() {
 	h.awaitWhole()
 }
 
-// applyWithDowntime is apply for a task that includes a switchover.
-func (h inUse) applyWithDowntime(k task) {
-	forth, _ := h.stepsAround(k)
-	h.c.keepsRows(k, forth)
-}
-
 // barmanStandsIn wants Barman to acknowledge commits while both standbys are stopped.
 func (h inUse) barmanStandsIn() {
 	primary := h.c.write()
