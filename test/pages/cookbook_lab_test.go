@@ -19,23 +19,8 @@ func (r *reader) suffers(fault, node string, states ...string) {
 	require.NoError(r.t, r.await(states))
 }
 
-// What troubleshooting.md says of commits that hang without the parameter sync, while the only standby is away.
-func TestCommitsHangWithoutSync(t *testing.T) {
-	r := newReader(t, "two", lab.Config{Nodes: 2, Sync: true})
-	r.firstIsPrimary()
-	page := read(r.t, "docs/troubleshooting.md")
-	r.as("n1", "pcs node standby n2")
-	require.NoError(r.t, r.await([]string{"stopped n2", "primary n1", "idle"}))
-	r.as("n1", blockUnder(page, "Commits hang without sync")+"timeout 60 runuser -u postgres -- psql -c 'create table alone ()'")
-	r.as("n1", "pcs node unstandby n2")
-	require.NoError(r.t, r.await([]string{"primary n1", "streams n2", "idle"}))
-	r.as("n1", blockUnder(page, "Put the setting back"))
-	r.asked("n1", 0, "quorum", `runuser -u postgres -- psql -Atc "select sync_state from pg_stat_replication"`)
-	require.NoError(r.t, r.await([]string{"primary n1", "streams n2", "candidate n2", "idle"}))
-}
-
 // The primary's node is lost for good while n2 is stopped. n2's node is in maintenance, so that its files give no vote either.
-// Commits then hang, and the command says how to end that.
+// Commits then hang, and the command says how to end that. The way back restores the value of postgresql.conf.
 func TestForcedPromotion(t *testing.T) {
 	r := newReader(t, "fp", lab.Config{Sync: true})
 	r.firstIsPrimary()
@@ -47,8 +32,20 @@ func TestForcedPromotion(t *testing.T) {
 	r.suffers("lose", "n1", "fenced n1", "standby n3")
 	r.asked("n3", 1, "May be lost", "pgsqlms failover")
 	r.expect(step{words: []string{"n3"}, script: "pgsqlms failover --allow-data-loss --yes", code: 1}, "let the primary wait for fewer")
+	steps := r.stepsOf(hangWithoutSync)
+	for i := range steps {
+		if steps[i].kind == "on" {
+			steps[i].words = []string{"n3"}
+		}
+	}
+	forth, back := aroundWayBack(steps)
+	r.perform(hangWithoutSync, forth...)
+	require.NoError(t, r.write("n3", "create table alone ()"))
 	r.as("n3", "crm_attribute --node n2 --name maintenance --delete; pcs node unstandby n2")
 	require.NoError(t, r.await([]string{"primary n3", "streams n2"}))
+	r.perform(hangWithoutSync, back...)
+	r.answers("n3", "select sync_state from pg_stat_replication", "quorum")
+	require.NoError(t, r.await([]string{"primary n3", "streams n2", "candidate n2", "idle"}))
 	require.NoError(t, r.write("n3", "create table forced ()"))
 }
 

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"runtime"
-	"slices"
 	"strings"
 
 	"pgsqlms/test/lab"
@@ -32,10 +31,10 @@ func OnHosts(ctx context.Context, l *lab.Lab, root string, log func(string)) *Re
 	return &Reader{Lab: l, ctx: ctx, root: root, log: log, here: strings.NewReplacer(packageOnPages, filepath.Base(l.Config().Files[0]))}
 }
 
+const installPackage = "dpkg --install " + packageOnPages + "; echo hacluster:" + password + " | chpasswd"
+
 // InstallPackage does what step 1 of the quick start leaves to do on hosts that have Debian's packages.
-func (r *Reader) InstallPackage() error {
-	return r.onAll("dpkg --install " + packageOnPages + "; echo hacluster:" + password + " | chpasswd")
-}
+func (r *Reader) InstallPackage() error { return r.onAll(installPackage) }
 
 func (r *Reader) onAll(script string) error {
 	return r.run(step{words: []string{"n1", "n2", "n3"}, together: true, script: script})
@@ -57,11 +56,14 @@ func (r *Reader) AddIPMI() error {
 // AfterPowerLoss types what is to be done when a BMC has power again.
 func (r *Reader) AfterPowerLoss() error { return r.fencingTask("After a power loss") }
 
-// fencingTask types a task without its way back.
-func (r *Reader) fencingTask(task string) error {
-	steps, err := r.steps(fencingPage, func(heading string) bool { return heading == task })
+func (r *Reader) fencingTask(task string) error { return r.followForth(fencingPage, task) }
+
+// followForth types a task without its way back.
+func (r *Reader) followForth(page, task string) error {
+	steps, err := r.steps(page, func(heading string) bool { return heading == task })
 	if err == nil {
-		_, err = r.doAll(fencingPage, slices.DeleteFunc(steps, func(s step) bool { return s.back }))
+		forth, _ := aroundWayBack(steps)
+		_, err = r.doAll(page, forth)
 	}
 	return err
 }

@@ -75,7 +75,7 @@ func (r *reader) startPatroni() {
 
 // awaitPatroni waits until both standbys stream with Patroni's role, and one is synchronous.
 func (r *reader) awaitPatroni(primary string) {
-	inUse{reader: r}.answers(primary, "select array_agg(sync_state order by sync_state) from pg_stat_replication "+
+	r.answers(primary, "select array_agg(sync_state order by sync_state) from pg_stat_replication "+
 		"where usename = 'replicator' and state = 'streaming' and replay_lsn is not null", "{async,sync}")
 }
 

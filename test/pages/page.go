@@ -64,6 +64,18 @@ func parse(page string) ([]step, error) {
 	return steps, nil
 }
 
+// aroundWayBack divides a task's steps at its paragraph "The way back".
+func aroundWayBack(steps []step) (forth, back []step) {
+	for _, s := range steps {
+		if s.back {
+			back = append(back, s)
+		} else {
+			forth = append(forth, s)
+		}
+	}
+	return forth, back
+}
+
 func parseStep(kind, rest string, after []string) (step, error) {
 	s := step{kind: kind}
 	switch kind {

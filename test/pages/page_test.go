@@ -15,10 +15,6 @@ import (
 
 const root = "../.."
 
-// tried are the pages whose blocks are run in the lab.
-var tried = []string{"install.md", "quickstart.md", "setup.md", "manual-setup.md", "manual-setup-el.md", "production.md", "migration.md", "fencing.md", "configuration.md", "second-site.md",
-	"operations.md", "recovery.md", "topologies.md", "backups.md", "clients.md", "monitoring.md", "nodes.md", "upgrades.md", "security.md"}
-
 func read(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(root, name))
@@ -52,10 +48,12 @@ func TestParseAnswers(t *testing.T) {
 }
 
 func TestPagesCanBeTried(t *testing.T) {
-	for _, name := range tried {
+	for _, name := range namesIn(t, "docs", "*.md") {
 		steps, err := parse(read(t, "docs/"+name))
 		require.NoError(t, err, name)
-		assert.NotEmpty(t, steps, name)
+		if slices.Contains(typedWhole, name) { // TestEveryTaskHasATest wants the steps of the others
+			assert.NotEmpty(t, steps, name)
+		}
 		for _, s := range steps {
 			if s.kind == "same" {
 				assert.NotEmpty(t, blockUnder(read(t, "docs/"+s.words[1]), strings.Join(s.words[2:], " ")), "%s:%d %v", name, s.line, s.words)

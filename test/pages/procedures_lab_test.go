@@ -93,33 +93,18 @@ func (c *clients) keepsPrimary(k task, steps ...step) time.Duration {
 }
 
 // stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
-func (r *reader) stepsAround(k task) (forth, back []step) {
-	for _, s := range r.stepsOf(k) {
-		if s.back {
-			back = append(back, s)
-		} else {
-			forth = append(forth, s)
-		}
-	}
-	return forth, back
-}
+func (r *reader) stepsAround(k task) (forth, back []step) { return aroundWayBack(r.stepsOf(k)) }
 
-func (r *reader) typeForth(k task) {
-	forth, _ := r.stepsAround(k)
-	r.perform(k, forth...)
-}
+func (r *reader) typeForth(k task) { require.NoError(r.t, r.followForth(k.page, k.heading)) }
 
-// applyWithDowntime is apply for a task that includes a switchover.
-func (h inUse) applyWithDowntime(k task) {
+// applyWithDowntime types a task up to its way back, and returns the write gap.
+func (h inUse) applyWithDowntime(k task) time.Duration {
 	forth, _ := h.stepsAround(k)
-	h.c.keepsRows(k, forth)
+	return h.c.keepsRows(k, forth)
 }
 
 // apply types a task up to its way back, and revert types that. Neither may cause downtime.
-func (h inUse) apply(k task) {
-	forth, _ := h.stepsAround(k)
-	assert.Less(h.t, h.c.keepsRows(k, forth), briefGap)
-}
+func (h inUse) apply(k task) { assert.Less(h.t, h.applyWithDowntime(k), briefGap) }
 
 func (h inUse) revert(k task) {
 	_, back := h.stepsAround(k)
@@ -127,9 +112,9 @@ func (h inUse) revert(k task) {
 }
 
 // answers waits until the result of a query has a text.
-func (h inUse) answers(node, sql, text string) {
-	h.t.Helper()
-	h.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
+func (r *reader) answers(node, sql, text string) {
+	r.t.Helper()
+	r.asked(node, 0, text, `cd /; runuser -u postgres -- psql -Atc "`+sql+`"`)
 }
 
 // giveRole switches over as soon as the cluster allows that.

@@ -238,7 +238,7 @@ func (c *clients) followsOutsidePrimary() {
 		echo 'host all,replication pgsqlms_replicator samenet scram-sha-256' >>/etc/postgresql/15/main/pg_hba.conf
 		pg_conftool set listen_addresses '*'; pg_conftool set wal_log_hints on; pg_ctlcluster 15 main start`)
 	r.sqlOn("n4", "select pg_create_physical_replication_slot('pgsqlms_n' || n, true) from generate_series(1, 3) n")
-	inUse{r, c}.answers("n4", "select status from pg_stat_wal_receiver", "streaming")
+	r.answers("n4", "select status from pg_stat_wal_receiver", "streaming")
 	c.losesNoMore(outsidePrimary.heading, func() {
 		r.as("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Unpromoted; crm_resource --wait")
 		r.sqlOn("n4", "select pg_promote()")

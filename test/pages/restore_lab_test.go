@@ -22,7 +22,7 @@ func TestRestoreOnHosts(t *testing.T) {
 
 	r.part("pgbackrest-setup", func() {
 		c.setUpBackups(withPgBackRest) // includes a switchover
-		inUse{r, c}.answers("n1", "select slot_name from pg_stat_wal_receiver", "pgsqlms_n1")
+		r.answers("n1", "select slot_name from pg_stat_wal_receiver", "pgsqlms_n1")
 	})
 	r.part("pgbackrest-follows", func() { c.backUpAfterFailover(withPgBackRest) })
 	r.part("pgbackrest-table", func() { r.giveRole(c.nextTarget()); c.dropAndGetBack(withPgBackRest, true) })
@@ -76,7 +76,7 @@ func (c *clients) restoreAndUndo() {
 func (c *clients) dropAndRestoreBaseBackup() {
 	r := c.r
 	r.giveRole("n1")
-	inUse{r, c}.answers("n3", "show primary_slot_name", "pgsqlms_n3")
+	r.answers("n3", "show primary_slot_name", "pgsqlms_n3")
 	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
 	r.sqlInShop("n1", "drop table orders")
 	c.during("restore with pg_basebackup", func() { r.typeForBackups("Restore without an archive", "barman") })

@@ -50,8 +50,9 @@ func (s sites) prepareMachines() {
 	for _, host := range []string{"n1", "n2", "n3", lab.Client} {
 		s.as(host, routeToSecond)
 	}
-	require.NoError(s.t, s.run(step{words: []string{"n4", "n5", "n6"}, together: true, script: `
-		pcs cluster destroy; dpkg --install ` + packageOnPages + `; echo hacluster:` + password + ` | chpasswd
+	spares := []string{"n4", "n5", "n6"}
+	s.prepareSpare(spares...)
+	require.NoError(s.t, s.run(step{words: spares, together: true, script: `
 		ip -4 address flush dev eth0; ip address add 198.51.100.$(uname -n | tr -d n)/24 dev eth0; ip route add 192.0.2.0/24 dev eth0
 		sed -i '/ n[456]$/s/192.0.2/198.51.100/' /etc/hosts`}))
 	script := strings.NewReplacer("n1 n2 n3", "n4 n5 n6", "pcs cluster destroy", "").
@@ -116,7 +117,7 @@ func (s sites) switchOverAndBack() {
 	for _, promoted := range []string{"n4", "n1"} {
 		written := s.sqlOn(after.write(), "select pg_current_wal_lsn()")
 		for _, n := range s.Nodes() { // the page asks for no lag
-			inUse{s.reader, after}.answers(n.Name, "select (pg_last_wal_replay_lsn() >= '"+written+"')::text", "true")
+			s.answers(n.Name, "select (pg_last_wal_replay_lsn() >= '"+written+"')::text", "true")
 		}
 		s.asked("n4", 0, "all is well", "pgsqlms status")
 		s.typed("n4", 0, "--lsn ", "pgsqlms site follow 192.0.2.10 --yes")

@@ -118,9 +118,6 @@ func TestEveryTaskHasATest(t *testing.T) {
 	for _, m := range taskInSource.FindAllStringSubmatch(strings.Join(sources, ""), -1) {
 		assert.True(t, found[task{m[1], m[2]}], "%s has no steps under %q", m[1], m[2])
 	}
-	for _, name := range []string{"Commits hang without sync", "Put the setting back"} {
-		assert.NotEmpty(t, blockUnder(read(t, "docs/troubleshooting.md"), name), name)
-	}
 }
 
 // namesIn returns the names of the matching files in a directory of the source tree.

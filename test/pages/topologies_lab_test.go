@@ -100,9 +100,9 @@ func TestTwoNodesOnHosts(t *testing.T) {
 	r.part("fence race", h.fenceRace)
 }
 
-// prepareSpare does to a host what the pages ask of a new machine.
-func (r *reader) prepareSpare(node string) {
-	r.as(node, "dpkg --install /root/pgsqlms_*.deb; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+// prepareSpare does to hosts what the pages ask of a new machine.
+func (r *reader) prepareSpare(nodes ...string) {
+	require.NoError(r.t, r.run(step{words: nodes, together: true, script: installPackage + "; pcs cluster destroy"}))
 }
 
 func (h inUse) readOnlyIP() {
