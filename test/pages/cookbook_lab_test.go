@@ -61,5 +61,6 @@ func TestManualSetupEL(t *testing.T) {
 func TestMigrationFromPgsql(t *testing.T) {
 	r := newReader(t, "m", lab.Config{Agent: lab.AgentShell, Sync: true})
 	r.firstIsPrimary()
+	r.rename("/var/lib/pgsql/tmp", "/var/lib/postgresql/tmp") // the lab's tmpdir
 	r.perform(task{"migration.md", "From ocf:heartbeat:pgsql"})
 }

@@ -15,7 +15,7 @@ import (
 // Patroni's cluster becomes that of the quick start, goes to PAF and back, and returns to Patroni.
 func TestMigrationOnHosts(t *testing.T) {
 	r := newHosts(t, "m", lab.HostsMigrating)
-	r.faults = map[string]func(context.Context, string) error{"pacemaker": r.addPacemaker, "recommended": r.restoreParameters}
+	r.faults = map[string]func(context.Context, string) error{"pacemaker": r.addPacemaker, "recommended": r.applyRecommended}
 	fromPatroni := task{"migration.md", "From Patroni, repmgr or plain replication"}
 	forth, back := r.stepsAround(fromPatroni)
 	r.part("start", r.startPatroni)
@@ -86,10 +86,10 @@ func (r *reader) addPacemaker(context.Context, string) error {
 	return nil
 }
 
-// restoreParameters sets the recommended settings that the way back to PAF has removed.
-func (r *reader) restoreParameters(_ context.Context, node string) error {
-	r.as(node, "pcs resource update pgsqld sync=prefer slots=true repair=rewind repair_in_place=true "+
-		"op monitor role=Promoted interval=1s timeout=10s op monitor role=Unpromoted interval=2s timeout=10s; crm_resource --wait")
+// applyRecommended types the recommended settings, with the monitors that their last step links to.
+func (r *reader) applyRecommended(_ context.Context, node string) error {
+	r.typeForth(task{"production.md", "Apply the recommended settings"})
+	r.recommendedMonitors(task{"operations.md", "Change the monitor intervals"})
 	r.asked(node, 0, "all is well", "pgsqlms status")
-	return r.await([]string{"ready"})
+	return r.await([]string{"ready", "idle"})
 }

@@ -82,9 +82,14 @@ func (h inUse) stopAndStart(k task) {
 
 func (h inUse) monitors(k task) {
 	h.c.unnoticed(k)
-	h.rename("=5s", "=1s", "=6s", "=2s")
-	h.expect(step{words: []string{"n1"}, script: blockUnder(read(h.t, "docs/"+k.page), k.heading)}, "interval=2s")
-	assert.Equal(h.t, 2, strings.Count(h.said, "monitor:"))
+	h.recommendedMonitors(k)
+}
+
+// recommendedMonitors types the task that changes the monitors, with the intervals that init sets.
+func (r *reader) recommendedMonitors(k task) {
+	r.rename("=5s", "=1s", "=6s", "=2s")
+	r.expect(r.stepsOf(k)[0], "interval=2s")
+	assert.Equal(r.t, 2, strings.Count(r.said, "monitor:"))
 }
 
 // slotsOn gives the last step more time than a question has: the standbys may take a minute to use their slots.
