@@ -19,20 +19,22 @@ import (
 // The commands of the manual setup for Debian, word for word, and the same for crmsh.
 const (
 	withPcs = `
-    pcs cluster cib pg.xml
-    pcs -f pg.xml resource defaults update migration-threshold=5 resource-stickiness=10
-    pcs -f pg.xml resource create pgsqld ocf:heartbeat:pgsqlms \
+    cib=$(mktemp)
+    pcs cluster cib "$cib"
+    pcs -f "$cib" resource defaults update migration-threshold=5 resource-stickiness=10
+    pcs -f "$cib" resource create pgsqld ocf:heartbeat:pgsqlms \
         bindir=/usr/lib/postgresql/15/bin pgdata=/var/lib/postgresql/15/main pghost=/var/run/postgresql \
         start_opts="-c config_file=/etc/postgresql/15/main/postgresql.conf" \
         op start timeout=60s op stop timeout=60s op promote timeout=30s op demote timeout=120s \
         op monitor interval=1s timeout=10s role=Promoted op monitor interval=2s timeout=10s role=Unpromoted \
         op notify timeout=60s promotable
-    pcs -f pg.xml resource meta pgsqld-clone notify=true resource-stickiness=2000
-    pcs -f pg.xml resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
-    pcs -f pg.xml constraint colocation add pgsqld-ip with Promoted pgsqld-clone
-    pcs -f pg.xml constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
-    pcs -f pg.xml constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Mandatory
-    pcs cluster cib-push pg.xml
+    pcs -f "$cib" resource meta pgsqld-clone notify=true resource-stickiness=2000
+    pcs -f "$cib" resource create pgsqld-ip ocf:heartbeat:IPaddr2 ip=192.0.2.10 cidr_netmask=24 op monitor interval=10s
+    pcs -f "$cib" constraint colocation add pgsqld-ip with Promoted pgsqld-clone
+    pcs -f "$cib" constraint order promote pgsqld-clone then start pgsqld-ip symmetrical=false kind=Mandatory
+    pcs -f "$cib" constraint order demote pgsqld-clone then stop pgsqld-ip symmetrical=false kind=Mandatory
+    pcs cluster cib-push "$cib"
+    rm "$cib"
 `
 	withCrmsh = `
     primitive pgsqld ocf:heartbeat:pgsqlms \
