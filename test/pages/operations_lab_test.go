@@ -160,6 +160,10 @@ func (h inUse) rotatePassword(k task) {
 	h.c.unnoticed(k)
 	require.NoError(h.t, h.onAll("grep -qFf /root/replication-2027 ~postgres/.pgpass"))
 	h.assertStandbysReconnect()
+
+	h.as("n1", "rm /root/replication-2027")
+	require.ErrorContains(h.t, h.run(h.stepsOf(k)[0]), "cannot overwrite")
+	h.as("n2", "grep -qFf /root/replication-2027 ~postgres/.pgpass")
 }
 
 func (h inUse) assertStandbysReconnect() {

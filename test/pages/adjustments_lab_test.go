@@ -1,0 +1,118 @@
+//go:build lab
+
+package pages
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/lab"
+)
+
+// Small changes to the quick start's cluster. None of them restarts PostgreSQL.
+func TestAdjustmentsOnHosts(t *testing.T) {
+	r := newHosts(t, "ao", lab.HostsInstalled)
+	h := inUse{r, r.quickStart()}
+	for _, p := range []struct {
+		page, heading string
+		do            func(task)
+	}{
+		{"performance.md", "Change the token", h.changeToken},
+		{"setup.md", "Switch to IPaddr2", h.switchToIPaddr2},
+		{"setup.md", "Change the networks of the clients", h.changeClientNetworks},
+		{"production.md", "Add keepalives", h.addKeepalives},
+		{"security.md", "Require TLS", h.keepStricterTLS},
+		{"security.md", "Rotate the password by hand", h.rotateByHand},
+		{"configuration.md", "Reload with systemctl", h.reloadWithSystemctl},
+		// The lab has neither SELinux nor a hypervisor, so only one step of each of these is typed.
+		{"install.md", "SELinux", h.apply},
+		{"fencing.md", "Virtual machines", h.apply},
+		{"fencing.md", "The hypervisor's fence agent", h.apply},
+	} {
+		r.part(p.heading, func() {
+			p.do(task{p.page, p.heading})
+			r.asked("n1", 0, "all is well", "pgsqlms status")
+		})
+	}
+}
+
+func (h inUse) changeToken(k task) {
+	const token = "corosync-cmapctl -g runtime.config.totem.token | grep -w "
+	h.c.unnoticed(k)
+	require.NoError(h.t, h.onAll(token+"3650"))
+	h.rename("token=3000", "token=1000")
+	h.unnoticedSteps(k, h.stepsOf(k)[:1])
+	require.NoError(h.t, h.onAll(token+"1650"))
+}
+
+// switchToIPaddr2 reads the history of operations, which names the agent that has really run.
+func (h inUse) switchToIPaddr2(k task) {
+	const history = `cibadmin --query --xpath '//node_state[@uname="n1"]//lrm_resource[@id="pgsqld-ip"]' --no-children`
+	const twoRestarts = 2 * briefGap
+	forth, back := h.stepsAround(k)
+	assert.Less(h.t, h.c.keepsPrimary(k, forth...), twoRestarts)
+	h.asked("n1", 0, `type="IPaddr2"`, history)
+	h.asked("n1", 0, "all is well", "pgsqlms status")
+	assert.Less(h.t, h.c.keepsPrimary(k, back...), twoRestarts)
+	h.asked("n1", 0, `type="pgsqlms-ip"`, history)
+}
+
+func (h inUse) changeClientNetworks(k task) {
+	const networks = "select address from pg_hba_file_rules where netmask = '255.255.255.0' order by 1"
+	h.c.unnoticed(k)
+	h.assertOnAll("192.0.2.0\n198.51.100.0", networks)
+	h.rename(",198.51.100.0/24", "")
+	h.unnoticedSteps(k, h.stepsOf(k))
+	assert.Contains(h.t, h.said, "198.51.100.0/24", "the plan names what it removes")
+	h.assertOnAll("192.0.2.0", networks)
+}
+
+// addKeepalives begins with the way back, since init has set them. A second run adds nothing.
+func (h inUse) addKeepalives(k task) {
+	const count = "select regexp_count(current_setting('primary_conninfo'), 'keepalives_idle=10')"
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, back)
+	h.assertOnAll("0", count)
+	for range 2 {
+		h.unnoticedSteps(k, forth)
+		h.assertOnAll("1", count)
+	}
+}
+
+// keepStricterTLS gives n3 its own sslmode and hostssl rule. They outlast the steps, a repetition, and the way back.
+func (h inUse) keepStricterTLS(k task) {
+	cd := "cd " + h.PGConf() + "; "
+	files := func() string { return h.output("n3", cd+"cat pg_hba.conf postgresql.conf") }
+	h.as("n3", cd+`cp -p pg_hba.conf postgresql.conf /root
+		sed -i "/^primary_conninfo/ s|'$| sslmode=verify-ca sslrootcert=/etc/ssl/certs/ssl-cert-snakeoil.pem'|" postgresql.conf
+		sed -i '/^# BEGIN pgsqlms clients/,/^# END/ s/^host\b/hostssl/' pg_hba.conf`)
+	before := files()
+	h.rename("pgsqlms join", "pgsqlms join --yes") // see requireTLS
+	forth, back := h.stepsAround(k)
+	h.unnoticedSteps(k, forth)
+	assert.NotContains(h.t, files(), "sslmode=require")
+	require.Error(h.t, h.run(step{words: []string{"n3"}, script: forth[1].script}), "the copies exist")
+	h.unnoticedSteps(k, back)
+	assert.Equal(h.t, before, files())
+	h.as("n3", cd+"cp -p /root/pg_hba.conf /root/postgresql.conf .; systemctl reload postgresql")
+}
+
+func (h inUse) rotateByHand(k task) {
+	h.rename("replicator", "pgsqlms_replicator")
+	h.unnoticedSteps(k, h.stepsOf(k))
+	h.assertStandbysReconnect()
+}
+
+// reloadWithSystemctl first leaves n2's service as the manual setup does.
+func (h inUse) reloadWithSystemctl(k task) {
+	const started = "select pg_postmaster_start_time()"
+	h.as("n2", "rm -f /etc/systemd/system/postgresql.service.d/pgsqlms-pgsqld.conf; systemctl disable --now postgresql")
+	before, now := h.sqlOn("n2", started), h.sqlOn("n2", "select now()")
+	h.apply(k)
+	assert.Equal(h.t, "t", h.sqlOn("n2", "select pg_conf_load_time() > '"+now+"'"))
+	h.revert(k)
+	assert.NotContains(h.t, h.output("n2", "systemctl show --property=ExecReload postgresql"), "pg_ctlcluster")
+	assert.Equal(h.t, before, h.sqlOn("n2", started))
+}
