@@ -30,10 +30,10 @@ func TestFencingOnHosts(t *testing.T) {
 	})
 	h := inUse{r, r.clientsOf(clientLogin())}
 	h.part("clean stop", func() {
-		h.as("n3", "cd /etc/default; sed -i.old /SBD_SYNC_RESOURCE_STARTUP/d sbd; touch -r sbd.old sbd") // as if sbd had started with that file
-		assert.Contains(h.t, h.output("n3", "pgsqlms check --output json || true"), "sbd-sync-unset")
+		h.as("n3", "sed -i /SBD_SYNC_RESOURCE_STARTUP/d /etc/default/sbd")
+		assert.Contains(h.t, h.output("n3", "pgsqlms check --output json || true"), "lacks SBD_SYNC")
 		h.c.unnoticed(task{fencingPage, "A clean stop"})
-		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "sbd-sync-unset")
+		assert.NotContains(h.t, h.output("n3", "pgsqlms check --output json"), "lacks SBD_SYNC")
 	})
 	h.part("watchdog alone", h.fenceByWatchdog)
 	h.part("both levels", h.fenceByLevels)
