@@ -23,7 +23,7 @@ func Package(root string) (string, error) {
 	if len(found) != 1 {
 		return "", fmt.Errorf(`found %d files %s, expected one: run "make packages"`, len(found), pattern)
 	}
-	return found[0], nil
+	return filepath.Abs(found[0])
 }
 
 // OnHosts returns a reader of a source tree's pages at three hosts that boot systemd. The first of the lab's files is the Package.
