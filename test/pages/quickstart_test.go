@@ -23,3 +23,9 @@ func TestTheQuickStartHasAsManyCommandsAsItSays(t *testing.T) {
 	assert.Equal(t, 15, commands)
 	assert.Contains(t, page, "15 commands")
 }
+
+// The tests type these commands as part of the quick start.
+func TestANewMachineIsPreparedAsInTheQuickStart(t *testing.T) {
+	packages := blockUnder(read(t, "docs/quickstart.md"), "1. Packages")
+	assert.Equal(t, packages+"pcs cluster destroy\n", blockUnder(read(t, "docs/nodes.md"), "Prepare a machine"))
+}
