@@ -89,6 +89,36 @@ func (r *reader) currentTimeline(primary string) string {
 	return r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
 }
 
+// dropAndGetFromDelayed gets a table back as a delayed standby has it. n3 stands for n4.
+func (c *clients) dropAndGetFromDelayed() {
+	r, primary, k := c.r, c.write(), task{"backups.md", "Get a table from a delayed standby"}
+	onN3 := func(steps []step) []step {
+		for i, s := range steps {
+			if slices.Contains(s.words, "n4") {
+				steps[i].words = []string{"n3"}
+			}
+		}
+		return steps
+	}
+	forth, back := r.stepsAround(delayedStandby)
+	r.sqlInShop(primary, "insert into orders values (4711)")
+	r.asked("n3", 0, "4711", `su - postgres -c 'psql shop -c "table orders"'`)
+	rows := r.sqlInShop(primary, "table orders")
+	r.perform(delayedStandby, onN3(forth)...)
+	r.sqlInShop(primary, "insert into orders values (4712)")
+	r.sqlInShop(primary, "drop table orders")
+	assert.Less(r.t, c.keepsPrimary(k, onN3(r.stepsOf(k))...), briefGap)
+	assert.Equal(r.t, rows, r.sqlInShop(primary, "table orders"))
+	assert.Equal(r.t, "1h", r.sqlOn("n3", "show recovery_min_apply_delay"))
+	r.perform(delayedStandby, onN3(back)...)
+	r.asked("n1", 0, "", "pgsqlms explain n3")
+}
+
+func (c *clients) backUpAfterSwitchover(m backupMethod) {
+	c.losesNoMore("a switchover", func() { c.r.giveRole(c.nextTarget()) })
+	c.r.backUp(m, "")
+}
+
 // backUpAfterFailover wants a backup while the old primary is off.
 func (c *clients) backUpAfterFailover(m backupMethod) {
 	old := c.powerPrimaryOff()

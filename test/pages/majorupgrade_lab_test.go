@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 	"time"
 
@@ -22,6 +23,28 @@ import (
 func TestMajorUpgradeOnHosts(t *testing.T) {
 	r := newHosts(t, "u", lab.HostsEquipped)
 	c := r.quickStart()
+	r.part("failure", c.upgradeFails)
+	r.part("upgrade", c.upgradeAndUndo)
+}
+
+// upgradeFails has pg_upgrade refuse a column's type.
+func (c *clients) upgradeFails() {
+	r, upgrade := c.r, task{"upgrades.md", "Major upgrade of PostgreSQL"}
+	steps := r.stepsOf(upgrade)
+	last := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, "pg_upgradecluster") })
+	steps[last].code = 1
+	r.sqlOn("n1", "create table if not exists obstacle (p regproc)")
+	c.losesNoMore("a failed upgrade", func() {
+		require.Contains(r.t, r.perform(upgrade, steps[:last+1]...), "reg* data types")
+		r.perform(task{"upgrades.md", "If pg_upgrade fails"})
+	})
+	r.sqlOn("n1", "drop table obstacle")
+	r.as("n1", "test ! -e /etc/postgresql/17/main")
+	r.asked("n1", 0, "all is well", "pgsqlms status")
+}
+
+func (c *clients) upgradeAndUndo() {
+	r, t := c.r, c.r.t
 	r.sqlOn("n1", "create table ballast with (fillfactor = 10) as select repeat('x', 500) from generate_series(1, 128 * "+cmp.Or(os.Getenv("UPGRADE_MB"), "20")+")")
 	t.Log("the data has", r.sqlOn("n1", "select pg_size_pretty(pg_database_size('postgres'))"))
 

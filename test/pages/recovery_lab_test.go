@@ -39,6 +39,7 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("rejoin", func() { c.unnoticed(rejoinDiverged) })
 	r.part("in place", func() { c.divergeByHand(); c.unnoticed(rejoinInPlace) })
 	r.part("by hand", func() { c.divergeByHand(); c.unnoticed(rejoinByHand) })
+	r.part("failed rewind", c.rewindFails)
 	r.part("re-clone", func() { c.unnoticed(reclone) })
 	r.part("another database", c.anotherDatabase)
 	r.part("ban", c.roleIsBanned)
@@ -89,6 +90,20 @@ func (c *clients) divergeByHand() {
 		require.NoError(r.t, r.await([]string{"primary n2", "diverged n1", "stopped n1", "idle"}))
 	})
 	r.asked("n1", 1, "may hold acknowledged commits", "pgsqlms status")
+}
+
+// rewindFails has pg_rewind find unusable data. The clone must keep the node's own settings.
+func (c *clients) rewindFails() {
+	r := c.r
+	r.giveRole("n2")
+	rewind := r.stepsOf(rejoinByHand)[1]
+	rewind.code = 1
+	r.as("n1", "crm_standby --update on; crm_resource --wait; rm ~postgres/15/main/global/pg_control")
+	r.as("n1", `echo "own.setting = n1" >>~postgres/15/main/postgresql.auto.conf`)
+	r.expect(rewind, "pg_rewind: error")
+	c.unnoticed(task{"recovery.md", "Re-clone by hand"})
+	assert.Equal(r.t, "n1", r.sqlOn("n1", "show own.setting"))
+	r.sqlOn("n1", "alter system reset own.setting")
 }
 
 func (c *clients) anotherDatabase() {

@@ -18,6 +18,7 @@ func TestRestoreOnHosts(t *testing.T) {
 	c := r.quickStart()
 	r.rename("backup.example.com", lab.Client)
 	r.shareRootsKey()
+	r.part("delayed-table", c.dropAndGetFromDelayed)
 	r.part("basebackup", c.dropAndRestoreBaseBackup)
 
 	r.part("pgbackrest-setup", func() {
@@ -34,14 +35,16 @@ func TestRestoreOnHosts(t *testing.T) {
 		require.NoError(r.t, r.onAll(`sed -i '/^\[main\]/,$d' /etc/pgbackrest.conf`))
 		c.setUpBackups(withSharedRepo)
 	})
-	r.part("shared-standby", func() { r.cloneFromBackup("n3", "pgBackRest", "") })
+	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
 	r.part("shared-table", func() { c.dropAndGetBack(withSharedRepo, false) })
+	r.part("shared-switchover", func() { c.backUpAfterSwitchover(withSharedRepo) })
 	r.part("shared-follows", func() { c.backUpAfterFailover(withSharedRepo) })
 	r.part("stop-archiving", c.stopArchiving)
 
 	r.part("barman-role", func() { r.giveRole("n1"); c.keepsPrimary(task{"backups.md", "Prepare for Barman"}) })
 	r.part("slot-setup", func() { assert.Less(r.t, c.setUpBackups(withBarmanSlot), briefGap) })
 	r.part("slot-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanSlot, true) })
+	r.part("slot-switchover", func() { c.backUpAfterSwitchover(withBarmanSlot) })
 	r.part("slot-follows", func() { c.backUpAfterFailover(withBarmanSlot) })
 	r.part("slot-back", func() {
 		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots= && crm_resource --wait")

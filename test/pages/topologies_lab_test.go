@@ -98,6 +98,7 @@ func TestTwoNodesOnHosts(t *testing.T) {
 		r.asked("n2", 0, "2Node Quorate", "corosync-quorumtool -s")
 	})
 	r.part("fence race", h.fenceRace)
+	r.part("boots alone", h.bootsAlone)
 }
 
 // prepareSpare does to hosts what the pages ask of a new machine.
@@ -231,6 +232,31 @@ func (h inUse) fenceRace() {
 	h.awaitSuccessor()
 	assert.Equal(h.t, primary, h.c.failOver("lose"))
 	h.awaitWhole()
+}
+
+// bootsAlone reboots the primary's node while the other one has no power.
+func (h inUse) bootsAlone() {
+	k := task{"troubleshooting.md", "One of two nodes boots alone"}
+	h.giveRole("n1")
+	h.as("n2", "systemctl stop pacemaker corosync")
+	require.NoError(h.t, h.PullCord(h.ctx, "n2"))
+	h.c.write()
+	h.c.losesNoMore(k.heading, func() {
+		require.NoError(h.t, h.PullCord(h.ctx, "n1"))
+		require.NoError(h.t, h.PlugCord(h.ctx, "n1"))
+		h.awaitSuccess("n1", "crm_mon -1 | grep 'WITHOUT quorum'")
+		h.perform(k)
+		h.asked("n1", 1, "May be lost", "pgsqlms failover")
+		assert.Contains(h.t, h.said, "waits for n2")
+		assert.Contains(h.t, h.output("n1", "pgsqlms failover --allow-data-loss --yes"), "n1 is the primary")
+	})
+	h.c.losesNoMore("the return of n2", func() {
+		require.NoError(h.t, h.PlugCord(h.ctx, "n2"))
+		h.awaitWhole()
+		require.NoError(h.t, h.await([]string{"idle"}))
+		h.typeFromText(k.page, "n1", "crm_resource --cleanup -r fence-n2")
+	})
+	h.asked("n2", 0, "all is well", "pgsqlms status")
 }
 
 // barmanStandsIn wants Barman to acknowledge commits while both standbys are stopped.
