@@ -26,10 +26,6 @@ func TestAdjustmentsOnHosts(t *testing.T) {
 		{"security.md", "Require TLS", h.keepStricterTLS},
 		{"security.md", "Rotate the password by hand", h.rotateByHand},
 		{"configuration.md", "Reload with systemctl", h.reloadWithSystemctl},
-		// The lab has neither SELinux nor a hypervisor, so only one step of each of these is typed.
-		{"install.md", "SELinux", h.apply},
-		{"fencing.md", "Virtual machines", h.apply},
-		{"fencing.md", "The hypervisor's fence agent", h.apply},
 	} {
 		r.part(p.heading, func() {
 			p.do(task{p.page, p.heading})

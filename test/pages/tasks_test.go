@@ -75,6 +75,9 @@ var (
 // typedWhole are the pages whose tests go through all headings.
 var typedWhole = []string{"quickstart.md", "manual-setup.md", "manual-setup-el.md"}
 
+// beyondTheLab are the procedures that need SELinux or a hypervisor. Their pages must call them untested.
+var beyondTheLab = []task{{"install.md", "SELinux"}, {"fencing.md", "Virtual machines"}, {"fencing.md", "The hypervisor's fence agent"}}
+
 var (
 	taskInSource = regexp.MustCompile(`(?:task|\t)\{"([a-z-]+\.md)", "([^"]+)"`)
 	namedTask    = regexp.MustCompile(`(\w+) += (task\{.*\})`)
@@ -106,7 +109,7 @@ func TestEveryTaskHasATest(t *testing.T) {
 		for _, section := range strings.Split(text, "\n## ")[1:] {
 			title, body, _ := strings.Cut(section, "\n")
 			if k := (task{page, title}); strings.Contains(body, "\n**1.** ") {
-				assert.True(t, found[k], "%v has numbered steps, but no marked block", k)
+				assert.True(t, found[k] || slices.Contains(beyondTheLab, k) && strings.Contains(body, "untested"), "%v has numbered steps, but no marked block", k)
 			}
 		}
 	}
