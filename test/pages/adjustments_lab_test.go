@@ -15,10 +15,7 @@ import (
 func TestAdjustmentsOnHosts(t *testing.T) {
 	r := newHosts(t, "ao", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
-	for _, p := range []struct {
-		page, heading string
-		do            func(task)
-	}{
+	r.healthyAfterEach([]taskTest{
 		{"performance.md", "Change the token", h.changeToken},
 		{"setup.md", "Switch to IPaddr2", h.switchToIPaddr2},
 		{"setup.md", "Change the networks of the clients", h.changeClientNetworks},
@@ -26,12 +23,7 @@ func TestAdjustmentsOnHosts(t *testing.T) {
 		{"security.md", "Require TLS", h.keepStricterTLS},
 		{"security.md", "Rotate the password by hand", h.rotateByHand},
 		{"configuration.md", "Reload with systemctl", h.reloadWithSystemctl},
-	} {
-		r.part(p.heading, func() {
-			p.do(task{p.page, p.heading})
-			r.asked("n1", 0, "all is well", "pgsqlms status")
-		})
-	}
+	})
 }
 
 func (h inUse) changeToken(k task) {

@@ -23,10 +23,7 @@ const reinstall = "DEBIAN_FRONTEND=noninteractive apt-get install --yes --reinst
 func TestOperationsOnHosts(t *testing.T) {
 	r := newHosts(t, "o", lab.HostsInstalled)
 	h := inUse{r, r.quickStart()}
-	for _, p := range []struct {
-		page, heading string
-		do            func(task)
-	}{
+	r.healthyAfterEach([]taskTest{
 		{"operations.md", "Check status", h.c.unnoticed},
 		{"operations.md", "Switchover", h.withDowntime},
 		{"operations.md", "Stop and start the cluster", h.stopAndStart},
@@ -47,13 +44,7 @@ func TestOperationsOnHosts(t *testing.T) {
 		{"configuration.md", "Show and unset", h.unsetSetting},
 		{"upgrades.md", "Minor upgrade of PostgreSQL", h.upgradeMinor},
 		{"upgrades.md", "Upgrade the system or Pacemaker", h.upgradeSystem},
-	} {
-		r.part(p.heading, func() {
-			p.do(task{p.page, p.heading})
-			require.NoError(r.t, r.await([]string{"ready", "idle"}))
-			r.asked("n1", 0, "all is well", "pgsqlms status")
-		})
-	}
+	})
 	leave, remove := task{"install.md", "Leave without a primary"}, task{"install.md", "Remove"}
 	r.part(leave.heading, func() { h.leaveWithoutPrimary(leave) })
 	r.part(remove.heading, func() { h.removePackage(remove) })

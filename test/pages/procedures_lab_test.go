@@ -49,6 +49,23 @@ func (r *reader) resetCount() int {
 	return len(all)
 }
 
+// taskTest is a task, and the function that types and checks it.
+type taskTest struct {
+	page, heading string
+	do            func(task)
+}
+
+// healthyAfterEach runs each test as a part, which must leave a healthy cluster.
+func (r *reader) healthyAfterEach(tests []taskTest) {
+	for _, p := range tests {
+		r.part(p.heading, func() {
+			p.do(task{p.page, p.heading})
+			require.NoError(r.t, r.await([]string{"ready", "idle"}))
+			r.asked("n1", 0, "all is well", "pgsqlms status")
+		})
+	}
+}
+
 // inUse is a reader whose cluster has clients.
 type inUse struct {
 	*reader
