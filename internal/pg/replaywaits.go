@@ -42,8 +42,8 @@ const RestoreTimeout = time.Second
 // restoresSlowly reports whether restore_command times out on the request that a promotion makes: the history file of a
 // timeline that does not exist. A streaming standby never runs the command, so nothing else would show that it hangs.
 func (i *Instance) restoresSlowly(ctx context.Context, c *query.Conn) (bool, error) {
-	r, err := c.Single(ctx, "SHOW restore_command", 1)
-	if err != nil || r.Text(0) == "" {
+	restore, err := c.RestoreCommand(ctx)
+	if err != nil || restore == "" {
 		return false, err
 	}
 	if end, bounded := ctx.Deadline(); bounded && time.Until(end) < RestoreTimeout {
@@ -51,7 +51,7 @@ func (i *Instance) restoresSlowly(ctx context.Context, c *query.Conn) (bool, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, RestoreTimeout)
 	defer cancel()
-	_, err = i.RunWALCommand(ctx, r.Text(0), "FFFFFFFF.history", os.DevNull)
+	_, err = i.RunWALCommand(ctx, restore, "FFFFFFFF.history", os.DevNull)
 	if query.IsTimeout(err) {
 		return true, nil
 	}

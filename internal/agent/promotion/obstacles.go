@@ -18,10 +18,6 @@ import (
 // election has already proved that this node holds every acknowledged commit, so each is waited for only until it is seen to hang.
 
 const (
-	// replayRate is a low estimate of the bytes that PostgreSQL replays in a second. A restarted standby replays again from its
-	// last restartpoint, so waiting that long is no worse than a restart.
-	replayRate = 50 << 20
-
 	// conflictTimeout is how long queries that block replay get to end by themselves.
 	conflictTimeout = 2 * time.Second
 
@@ -127,17 +123,16 @@ func (p *Promoter) endSlotSync(ctx context.Context, a *Attempt) {
 // "waiting for" a file means something else.
 func waitsForQueries(w pg.Worker) bool { return strings.HasSuffix(w.Doing, " waiting") }
 
-// restoreTimeout returns how long restore_command may hold up the promotion: as long as a restart without it would take.
+// restoreTimeout returns how long restore_command may hold up the promotion: at least as long as a restart without it would take.
 func (p *Promoter) restoreTimeout(ctx context.Context, a *Attempt) time.Duration {
-	control, err := p.DB.Control(ctx)
-	if err != nil || a.Conn == nil {
+	if a.Conn == nil {
 		return server.RestoreCommandTimeout
 	}
 	status, err := a.Conn.Status(ctx)
-	if err != nil || status.Replay == nil || *status.Replay < control.Checkpoint {
+	if err != nil || status.Replay == nil {
 		return server.RestoreCommandTimeout
 	}
-	return server.RestoreCommandTimeout + time.Duration(*status.Replay-control.Checkpoint)*time.Second/replayRate
+	return max(server.RestoreCommandTimeout, p.Server.RestartTime(ctx, *status.Replay))
 }
 
 // restartWithoutArchive restarts the standby without restore_command, and tells it to promote again. Killing the command would

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/failpoint"
+	"pgsqlms/internal/wal"
 )
 
 // A standby calls restore_command when it starts, and before it connects to a new primary. If the archive does not answer, the
@@ -21,6 +22,9 @@ const RestoreCommandTimeout = 5 * time.Second
 
 // restoreCheckInterval is the pause between two checks of a restore_command that has run for RestoreCommandTimeout.
 const restoreCheckInterval = 500 * time.Millisecond
+
+// replayRate is a low estimate of the bytes that PostgreSQL replays in a second.
+const replayRate = 50 << 20
 
 // errArchiveHangs means that a starting server waits for restore_command.
 var errArchiveHangs = errors.New("restore_command does not answer")
@@ -61,6 +65,16 @@ func (s *Server) bypassArchive(ctx context.Context, wait time.Duration) (replayi
 // withoutArchive returns a copy of the Server whose starts leave out restore_command.
 func (s *Server) withoutArchive() *Server {
 	return s.withSetting(RestoreCommand, "")
+}
+
+// RestartTime estimates how long a standby takes to restart, and to replay from its last restartpoint up to an LSN. Waiting that
+// long for restore_command is no worse than the restart. Without an estimate it returns RestoreCommandTimeout.
+func (s *Server) RestartTime(ctx context.Context, until wal.LSN) time.Duration {
+	control, err := s.DB.Control(ctx)
+	if err != nil || until < control.Checkpoint {
+		return RestoreCommandTimeout
+	}
+	return time.Second + time.Duration((until-control.Checkpoint)/(replayRate/1000))*time.Millisecond
 }
 
 // RestartStandby restarts a standby within an action, with its configured restore_command.

@@ -7,19 +7,26 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/pg/remote"
 )
 
 // archiveRetryInterval is how long a standby runs without restore_command before that is tried again.
 const archiveRetryInterval = 10 * time.Minute
 
 // bypassArchive restarts the standby without restore_command if that command hangs, and commits on the primary wait for this node.
-func (sb *Monitor) bypassArchive(ctx context.Context) error {
-	programs := sb.DB.RestoreHangs(server.RestoreCommandTimeout)
+// If the new primary runs without that command, its promotion has probably waited for the archive already. The standby then waits
+// only as long as it would take to restart and catch up.
+func (sb *Monitor) bypassArchive(ctx context.Context, primary remote.Upstream) error {
+	timeout := server.RestoreCommandTimeout
+	if primary.PromotedWithoutArchive && sb.DB.RestoreHangs(0) != "" {
+		timeout = min(timeout, sb.Server.RestartTime(ctx, primary.End))
+	}
+	programs := sb.DB.RestoreHangs(timeout)
 	if programs == "" || !sb.writesWaitForThisNode(ctx) {
 		return nil
 	}
 	sb.Log.Warnf("writes wait for this standby, and it waits for restore_command (%s), which has brought nothing for %s: "+
-		"it is started again without it", programs, server.RestoreCommandTimeout)
+		"it is started again without it", programs, timeout)
 	return sb.Server.RestartStandbyWithoutArchive(ctx)
 }
 

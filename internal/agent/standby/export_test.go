@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 var Unreachable = unreachable
@@ -18,6 +19,10 @@ func (sb *Monitor) FollowRecord(ctx context.Context, status query.Status) {
 }
 
 func (sb *Monitor) UseArchive(ctx context.Context) error { return sb.useArchive(ctx) }
+
+func (sb *Monitor) BypassArchive(ctx context.Context, primary remote.Upstream) error {
+	return sb.bypassArchive(ctx, primary)
+}
 
 func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
 	return sb.writesWaitForThisNode(ctx)

@@ -65,7 +65,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		sb.Divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {
-		if err := sb.bypassArchive(ctx); err != nil {
+		if err := sb.bypassArchive(ctx, a.Upstream); err != nil {
 			return err
 		}
 	}

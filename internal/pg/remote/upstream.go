@@ -63,6 +63,9 @@ type Upstream struct {
 
 	// AtPartialRecord is set if the standby is stuck before a partial record that the primary does not have; a restart would fix that.
 	AtPartialRecord bool
+
+	// PromotedWithoutArchive is set if the server is on a later timeline than this standby, and runs without restore_command.
+	PromotedWithoutArchive bool
 }
 
 // Divergence describes where a standby's WAL left its primary's, and by how much.
@@ -183,6 +186,10 @@ func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, 
 		return err
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
+	if !f.hurried && end.Timeline > f.Replayed.Timeline {
+		command, err := c.RestoreCommand(ctx)
+		u.PromotedWithoutArchive = err == nil && command == ""
+	}
 	from := cmp.Or(f.Needs, f.Replayed)
 	if !f.hurried { // at a switch point the server sends nothing of the old timeline, and may have removed the new one's first segment
 		from = u.History.Onward(from)
