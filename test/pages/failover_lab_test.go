@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -39,8 +40,8 @@ func TestFailoverOnHosts(t *testing.T) {
 	})
 	assert.Equal(t, lost, lostSince)
 
-	r.newMachine("n2")
-	assert.Less(t, c.keepsPrimary(replaceBesideOne), briefGap)
+	r.newMachine()
+	c.replaceAtSecondAttempt()
 
 	_, lostSince = c.during("the return of the old primary", func() {
 		require.NoError(t, r.PlugCord(r.ctx, "n1"))
@@ -63,6 +64,22 @@ func TestFailoverOnHosts(t *testing.T) {
 		r.killAt("n3", force, "n3 may be promoted", 1)
 		r.expect(step{words: []string{"n3"}, script: force}, "n3 is the primary")
 	})
+}
+
+// replaceAtSecondAttempt takes the way back once Corosync has stopped on the last node, and then replaces n2.
+func (c *clients) replaceAtSecondAttempt() {
+	r := c.r
+	forth, back := r.stepsAround(replaceBesideOne)
+	stop := forth[2]
+	stop.script, _, _ = strings.Cut(stop.script, " &&\npcs cluster node add")
+	quorum := slices.DeleteFunc(r.stepsOf(twoLost), func(s step) bool { return s.kind == "until" }) // n3 stays the primary
+	r.rename("/etc/corosync/corosync.conf.TIME", "$(ls /etc/corosync/corosync.conf.[0-9]* | tail -n 1)")
+	assert.Less(r.t, c.keepsPrimary(replaceBesideOne, slices.Concat(forth[:2], []step{stop}, back[:1], quorum, back[1:])...), briefGap)
+	assert.Contains(r.t, r.output("n3", "cat /etc/corosync/corosync.conf"), "name: n2")
+
+	r.asked("n3", 0, `"nothing"`, "pgsqlms remove n2 --dry-run --output json")
+	forth[0].answers = forth[0].answers[1:] // so remove asks no question
+	assert.Less(r.t, c.keepsPrimary(replaceBesideOne, forth...), briefGap)
 }
 
 // loseAllButN3 pulls the other nodes' cords. It waits until the watchdog has reset n3, and Pacemaker runs there again.

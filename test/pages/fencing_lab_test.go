@@ -5,6 +5,7 @@ package pages
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -54,6 +55,11 @@ func (h inUse) fenceByWatchdog() {
 	frozen := h.c.failOver("freeze")
 	h.assertResetBeforePromotion(frozen, lab.ByWatchdog)
 	h.awaitWhole()
+	why := step{script: blockUnder(read(h.t, "docs/troubleshooting.md"), "A node was fenced")}
+	assert.True(h.t, slices.ContainsFunc(h.Nodes(), func(n lab.Node) bool {
+		said, err := h.block(n.Name, why)
+		return err == nil && strings.Contains(said, frozen+" will be fenced")
+	}), "no node's log says why %s was fenced", frozen)
 	h.runPlaybook(0)
 	cutOff := h.c.failOver("cut")
 	h.assertResetBeforePromotion(cutOff, lab.ByWatchdog, cutOff) // sbd calls reboot(2) when the watchdog is due
@@ -68,6 +74,8 @@ func (h inUse) fenceByLevels() {
 	assert.Equal(h.t, lab.BMC("n3"), h.lastReset("n3").By)
 	h.awaitWhole()
 	unplugged := h.c.failOver("pull")
+	h.typeFromText(fencingPage, h.c.write(), "pcs stonith history")
+	assert.Contains(h.t, h.said, "reboot of "+unplugged)
 	require.NoError(h.t, h.PlugCord(h.ctx, unplugged))
 	require.NoError(h.t, h.AfterPowerLoss())
 	h.awaitWhole()

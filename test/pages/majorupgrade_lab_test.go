@@ -60,6 +60,9 @@ func (c *clients) upgradeAndUndo() {
 
 	_, lost = c.during("the way back", func() { r.perform(task{"upgrades.md", "Undo a major upgrade"}) })
 	assert.NotEmpty(t, lost, "the commits since the upgrade")
+	for _, n := range r.Nodes() {
+		r.typeFromText("upgrades.md", n.Name, "pg_dropcluster 17 main")
+	}
 	r.assertAllRun("15")
 }
 

@@ -28,7 +28,7 @@ func TestNodesOnHosts(t *testing.T) {
 	c.keepsPrimary(networkWork)
 
 	r.loseForGood("n2")
-	r.newMachine("n2")
+	r.newMachine()
 	assert.Less(t, c.keepsPrimary(replaceNode), briefGap)
 	r.as("n2", "pgrep -f 'sb[d]: inquisitor'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
@@ -59,10 +59,10 @@ func TestNodesOnHosts(t *testing.T) {
 	assert.Empty(t, lost)
 }
 
-// newMachine puts a prepared machine in the place of a node whose cord is pulled.
-func (r *reader) newMachine(node string) {
-	require.NoError(r.t, r.Reinstall(r.ctx, node))
-	r.as(node, "dpkg --install /root/"+packageOnPages+"; echo hacluster:"+password+" | chpasswd; pcs cluster destroy")
+// newMachine puts a prepared machine in the place of n2, whose cord is pulled.
+func (r *reader) newMachine() {
+	require.NoError(r.t, r.Reinstall(r.ctx, "n2"))
+	r.perform(task{"nodes.md", "Prepare a machine"})
 }
 
 // outage takes the switch away for a while.

@@ -24,7 +24,7 @@ func TestTheQuickStartHasAsManyCommandsAsItSays(t *testing.T) {
 	assert.Contains(t, page, "15 commands")
 }
 
-// The tests type these commands as part of the quick start.
+// Only the quick start's test types these commands on a machine without the packages.
 func TestANewMachineIsPreparedAsInTheQuickStart(t *testing.T) {
 	packages := blockUnder(read(t, "docs/quickstart.md"), "1. Packages")
 	assert.Equal(t, packages+"pcs cluster destroy\n", blockUnder(read(t, "docs/nodes.md"), "Prepare a machine"))

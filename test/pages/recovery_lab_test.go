@@ -46,7 +46,7 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("adopt", c.promotionIsKept)
 	r.part("socket", c.socketIsRemoved)
 	r.part("primary dies", c.primaryDies)
-	r.part("replacement", func() { r.newMachine("n2"); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
+	r.part("replacement", func() { r.newMachine(); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
 	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.giveRole("n2") }) })
 	r.part("wrong fencing", c.primaryOutlivesPacemaker)
 	r.part("outside", c.followsOutsidePrimary)

@@ -47,6 +47,8 @@ func TestTopologiesOnHosts(t *testing.T) {
 	r.part("remove the fourth", func() {
 		h.revert(addNode)
 		r.asked("n1", 0, "3 nodes configured", "pgsqlms status; crm_mon -1")
+		r.expect(step{words: []string{"n4"}, script: "pgsqlms leave", answers: []answer{{"yes or no:", "yes"}}}, "done in")
+		assert.Empty(r.t, r.output("n4", "apt-mark showhold; sed -n /pgsqlms/p ~postgres/.pgpass"))
 	})
 
 	r.Lab = r.Cluster(r.VIP(), "n1", "n2", "n3")
@@ -83,7 +85,12 @@ func TestTwoNodesOnHosts(t *testing.T) {
 
 	r.Lab = r.Cluster(r.VIP(), "n1", "n2")
 	r.part("remove the third", func() { h.c.keepsPrimary(removeNode) })
-	r.part("qdevice", func() { h.apply(qdevice) })
+	r.part("qdevice", func() {
+		for _, n := range r.Nodes() {
+			r.typeFromText(fencingPage, n.Name, "cp --backup=numbered /etc/default/sbd /root/sbd.before-pcs")
+		}
+		h.apply(qdevice)
+	})
 	r.part("failover by qdevice", h.cutOffPrimary)
 	r.part("remove the qdevice", func() {
 		h.revert(qdevice)
@@ -133,11 +140,18 @@ func (h inUse) readOnlyIPv6() {
 	assert.NotContains(h.t, h.output(to, "ip address"), address)
 }
 
-// changeIP types the procedure, and again with the addresses exchanged.
+// changeIP takes the way back before step 4. Then it types the whole procedure, and again with the addresses exchanged.
 func (h inUse) changeIP() {
 	const first, second = "192.0.2.10", "192.0.2.20"
-	steps, _ := h.stepsAround(changeVirtualIP)
+	steps, back := h.stepsAround(changeVirtualIP)
 	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource update") })
+	h.unnoticedSteps(changeVirtualIP, steps[:move])
+	h.awaitWhole()
+	undo := h.rename(first, second, second, first)
+	h.unnoticedSteps(changeVirtualIP, slices.Concat(steps[2:move], back))
+	undo()
+	assert.NotContains(h.t, h.output("n1", "ip -brief address"), second)
+
 	for _, address := range []string{second, first} {
 		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[:move]), briefGap)
 		h.Lab = h.Cluster(address, "n1", "n2", "n3")
@@ -285,6 +299,9 @@ func (h inUse) upgradeForSubscriber() {
 	h.answers(h.c.write(), "select pg_drop_replication_slot('barman')", "")
 	h.giveRole("n1")
 	h.applyWithDowntime(task{"upgrades.md", "Major upgrade of PostgreSQL"})
+	for _, n := range h.Nodes() {
+		h.typeFromText("upgrades.md", n.Name, "pg_dropcluster 15 main", "apt-mark unhold postgresql-15")
+	}
 	h.as("n4", `pg_dropcluster --stop 15 main; apt-get install -y postgresql-17
 		test -d /etc/postgresql/17/main || pg_createcluster --start 17 main
 		echo '*:*:*:app:`+password+`' >>~postgres/.pgpass`)
