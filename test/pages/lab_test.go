@@ -91,13 +91,8 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	r := inLab(t, suffix, config)
 	l := r.Lab
 	r.pair = []string{"pgsqlms_replicator", "postgres", "pgsqld-ip", l.VIPResource(), "192.0.2.10", l.VIP(), "192.0.2.11", strings.Replace(l.VIP(), ".100", ".101", 1),
-		"qnetd.example.com", "n3",
-		"fence_ipmilan params ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
-		"fence_ipmilan params ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
-		"fence_ipmilan params ip=10.0.0.3 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab params",
-		"fence_ipmilan ip=10.0.0.1 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab",
-		"fence_ipmilan ip=10.0.0.2 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab",
-		"fence_ipmilan ip=10.0.0.3 username=admin password_script=/etc/ipmi-pw lanplus=1", "fence_lab"}
+		"qnetd.example.com", "n3"}
+	r.faults = map[string]func(context.Context, string) error{"ipmi": r.createFenceDevices}
 	for _, name := range []string{"postgresql/15", "postgresql-15", "postgresql@15", "pgsql-15", "pgsql/15", "15/main", "15 main"} {
 		r.pair = append(r.pair, name, strings.Replace(name, "15", r.major(), 1))
 	}
@@ -110,6 +105,15 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 	}
 	require.NoError(t, l.InstallAgent(agent))
 	return r
+}
+
+// createFenceDevices types the steps for IPMI with the lab's fence agent, which needs neither an address nor a password.
+func (r *reader) createFenceDevices(context.Context, string) error {
+	r.rename("fence_ipmilan username=admin lanplus=1 cipher=3 ipmitool_path=/usr/local/sbin/fence-ipmitool", "fence_lab",
+		"ip=10.0.0.1 ", "", "ip=10.0.0.2 ", "", "ip=10.0.0.3 ", "")
+	forth, _ := aroundWayBack(r.stepsOf(task{fencingPage, "IPMI"}, "ipmi-password"))
+	_, err := r.doAll(fencingPage, forth)
+	return err
 }
 
 // major is the version of the nodes' PostgreSQL. The pages have 15.
@@ -136,7 +140,7 @@ func (r *reader) end() {
 func (r *reader) debian() {
 	for _, n := range r.Nodes() {
 		r.as(n.Name, "systemctl stop corosync; rm -rf /etc/postgresql/15/main /var/lib/postgresql/15 /etc/corosync/corosync.conf; "+
-			"pg_createcluster --locale C.UTF-8 15 main")
+			"pg_createcluster --locale C.UTF-8 15 main; mkdir -p /etc/needrestart/conf.d")
 	}
 }
 
