@@ -77,11 +77,10 @@ func (h inUse) keepStricterTLS(k task) {
 		sed -i "/^primary_conninfo/ s|'$| sslmode=verify-ca sslrootcert=/etc/ssl/certs/ssl-cert-snakeoil.pem'|" postgresql.conf
 		sed -i '/^# BEGIN pgsqlms clients/,/^# END/ s/^host\b/hostssl/' pg_hba.conf`)
 	before := files()
-	h.rename("pgsqlms join", "pgsqlms join --yes") // see requireTLS
 	forth, back := h.stepsAround(k)
 	h.unnoticedSteps(k, forth)
 	assert.NotContains(h.t, files(), "sslmode=require")
-	require.Error(h.t, h.run(step{words: []string{"n3"}, script: forth[1].script}), "the copies exist")
+	require.NoError(h.t, h.run(step{words: []string{"n3"}, script: forth[1].script, code: 1}), "the copies exist")
 	h.unnoticedSteps(k, back)
 	assert.Equal(h.t, before, files())
 	h.as("n3", cd+"cp -p /root/pg_hba.conf /root/postgresql.conf .; systemctl reload postgresql")

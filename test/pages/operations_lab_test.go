@@ -132,7 +132,6 @@ func (h inUse) certificates(k task) {
 }
 
 func (h inUse) requireTLS(k task) {
-	h.rename("pgsqlms join", "pgsqlms join --yes") // it asks nothing here, but refuses to run without a terminal
 	forth, back := h.stepsAround(k)
 	h.unnoticedSteps(k, forth)
 	h.asked("n1", 0, "all is well", "pgsqlms status")
