@@ -3,6 +3,8 @@
 package pages
 
 import (
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -76,16 +78,26 @@ func (c *clients) restoreAndUndo() {
 }
 
 // dropAndRestoreBaseBackup gets a table back from a backup of n3, whose slot name n1 must not keep.
+// A second restore is undone before its adopt.
 func (c *clients) dropAndRestoreBaseBackup() {
-	r := c.r
+	r, restore := c.r, task{"backups.md", "Restore without an archive"}
 	r.giveRole("n1")
 	r.answers("n3", "show primary_slot_name", "pgsqlms_n3")
 	r.typeForBackups("pg_basebackup", "barman", "$(date +%F)", "2027-01-15")
 	r.sqlInShop("n1", "drop table orders")
-	c.during("restore with pg_basebackup", func() { r.typeForBackups("Restore without an archive", "barman") })
+	c.during("restore with pg_basebackup", func() { r.perform(restore) })
 	r.sqlInShop("n3", "table orders")
 	assert.Empty(r.t, r.sqlOn("n1", "show primary_slot_name"))
 	require.NoError(r.t, r.await([]string{"ready", "idle"}))
+
+	steps := r.stepsOf(restore)
+	adopt := slices.IndexFunc(steps, func(s step) bool { return strings.Contains(s.script, "pgsqlms adopt") })
+	c.losesNoMore("undoing a restore before its adopt", func() {
+		r.perform(restore, steps[:adopt]...)
+		r.typeFromText(restore.page, "n1", "pg_ctlcluster 15 main stop")
+		r.perform(task{"backups.md", "Undo a restore"})
+	})
+	r.giveRole("n1")
 }
 
 // killedAdopt kills an adopt once it has banned n3. The next one must keep that node without being told.
