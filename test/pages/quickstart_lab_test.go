@@ -37,8 +37,10 @@ var recapChanged = regexp.MustCompile(`(?m)^n\d +: ok=1 +changed=(\d) +unreachab
 // runPlaybook runs the playbook of setup.md from the client, and wants it to change so many things on each node.
 func (r *reader) runPlaybook(changes int) {
 	r.t.Helper()
-	playbook := blockUnder(read(r.t, "docs/setup.md"), "Ansible")
-	said := r.output(lab.Client, "cd; export HOME=/root LC_ALL=C.UTF-8; cat >pgsqlms.yml <<'END'\n"+playbook+"END\nansible-playbook -i n1,n2,n3 pgsqlms.yml")
+	undo := r.rename("ansible-playbook", "LC_ALL=C.UTF-8 ansible-playbook")
+	defer undo()
+	r.as(lab.Client, "rm -f /root/pgsqlms.yml")
+	said := r.perform(task{"setup.md", "Ansible"})
 	recap := recapChanged.FindAllStringSubmatch(said, -1)
 	require.Len(r.t, recap, len(r.Nodes()), said)
 	for _, node := range recap {
