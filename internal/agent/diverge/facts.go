@@ -151,15 +151,16 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 	return Local{Known: true, Held: held, History: h, End: held.Replayed, Record: record}
 }
 
-// endPastFork returns the end of the local WAL, as far as it matters. WAL that was too long to be read in time is read once more,
-// at the point where the record's history, or the promotion that has begun, leaves the local timeline.
+// endPastFork returns the end of the local WAL, as far as it matters. It reads once more at the point where the record's history, or the
+// promotion that has begun, leaves the local timeline. The WAL may have been too long to be read in time. It may also continue after
+// damage: streaming would repair that, and PostgreSQL would then replay the rest.
 func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition) wal.Position {
-	if held.Read || record == nil {
+	if record == nil {
 		return held.End
 	}
 	theirs := record.LatestHistory()
 	fork, found := wal.Fork(theirs, h)
-	if !found || fork.Timeline == theirs.Timeline || fork.LSN < held.End.LSN {
+	if !found || fork.Timeline == theirs.Timeline || fork.LSN < held.End.LSN || held.Read && fork.LSN == held.End.LSN {
 		return held.End
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkTimeout)

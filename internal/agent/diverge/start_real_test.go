@@ -3,6 +3,8 @@
 package diverge_test
 
 import (
+	"os"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -10,8 +12,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/wal"
 )
 
 // checkAndStart does what a start does with a valid configuration.
@@ -96,4 +101,53 @@ func TestRealLongWALIsReadAtTheFork(t *testing.T) {
 	// Both wrote a timeline 2 of their own, so only by chance does a record end at the fork. None ends at this position.
 	fork.LSN += 4
 	require.Greater(t, old.DB.EndAfter(t.Context(), fork, record.LatestHistory()).LSN, fork.LSN)
+}
+
+// Streaming would repair the damaged page, and PostgreSQL could then replay the records beyond the fork.
+func TestRealDamageDoesNotHideADivergence(t *testing.T) {
+	old := agenttest.RealAgent(t, "autovacuum = off\n")
+	old.Promoted(t)
+	old.SQL(t, "CHECKPOINT")
+	old.SQL(t, "CREATE TABLE before AS SELECT generate_series(1, 1000)")
+	damaged, err := wal.ParseLSN(old.SQL(t, "SELECT pg_current_wal_lsn()"))
+	require.NoError(t, err)
+	old.SQL(t, "CREATE TABLE after AS SELECT generate_series(1, 1000)")
+	primary := old.Copied(t)
+	old.SQL(t, "CREATE TABLE alone ()")
+	old.Down(t, pg.Kill)
+	require.NoError(t, primary.Server.StartStandby(t.Context()))
+	primary.Promoted(t)
+	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
+	old.CRM.(*agenttest.FakeCluster).PromotedNodes = []string{"c"}
+
+	control, err := old.DB.Control(t.Context())
+	require.NoError(t, err)
+	path := filepath.Join(old.Conf.DataDir, "pg_wal", wal.Position{Timeline: 2, LSN: damaged}.SegmentFile(control.Segment))
+	segment, err := os.ReadFile(path)
+	require.NoError(t, err)
+	clear(segment[uint64(damaged)%control.Segment:][:100])
+	require.NoError(t, os.WriteFile(path, segment, 0o600))
+
+	for _, record := range []string{agenttest.FinalRecord(t, primary, "c"), ""} {
+		old.KnowsOnly(record)
+		require.ErrorContains(t, checkAndStart(old, t), "diverged: left timeline 2", record)
+	}
+
+	instance := pg.New(old.Conf.Instance())
+	from, err := instance.Conninfo(t.Context())
+	require.NoError(t, err)
+	held, err := instance.WALPositionOnDisk(t.Context())
+	require.NoError(t, err)
+	source, err := instance.AskSource(t.Context(), from, "", held.End, held.End)
+	require.NoError(t, err)
+	require.NotNil(t, source.Divergence, "a rejoin finds it, too")
+	require.Less(t, held.End.LSN, source.Divergence.Left.LSN)
+
+	// It was started before the promotion, and has received nothing since.
+	old.Configure(t, "primary_slot_name = 'missing'\n")
+	require.NoError(t, old.Server.StartStandby(t.Context()))
+	require.Eventually(t, func() bool {
+		up, err := instance.AskPrimary(t.Context())
+		return err == nil && up.Divergence != nil
+	}, 30*time.Second, timing.PollInterval)
 }

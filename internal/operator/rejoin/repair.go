@@ -263,7 +263,7 @@ func (r *repairer) judge(ctx context.Context, first bool) (found repairSurvey, n
 	found.options = rejoinOptions{checkpoint: true, automatic: true, lockFirst: first}
 	p, err := planForRejoin(ctx, r.s, found.options, r.c.Now, &procedure.IdleWait{Cluster: r.s.Cluster, Say: r.c.Say})
 	found.Facts, found.plan, found.lock = p.facts, p.plan, p.lock
-	r.patience = nextPatience(r.patience, errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr))
+	r.patience = nextPatience(r.patience, errors.Join(err, found.LiveCIBErr, found.StateErr, found.FromErr, found.EndErr))
 	if err != nil {
 		return found, repair.Verdict{Reason: console.FirstLine(err)}
 	}

@@ -89,6 +89,12 @@ func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
 func TestDataWhoseWALEndsEarlyAreNotRewound(t *testing.T) {
 	found := toRepair(t, metadata.RepairCopy, func(f *repairSurvey) { f.EndsEarly = true })
 	assert.Equal(t, assess.ByClone, found.plan.Way)
+	found = toRepair(t, metadata.RepairCopy, func(f *repairSurvey) { f.End.LSN = f.Upstream.Divergence.Left.LSN - 8 })
+	assert.Equal(t, assess.ByClone, found.plan.Way, "it is damaged before the fork")
+	found = toRepair(t, metadata.RepairCopy, func(f *repairSurvey) {
+		f.End.LSN, f.EndErr = f.Upstream.Divergence.Left.LSN-8, context.DeadlineExceeded
+	})
+	assert.True(t, found.plan.Refused, "a slow disk is no reason for a clone")
 }
 
 func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
@@ -316,8 +322,8 @@ func (inconsistentNode) Processes(context.Context) (pg.Processes, error) {
 	return pg.Processes{Postmaster: 7}, nil
 }
 
-func (n inconsistentNode) StoppedEnd(context.Context, datadir.RejoinControl) (replayed, end wal.Position) {
-	return n.control.MinRecovery, n.control.MinRecovery
+func (n inconsistentNode) StoppedEnd(context.Context, datadir.RejoinControl) (replayed, end wal.Position, err error) {
+	return n.control.MinRecovery, n.control.MinRecovery, nil
 }
 
 func (inconsistentNode) ReplayEnd(context.Context, datadir.ControlData, wal.Position) (wal.Position, error) {

@@ -23,19 +23,20 @@ const shutdownEndWait = 500 * time.Millisecond
 // replayed. It returns the end of the WAL and whether it got there. On a timeout, or for a version that package walfile
 // does not know, it returns how far it got; if nothing can be read, the known position.
 func (d *Dir) LocalEnd(ctx context.Context, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
-	return d.localEndBy(ctx, walfile.Dir.End, known, segmentBytes)
+	end, err := d.localEndBy(ctx, walfile.Dir.End, known, segmentBytes)
+	return end, errors.Is(err, walfile.ErrEnd)
 }
 
 // endReader is a method of walfile.Dir that reads to the end of the WAL.
 type endReader func(walfile.Dir, context.Context, wal.LSN) (wal.Position, error)
 
-// localEndBy is LocalEnd with the given reader.
-func (d *Dir) localEndBy(ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64) (end wal.Position, read bool) {
+// localEndBy is LocalEnd with the given reader. It returns why the reader has stopped.
+func (d *Dir) localEndBy(ctx context.Context, reader endReader, known WALPosition, segmentBytes uint64) (wal.Position, error) {
 	ctx, cancel := command.WithTimeout(ctx, localEndWait)
 	defer cancel()
-	end = known.End
+	end := known.End
 	if wal.SegmentSuffix(0, segmentBytes) == "" {
-		return end, false
+		return end, walfile.ErrNoBeginning
 	}
 	err := d.AsUser(func() error {
 		found, err := reader(d.walDir(d.newestFrom(known.Replayed), segmentBytes), ctx, known.Replayed.LSN)
@@ -44,7 +45,7 @@ func (d *Dir) localEndBy(ctx context.Context, reader endReader, known WALPositio
 		}
 		return err
 	})
-	return end, errors.Is(err, walfile.ErrEnd)
+	return end, err
 }
 
 // ShutdownEnd returns the end of a cleanly shut down primary's WAL: the end of its shutdown checkpoint record in pg_wal. ok is

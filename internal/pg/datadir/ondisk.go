@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -51,11 +52,11 @@ func (d *Dir) EndAfter(ctx context.Context, from wal.Position, theirs wal.Histor
 // EndAfterFork is EndAfter, and also reports whether it is certain if something follows. WAL that a standby has received on their
 // next timeline has the same LSNs and is no divergence.
 func (d *Dir) EndAfterFork(ctx context.Context, fork wal.Position, theirs wal.History, segmentBytes uint64) (end wal.Position, known bool) {
-	end, read := d.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
+	end, err := d.localEndBy(ctx, walfile.Dir.EndAfter, WALPosition{End: fork, Replayed: fork}, segmentBytes)
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}
-	return end, read || end != fork
+	return end, errors.Is(err, walfile.ErrEnd) || end != fork
 }
 
 // CrashEnd returns where a crash recovery would end. It reads pg_wal the same way: from the REDO location of the last

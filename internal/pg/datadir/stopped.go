@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/pg/safefile"
 	"pgsqlms/internal/pg/textparse"
+	"pgsqlms/internal/pg/walfile"
 	"pgsqlms/internal/wal"
 )
 
@@ -96,10 +97,14 @@ func parseRejoinControl(basic ControlData, output string) (RejoinControl, error)
 	return c, nil
 }
 
-// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance.
-func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position) {
-	end, _ = d.LocalEnd(ctx, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
-	return c.ReplayedBeforeStreaming(end), end
+// StoppedEnd returns the replay position and the end of the WAL in pg_wal for a stopped instance. Its only error is a timeout,
+// after which end is as far as it got.
+func (d *Dir) StoppedEnd(ctx context.Context, c RejoinControl) (replayed, end wal.Position, err error) {
+	end, err = d.localEndBy(ctx, walfile.Dir.End, WALPosition{Replayed: c.Replayed(), End: c.Replayed()}, c.Segment)
+	if !errors.Is(err, context.DeadlineExceeded) {
+		err = nil
+	}
+	return c.ReplayedBeforeStreaming(end), end, err
 }
 
 // ReplayedBeforeStreaming returns the replay position of a stopped instance whose WAL ends at end. After a crash it will replay all

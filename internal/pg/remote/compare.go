@@ -5,7 +5,7 @@ import "pgsqlms/internal/wal"
 // LocalWAL is the WAL of a standby, or of an instance that would be started as one. Compare calls its functions only if it must.
 type LocalWAL struct {
 	Replayed, End wal.Position
-	Unread        bool // the instance does not run, and its WAL was too long to be read to its end
+	FromFiles     bool // End is where the files were read or replayed to; more may follow after damage, or for lack of time
 	MayHaveMore   bool // End is from the files of a version after NewestMajor
 
 	// History returns the history of a timeline; it has no ancestors if its file is missing.
@@ -47,7 +47,7 @@ func (l LocalWAL) Compare(theirs ServerWAL) (d *Divergence, compared bool, err e
 			}
 		}
 	}
-	if l.Unread {
+	if l.FromFiles {
 		if d := l.divergenceAtFork(theirs.History); d != nil {
 			return d, true, nil
 		}

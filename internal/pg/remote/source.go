@@ -83,7 +83,8 @@ func (cl *Client) AskSource(ctx context.Context, c conninfo.Conninfo, slot strin
 	if s.History, err = conn.History(ctx, s.End.Timeline); err != nil || end.IsZero() {
 		return s, err
 	}
-	if s.Divergence, s.Compared, err = cl.divergence(ctx, conn, StandbyState{Replayed: replayed, End: end}, s.History, s.End.LSN); err != nil || s.Divergence != nil {
+	self := StandbyState{Replayed: replayed, End: end, Offline: true}
+	if s.Divergence, s.Compared, err = cl.divergence(ctx, conn, self, s.History, s.End.LSN); err != nil || s.Divergence != nil {
 		return s, err
 	}
 	err = conn.StartReplication(ctx, slot, s.History.Onward(end), s.End)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/textparse"
@@ -187,8 +188,8 @@ func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, 
 	}
 	u.AtPartialRecord = f.stuckAtPartialRecord(u.History, end.LSN)
 	if !f.hurried && end.Timeline > f.Replayed.Timeline {
-		command, err := c.RestoreCommand(ctx)
-		u.PromotedWithoutArchive = err == nil && command == ""
+		restore, err := c.RestoreCommand(ctx)
+		u.PromotedWithoutArchive = err == nil && restore == ""
 	}
 	from := cmp.Or(f.Needs, f.Replayed)
 	if !f.hurried { // at a switch point the server sends nothing of the old timeline, and may have removed the new one's first segment
@@ -197,11 +198,20 @@ func (cl *Client) askForWAL(ctx context.Context, c *query.Conn, f StandbyState, 
 	return c.StartReplication(ctx, f.Slot, from, end)
 }
 
+// forkTimeout bounds reading at a fork for AskSource. Gigabytes of the server's own WAL may follow it.
+const forkTimeout = 2 * time.Second
+
 // divergence compares the local WAL with that of the server at c, which has this history and end.
 func (cl *Client) divergence(ctx context.Context, c *query.Conn, f StandbyState, theirs wal.History, end wal.LSN) (d *Divergence, compared bool, err error) {
 	local := LocalWAL{
-		Replayed: f.Replayed, End: f.End, Unread: f.Offline && !f.Complete, MayHaveMore: f.mayHaveMore, History: cl.dir.KnownHistory,
+		Replayed: f.Replayed, End: f.End, MayHaveMore: f.mayHaveMore, History: cl.dir.KnownHistory,
+		FromFiles: f.Offline || f.Complete && f.Received < f.Replayed.LSN,
 		EndAfter: func(fork wal.Position, theirs wal.History) (wal.Position, bool) {
+			if f.Segment == 0 {
+				ctx, cancel := command.WithTimeout(ctx, forkTimeout)
+				defer cancel()
+				return cl.dir.EndAfter(ctx, fork, theirs), false
+			}
 			return cl.dir.EndAfterFork(ctx, fork, theirs, f.Segment)
 		},
 	}

@@ -204,6 +204,30 @@ func (r *recordReader) reach(end wal.LSN) error {
 	return nil
 }
 
+// reachPastDamage is reach, which also succeeds if the records before end cannot be read, and a valid one follows. A record that is
+// left over in a recycled file links to one that is more than a segment earlier.
+func (r *recordReader) reachPastDamage(end wal.LSN) error {
+	err := r.reach(end)
+	if !errors.Is(err, ErrEnd) || end%recordAlign != 0 {
+		return err
+	}
+	begin := end
+	if end%PageSize == 0 { // a standby's WAL may end there in the middle of a record
+		if begin, err = r.firstOf(end, end+wal.LSN(r.segment)); err != nil {
+			return err
+		}
+	}
+	rec, err := r.read(begin)
+	if err != nil {
+		return err
+	}
+	if rec.overwritten || rec.checksum != rec.computed || uint64(begin-rec.before) > r.segment {
+		return ErrEnd
+	}
+	r.at, r.before = begin, rec.before
+	return nil
+}
+
 // isBegin reports whether lsn is the start of the next record. The server's replay position is the end of a record, but a start
 // before it has replayed anything.
 func (r *recordReader) isBegin(lsn wal.LSN) bool {

@@ -236,6 +236,12 @@ func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	r = log.reader()
 	require.NoError(t, r.seek(log.ends[0]))
 	require.Equal(t, log.ends, readEnds(r))
+
+	log.bytes[log.ends[0]-recordAlign]++
+	require.ErrorIs(t, log.reader().reachPastDamage(last), ErrEnd, "nor after damage")
+	r = log.reader()
+	require.NoError(t, r.reachPastDamage(log.ends[0]))
+	require.Equal(t, log.ends, readEnds(r), "unlike a record of this WAL")
 }
 
 // The server was killed in the middle of a record, and wrote a new one where the rest would have gone. The flag for that depends on

@@ -32,10 +32,11 @@ func (d Dir) End(ctx context.Context, from wal.LSN) (wal.Position, error) {
 }
 
 // EndAfter is End for a position in another server's WAL. If the two have diverged before it, it may be in the middle of a record.
+// Damage before it does not hide the records that follow.
 func (d Dir) EndAfter(ctx context.Context, from wal.LSN) (wal.Position, error) {
 	files := d.files(ctx)
 	defer files.close()
-	return files.endFrom((*recordReader).reach, from)
+	return files.endFrom((*recordReader).reachPastDamage, from)
 }
 
 // CrashEnd returns where a crash recovery that starts at redo would end. system is the system identifier that the page headers

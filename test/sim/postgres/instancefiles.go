@@ -169,6 +169,11 @@ func (i *instance) EndAfter(ctx context.Context, from wal.Position, theirs wal.H
 // endAfter returns how far the WAL goes on from a fork in another way than theirs, and whether that is known.
 func (d *dataDir) endAfter(fork wal.Position, theirs wal.History) (wal.Position, bool) {
 	end, read := d.readFrom(fork)
+	if n := d.wal.after(fork.LSN - 1); !read && n < len(d.wal.records) && d.wal.records[n].end == fork.LSN { // past damage
+		if last := d.wal.readable(d.wal.records[n], d.newestFrom(fork)); last.end > fork.LSN {
+			end, read = last.position(), true
+		}
+	}
 	if end.Timeline != fork.Timeline && theirs.Contains(end) {
 		return fork, true
 	}

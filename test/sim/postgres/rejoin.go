@@ -98,9 +98,9 @@ func (r *Rejoin) RejoinControl(ctx context.Context) (datadir.RejoinControl, erro
 	return datadir.RejoinControl{ControlData: c, Hints: true}, err
 }
 
-func (r *Rejoin) StoppedEnd(_ context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {
+func (r *Rejoin) StoppedEnd(_ context.Context, c datadir.RejoinControl) (replayed, end wal.Position, err error) {
 	end, _ = look(r.instance, "StoppedEnd", func() wal.Position { end, _ := r.data.readFrom(c.Replayed()); return end })
-	return c.ReplayedBeforeStreaming(end), end
+	return c.ReplayedBeforeStreaming(end), end, nil
 }
 
 func (r *Rejoin) AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error) {

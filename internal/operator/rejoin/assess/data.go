@@ -115,6 +115,7 @@ func (j *checker) findProblem() {
 		j.Lost = fmt.Sprintf("%s of WAL (%d bytes from %s on), and with it every commit in it", console.Bytes(d.Bytes), d.Bytes, d.Left.LSN)
 		j.LostBytes, j.Proved, j.Unreplayed = &d.Bytes, true, d.Pending
 		j.WhyClone = j.notRewindable()
+		j.checkWALWasRead()
 	case removed && j.archiveMayHelp(refusal):
 		return
 	case removed:
@@ -238,9 +239,23 @@ func (j *checker) damage() string {
 	return "damaged: " + console.FirstLine(j.DiskErr)
 }
 
+// checkWALWasRead reports diverged WAL that was not read to its end in time. Before the fork that cannot be told from damage, and
+// must not lead to a clone.
+func (j *checker) checkWALWasRead() {
+	if j.EndErr == nil {
+		return
+	}
+	report := j.Warn
+	if j.End.LSN < j.diverged.Left.LSN && !j.options.Clone {
+		report = j.Fail
+	}
+	report("data-unreadable", "data", "", "the WAL here was not read in time, and may go on after "+j.End.LSN.String(),
+		"WAL that is read to its end", "try again, with a longer --query-timeout")
+}
+
 // notRewindable returns why pg_rewind cannot repair the diverged data, or "" if it can.
 func (j *checker) notRewindable() string {
-	s := j.Upstream
+	s, end := j.Upstream, cmp.Or(j.End, j.Local.Report.End)
 	switch {
 	case j.DiskErr != nil:
 		return console.FirstLine(j.DiskErr)
@@ -248,6 +263,8 @@ func (j *checker) notRewindable() string {
 		return "the data are a copy that has never become consistent, and the primary lacks the WAL for that"
 	case j.EndsEarly:
 		return "the WAL here ends before the minimum recovery point, so no recovery makes the data consistent"
+	case !end.IsZero() && end.LSN < j.diverged.Left.LSN && !j.diverged.Pending:
+		return fmt.Sprintf("the WAL here could be read only up to %s, and pg_rewind needs all of it", end.LSN)
 	case j.Disk.LatestTimeline() == s.End.Timeline:
 		return fmt.Sprintf("both are on timeline %d, and pg_rewind needs two different timelines", s.End.Timeline)
 	case !j.Disk.Rewindable():

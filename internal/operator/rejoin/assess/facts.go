@@ -42,6 +42,7 @@ type Facts struct {
 	Disk            datadir.RejoinControl // this node's pg_control, whether or not it runs
 	DiskErr         error
 	End             wal.Position // the end of WAL of a stopped or closed instance; zero if unknown
+	EndErr          error        // why End may be too early
 	EndsEarly       bool         // its replay would end before the minimum recovery point
 	AwaitsWAL       bool         // a closed standby has replayed all that its archive has
 

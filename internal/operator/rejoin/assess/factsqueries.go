@@ -47,12 +47,12 @@ func (q Queries) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.
 	return survey.Ask(ctx, q.Instance, func(of *pg.Instance) (wal.Position, error) { return of.ReplayEnd(ctx, c, from) })
 }
 
-func (q Queries) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position) {
-	ends, _ := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (ends [2]wal.Position, err error) {
-		ends[0], ends[1] = of.StoppedEnd(ctx, c)
-		return ends, nil
+func (q Queries) StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position, err error) {
+	ends, err := survey.Ask(ctx, q.Instance, func(of *pg.Instance) (ends [2]wal.Position, err error) {
+		ends[0], ends[1], err = of.StoppedEnd(ctx, c)
+		return ends, err
 	})
-	return ends[0], ends[1]
+	return ends[0], ends[1], err
 }
 
 func (q Queries) CheckpointAt(ctx context.Context, c pg.Conninfo) error {

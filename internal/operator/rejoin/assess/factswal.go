@@ -13,7 +13,7 @@ import (
 
 // WALFiles reads an instance's WAL, and has a server compare it with its own. pg.Instance documents each method.
 type WALFiles interface {
-	StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position)
+	StoppedEnd(ctx context.Context, c datadir.RejoinControl) (replayed, end wal.Position, err error)
 	ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error)
 	AskSource(ctx context.Context, c pg.Conninfo, replayed, end wal.Position) (remote.Source, error)
 }
@@ -24,14 +24,14 @@ type HeldWAL struct {
 	needs         wal.Position // where its replay stops short of the minimum recovery point; usually zero
 }
 
-// ReadWAL reads the WAL of a stopped or closed instance, and sets End and EndsEarly.
+// ReadWAL reads the WAL of a stopped or closed instance, and sets End, EndErr and EndsEarly.
 func (f *Facts) ReadWAL(ctx context.Context, files WALFiles) (held HeldWAL) {
 	if !f.Stopped() && !f.IsClosed() || f.DiskErr != nil || f.DataDirState.Changed {
 		return held
 	}
 	ctx, cancel := command.WithTimeout(ctx, endWait)
 	defer cancel()
-	held.replayed, held.end = files.StoppedEnd(ctx, f.Disk)
+	held.replayed, held.end, f.EndErr = files.StoppedEnd(ctx, f.Disk)
 	if f.End = held.end; f.Disk.MinRecovery.IsZero() || f.DataDirState.Labeled { // until a start, pg_control has the source's checkpoint
 		return held
 	}

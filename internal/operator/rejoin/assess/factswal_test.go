@@ -21,11 +21,11 @@ type slowWAL struct {
 	end wal.Position
 }
 
-func (w slowWAL) StoppedEnd(ctx context.Context, _ datadir.RejoinControl) (replayed, end wal.Position) {
-	if command.Pause(ctx, 2*endWait) != nil {
-		return replayed, end
+func (w slowWAL) StoppedEnd(ctx context.Context, _ datadir.RejoinControl) (replayed, end wal.Position, err error) {
+	if err := command.Pause(ctx, 2*endWait); err != nil {
+		return replayed, end, err
 	}
-	return w.end, w.end
+	return w.end, w.end, nil
 }
 
 func TestReadWALTakesAsLongAsThePatienceAllows(t *testing.T) {
@@ -35,6 +35,7 @@ func TestReadWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 			f := Facts{Survey: survey.Survey{Local: survey.Answer{Err: syscall.ECONNREFUSED}}}
 			f.ReadWAL(command.WithPatience(t.Context(), patience), files)
 			assert.Equal(t, want, f.End, patience)
+			assert.Equal(t, want.IsZero(), f.EndErr != nil)
 		}
 	})
 }
