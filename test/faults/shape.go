@@ -23,7 +23,7 @@ type Shape struct {
 // on is the configuration of a run's cluster with what a scenario needs of it.
 func (s Shape) on(c lab.Config) lab.Config {
 	c.Nodes, c.HostList = cmp.Or(s.Nodes, c.Nodes), s.HostList || c.HostList
-	c.WALVolume, c.OtherSite = s.WALVolume, s.OtherSite
+	c.WALVolume, c.OtherSite = c.WALVolume || s.WALVolume, c.OtherSite || s.OtherSite
 	c.Init = c.Init && !s.Manual
 	if s.KeepList != "" && shapeOf(c).KeepList == "" {
 		c = withParam(c, metadata.Sync, s.KeepList)

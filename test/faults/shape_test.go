@@ -32,6 +32,8 @@ func TestAScenarioGetsTheClusterThatItNeeds(t *testing.T) {
 	strict := lab.Config{Nodes: 2, Params: map[string]string{"sync": "strict"}}
 	assert.Equal(t, Shape{Nodes: 5, KeepList: "strict", Manual: true}, shapeOf(needs.on(strict)))
 	assert.Equal(t, strict, Shape{}.on(strict))
+	extras := Shape{WALVolume: true, OtherSite: true}.on(strict)
+	assert.Equal(t, extras, Shape{}.on(extras), "NeedsAsync adds to Needs")
 }
 
 func TestNoPrimaryGoesAloneWithStrict(t *testing.T) {
