@@ -142,8 +142,8 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 	if len(promoted) > 0 {
 		return false, true
 	}
-	if answered && server.Address == "" {
-		sb.endDeadConnection(ctx, err)
+	if answered && server.Address == "" && sb.endDeadConnection(ctx, err) && sb.stopsStreaming(ctx) {
+		return true, true // its vote need not wait for the next monitor
 	}
 	without = mayVote && err == nil && sb.Voter.HasVoted(ctx, last)
 	return without, without
@@ -151,14 +151,27 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 
 // endDeadConnection ends a WAL receiver whose sender does not answer. One whose primary has lost power shows "streaming" until
 // wal_receiver_timeout, and the standby would not vote for so long. If the sender is alive after all, the next receiver reaches it.
-func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) {
+// It reports whether it has ended one.
+func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) bool {
 	if !query.IsTransient(silence) || sb.Conf.RemotePrimary != "" { // at a standby site no election waits
-		return
+		return false
 	}
-	switch ended, err := sb.DB.RestartReceiver(ctx); {
+	ended, err := sb.DB.RestartReceiver(ctx)
+	switch {
 	case err != nil:
 		sb.Log.Warnf("the WAL receiver cannot be started again: %v", err)
 	case ended:
 		sb.Log.Infof("no node is promoted, and the WAL receiver's sender does not answer, so it was told to start again: %v", silence)
 	}
+	return ended && err == nil
+}
+
+// stopsStreaming waits briefly for PostgreSQL to report that it does not stream.
+func (sb *Monitor) stopsStreaming(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.SilentPrimaryTimeout)
+	defer cancel()
+	return timing.Poll(ctx, timing.ConnectInterval, func() (bool, error) {
+		status, err := sb.Server.Status(ctx)
+		return err == nil && !status.Streams(), err
+	}) == nil
 }

@@ -5,6 +5,7 @@ package standby_test
 import (
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/query"
 )
 
 // A standby and a replica outside the cluster have connected to the old primary before the address left it.
@@ -86,4 +88,18 @@ func TestRealConnectionsToTheOldPrimaryAreEnded(t *testing.T) {
 	require.NotEmpty(t, toStandby)
 	monitor(standby, true)
 	stays("who follows is left alone", toStandby)
+}
+
+func TestRealStandbyVotesInTheMonitorThatEndsItsDeadConnection(t *testing.T) {
+	b := agenttest.RealAgent(t, "")
+	a, cluster, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b sync=b:1:a", map[string]string{})
+	cluster.PromotedNodes, a.DB = nil, lostSender{b.DB, "", syscall.EHOSTUNREACH, new(bool)}
+	a.UseRunDir(t.TempDir())
+	a.Wire()
+	a.Standby.AfterStop()
+	before := query.Status{InRecovery: true, Receiver: &query.Receiver{Status: "streaming", Timeline: 1}}
+	require.Eventually(t, func() bool { // a busy machine may answer too late for one monitor
+		without, _ := a.Standby.StreamsWithoutPrimary(t.Context(), before)
+		return without
+	}, 20*time.Second, timing.PollInterval)
 }

@@ -152,6 +152,13 @@ func (s lostSender) RestartReceiver(context.Context) (bool, error) {
 	return true, nil
 }
 
+// unanswering is an instance that does not say whether it streams.
+type unanswering struct{ system.Postgres }
+
+func (unanswering) Connect(context.Context) (system.Conn, error) {
+	return nil, context.DeadlineExceeded
+}
+
 // A WAL receiver does not notice that its primary has lost power.
 func TestAConnectionToALostPrimaryIsEnded(t *testing.T) {
 	for name, c := range map[string]struct {
@@ -170,7 +177,7 @@ func TestAConnectionToALostPrimaryIsEnded(t *testing.T) {
 			cluster.PromotedNodes = []string{"b"}
 		}
 		var ended bool
-		a.DB, a.Conf.RemotePrimary = lostSender{a.DB, c.address, c.err, &ended}, c.remote
+		a.DB, a.Conf.RemotePrimary = lostSender{unanswering{a.DB}, c.address, c.err, &ended}, c.remote
 		a.UseRunDir(t.TempDir())
 		a.Wire()
 		a.Standby.AfterStop()
