@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/pg/remote"
 )
 
 // If the old primary of a switchover is started before the virtual IP leaves it, other nodes may reconnect to it. Neither end
@@ -142,7 +143,7 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 	if len(promoted) > 0 {
 		return false, true
 	}
-	if answered && server.Address == "" && sb.endDeadConnection(ctx, err) && sb.stopsStreaming(ctx) {
+	if answered && sb.endDeadConnection(ctx, server, err) {
 		return true, true // its vote need not wait for the next monitor
 	}
 	without = mayVote && err == nil && sb.Voter.HasVoted(ctx, last)
@@ -151,9 +152,9 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 
 // endDeadConnection ends a WAL receiver whose sender does not answer. One whose primary has lost power shows "streaming" until
 // wal_receiver_timeout, and the standby would not vote for so long. If the sender is alive after all, the next receiver reaches it.
-// It reports whether it has ended one.
-func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) bool {
-	if !query.IsTransient(silence) || sb.Conf.RemotePrimary != "" { // at a standby site no election waits
+// It reports whether the standby has stopped streaming.
+func (sb *Monitor) endDeadConnection(ctx context.Context, sender remote.Server, silence error) bool {
+	if sender.Address != "" || !query.IsTransient(silence) || sb.Conf.RemotePrimary != "" { // at a standby site no election waits
 		return false
 	}
 	ended, err := sb.DB.RestartReceiver(ctx)
@@ -163,7 +164,7 @@ func (sb *Monitor) endDeadConnection(ctx context.Context, silence error) bool {
 	case ended:
 		sb.Log.Infof("no node is promoted, and the WAL receiver's sender does not answer, so it was told to start again: %v", silence)
 	}
-	return ended && err == nil
+	return ended && err == nil && sb.stopsStreaming(ctx)
 }
 
 // stopsStreaming waits briefly for PostgreSQL to report that it does not stream.
