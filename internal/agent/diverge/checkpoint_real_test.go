@@ -32,7 +32,9 @@ func TestRealFirstCheckpointIsHastenedOnlyOnRequest(t *testing.T) {
 		return a.SQL(t, "SELECT timeline_id FROM pg_control_checkpoint()") == "3"
 	}
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "2"))
-	require.Never(t, checkpointed, 3*time.Second, timing.PollInterval, "the request was for an earlier primary")
+	for began := time.Now(); time.Since(began) < 3*time.Second; { // the last query of require.Never could outlive the test
+		require.False(t, checkpointed(), "the request was for an earlier primary")
+	}
 	require.NoError(t, cluster.SetPrivate(t.Context(), "a", name, "3"))
 	a.Divergence.HastenCheckpoint(t.Context(), 3)
 	require.NoError(t, cluster.DeletePrivate(t.Context(), "a", name)) // the very next monitor has seen it
