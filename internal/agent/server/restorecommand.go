@@ -16,7 +16,7 @@ import (
 // RestoreCommand is the name of PostgreSQL's setting.
 const RestoreCommand = "restore_command"
 
-// RestoreCommandTimeout is how long restore_command may run without delivering anything. Most programs give up on a backup server
+// RestoreCommandTimeout is how long restore_command may usually run without delivering anything. Most programs give up on a backup server
 // after 20 s or more, and PostgreSQL calls them about five times.
 const RestoreCommandTimeout = 5 * time.Second
 

@@ -116,6 +116,7 @@ func (sb *Monitor) AfterOwnStart() {
 
 // streamsWithoutPrimary reports whether this standby streams from another standby while no node is known to be promoted. A former
 // primary keeps the virtual IP if Pacemaker has not demoted it, as after a cleanup. Those that stream from it must still vote.
+// So must one whose dead connection it has ended.
 //
 // It asks only when the standby has begun to stream again. Until the last primary has voted, the sender may be a standby of another
 // site. It may also be a primary that has outlived its fencing, whose end no notification will report. In both cases, as without an

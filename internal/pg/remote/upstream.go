@@ -138,7 +138,7 @@ type StandbyState struct {
 	Complete         bool         // replay has come to the end of what was there at the start
 	Segment          uint64
 	Delayed          bool // see Upstream.Delayed
-	Offline          bool // it does not run
+	Offline          bool // it is known by its files only
 	mayHaveMore      bool // end is from the files of a version after NewestMajor
 	hurried          bool // its WAL receiver connects right after the question, and must not find the slot in use
 }
