@@ -66,7 +66,7 @@ func (s *Survey) AskHosts(ctx context.Context, address string) (all []SiteAnswer
 	hosts := SiteHosts(address)
 	answers := OfEach(hosts, func(host string) Answer {
 		if err != nil {
-			return Answer{Err: err}
+			return Answer{Err: hideLocalTimeout(err)}
 		}
 		return s.Ask(ctx, own.At(host))
 	})

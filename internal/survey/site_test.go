@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"context"
 	"net/netip"
 	"testing"
 	"time"
@@ -27,6 +28,13 @@ func TestASiteAnswerIsComparedWithEachNode(t *testing.T) {
 	assert.NoError(t, found[1].Err)
 	assert.ErrorIs(t, found[2].Err, ErrOtherCluster)
 	assert.Equal(t, "far", MostTelling(found).Host)
+}
+
+func TestALocalTimeoutIsNotTheSilenceOfTheOtherSite(t *testing.T) {
+	s := Survey{Local: Answer{Err: context.DeadlineExceeded}}
+	answer := MostTelling(s.AskHosts(t.Context(), "far"))
+	require.Error(t, answer.Err)
+	assert.False(t, answer.IsSilent())
 }
 
 func TestHostsAreComparedByTheirAddresses(t *testing.T) {

@@ -307,9 +307,7 @@ func (s *Survey) askLocal(ctx context.Context) {
 // user, at their node names. Their pg_hba.conf may refuse that; the primary also reports what is sent to each standby.
 func (s *Survey) askOtherNodes(ctx context.Context) {
 	conninfo, err := Bounded(ctx, LookWait, s.PrimaryConninfo)
-	if query.IsTimeout(err) { // of this node, which must not be taken for one of the others
-		err = errors.New(err.Error())
-	}
+	err = hideLocalTimeout(err)
 	ctx, cancel := command.WithTimeout(ctx, NeighbourWait)
 	defer cancel()
 	var asked sync.WaitGroup
@@ -323,6 +321,14 @@ func (s *Survey) askOtherNodes(ctx context.Context) {
 		return s.Ask(ctx, conninfo.At(node))
 	})
 	asked.Wait()
+}
+
+// hideLocalTimeout keeps only the text of a timeout on this node, which must not be taken for the silence of another server.
+func hideLocalTimeout(err error) error {
+	if query.IsTimeout(err) {
+		return errors.New(err.Error())
+	}
+	return err
 }
 
 // ErrOtherCluster means that a name or an address leads to a server outside this cluster.

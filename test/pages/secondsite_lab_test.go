@@ -74,6 +74,9 @@ func (r *reader) typed(node string, code int, text, command string) {
 	r.expect(step{words: []string{node}, script: command, code: code}, text)
 }
 
+// stallPostmaster delays new connections for longer than status would wait.
+const stallPostmaster = "pid=$(head -1 /var/lib/postgresql/15/main/postmaster.pid); kill -STOP $pid; (sleep 3; kill -CONT $pid) & "
+
 // staysStandby wants the standby site to be healthy, and neither a command nor a promotion score to promote a node there.
 func (s sites) staysStandby() {
 	s.asked("n1", 0, "it has no primary yet", "pgsqlms site follow 198.51.100.10 --dry-run")
@@ -83,7 +86,8 @@ func (s sites) staysStandby() {
 	s.typed("n5", 0, "nothing to do", "pgsqlms site follow 192.0.2.10 --yes")
 	s.typed("n5", 1, "is the standby of the site", "pgsqlms switchover --yes")
 	s.typed("n5", 0, "restarted: n6", "pgsqlms restart n6 --yes")
-	s.typed("n5", 1, "a primary answers at", "pgsqlms site promote --dry-run")
+	s.typed("n5", 1, "a primary answers at 192.0.2.10", stallPostmaster+"pgsqlms site promote --dry-run --output json")
+	assert.NotContains(s.t, s.said, "what only n5 has received")
 
 	for _, n := range s.second.Nodes() {
 		s.as(n.Name, "ip route delete 192.0.2.0/24")

@@ -296,7 +296,7 @@ func (p *sitePlanner) checkSiteIsDown() {
 		p.failUnlessForced("it is not known whether "+site.Host+" is a primary: "+console.FirstLine(site.Err), expected, todo)
 	case len(streaming) > 0:
 		p.failUnlessForced("it does not answer this command, but is still connected to "+strings.Join(streaming, ", "), expected,
-			"if it was lost just now, wait for wal_receiver_timeout; otherwise, "+todo)
+			"if it was lost just now, wait half a minute; otherwise, "+todo)
 	case p.o.lsn == 0:
 		p.add(diagnosis.LevelWarning, "other site", "", siteText(site)+"; if only the link is broken, both sites will take writes", "",
 			"make sure that its primary is stopped, and that no client reaches it")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
@@ -21,7 +22,8 @@ import (
 	"pgsqlms/metadata"
 )
 
-// sitePatience is how long the other site gets to answer before it counts as unreachable.
+// sitePatience is how long a node or the other site gets to answer before it counts as unreachable. The node that is slow may be the
+// one with the most WAL.
 const sitePatience = 5 * time.Second
 
 // siteChanger is the procedure of site follow and site promote. Each step can be repeated. The constraint is created first and
@@ -35,6 +37,7 @@ type siteChanger struct {
 }
 
 func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWait) (found survey.Survey, plan sitePlan, err error) {
+	ctx = command.WithPatience(ctx, max(sitePatience, command.Patience(ctx)))
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if found, err = r.s.Look(ctx, r.Call.Now()); err == nil {
 			found.Unlogged = found.AskUnlogged(ctx)
@@ -47,7 +50,7 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 	facts := siteFacts{version: r.Call.Version}
 	address := siteInQuestion(&found, r.o)
 	if address != "" && (r.o.address != "" || address != found.FollowedSite() || !found.Site.OK()) {
-		facts.hosts = r.askSite(ctx, &found, address)
+		facts.hosts = askSite(ctx, &found, address)
 		found.Site = survey.MostTelling(facts.hosts)
 	}
 	if r.o.address != "" {
@@ -63,12 +66,6 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 	}
 	facts.Survey, facts.following, facts.versions = found, askFollowing(ctx, &found, address), r.s.AskVersions(ctx, found)
 	return found, planSite(facts, r.o), procedure.SurveyError(ctx, nil)
-}
-
-func (r *siteChanger) askSite(ctx context.Context, found *survey.Survey, address string) []survey.SiteAnswer {
-	ctx, cancel := context.WithTimeout(ctx, sitePatience)
-	defer cancel()
-	return askSite(ctx, found, address)
 }
 
 func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
