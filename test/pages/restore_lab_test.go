@@ -110,8 +110,10 @@ kill -KILL $!; wait $! || true
 // target back. It returns the commits from before the restore.
 func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	r, primary := c.r, c.write()
-	const archiving = "select current_setting('archive_command'), current_setting('restore_command')"
+	// This reads the files: the agent starts an instance without restore_command if the archive is slow.
+	const archiving = "select distinct on (name) setting from pg_file_settings where name in ('archive_command', 'restore_command') order by name, seqno desc"
 	commands := r.sqlOn(primary, archiving)
+	require.Contains(r.t, commands, "%f")
 	r.sqlInShop(primary, "insert into orders values (1)")
 	rows, history := r.sqlInShop(primary, "select count(*) from orders"), c.History()
 	earlier := c.lostRows(history)
