@@ -244,6 +244,20 @@ func TestRecordsLeftOverAreNotRead(t *testing.T) {
 	require.Equal(t, log.ends, readEnds(r), "unlike a record of this WAL")
 }
 
+// The second record is damaged, and the position is a page boundary inside it.
+func TestRecordsAfterDamageAreFoundFromAPageBoundary(t *testing.T) {
+	w := &walWriter{segment: 8 * PageSize, bytes: make([]byte, 8*PageSize)}
+	w.write(make([]byte, 100), 10, 0)
+	w.write(make([]byte, PageSize), 10, 0)
+	w.bytes[w.ends[0]+recordHeader]++
+	require.ErrorIs(t, w.reader().reachPastDamage(9*PageSize), ErrEnd, "nothing follows")
+
+	w.write(make([]byte, 100), 10, 0)
+	r := w.reader()
+	require.NoError(t, r.reachPastDamage(9*PageSize))
+	require.Equal(t, w.ends[1:], readEnds(r))
+}
+
 // The server was killed in the middle of a record, and wrote a new one where the rest would have gone. The flag for that depends on
 // the version.
 func TestRecordsOverwritten(t *testing.T) {
