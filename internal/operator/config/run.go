@@ -150,7 +150,7 @@ func (r *configurer) store(ctx context.Context, cluster parameterStore) error {
 	})...)
 }
 
-// applied is the condition that no running node has still to apply the change.
+// applied is the condition that no running node has still to apply the change, and that the next command will find the primary.
 func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 	found, err := r.s.Look(ctx, r.Call.Now())
 	if err = errors.Join(err, ctx.Err(), found.StateErr, found.LiveCIBErr); err != nil {
@@ -164,6 +164,9 @@ func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 	before := r.v.Nodes
 	r.v.Nodes = configProgressOf(&found, procedure.RunningNodes(&found), now, names)
 	r.v.notePending(&found)
+	if found.AwaitsPrimaryMonitor() {
+		missing = procedure.ErrNotYet
+	}
 	for _, n := range r.v.Nodes {
 		if n.State == configApplied && !slices.Contains(before, n) {
 			r.Say("%s has applied it", n.Node)

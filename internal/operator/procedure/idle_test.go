@@ -54,6 +54,30 @@ func TestCommandsWaitForWhatIsInTheirWay(t *testing.T) {
 	})
 }
 
+func TestCommandsWaitForThePrimarysMonitorAfterAReload(t *testing.T) {
+	for name, c := range map[string]struct {
+		change           func(*crm.Instance, *crm.Node)
+		reloading, waits bool
+	}{
+		"healthy":     {change: func(*crm.Instance, *crm.Node) {}},
+		"reloading":   {change: func(*crm.Instance, *crm.Node) {}, reloading: true, waits: true},
+		"reloaded":    {change: func(i *crm.Instance, _ *crm.Node) { i.Role = crm.RoleUnpromoted }, waits: true},
+		"unmonitored": {change: func(i *crm.Instance, _ *crm.Node) { i.Role, i.Managed = crm.RoleUnpromoted, false }},
+		"failed":      {change: func(i *crm.Instance, _ *crm.Node) { i.Role, i.Failed = crm.RoleUnpromoted, true }},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			_, cluster := operatortest.BusySurvey(t, "pgsqld")
+			found := operatortest.HealthyCluster(t)
+			operatortest.Change(found.State, found.PromotedNode(), c.change)
+			if c.reloading {
+				found.CIB = operatortest.CIBWith(t, "healthy", `rc-code="8" op-status="0"`, `rc-code="193" op-status="-1"`)
+			}
+			idle := &IdleWait{Cluster: cluster, Say: func(string) {}}
+			require.Equal(t, c.waits, idle.Wait(t.Context(), found), name)
+		})
+	}
+}
+
 func TestIdleBound(t *testing.T) {
 	r := crm.Resource{Name: "pgsqld", Ops: []crm.Op{{Name: "start", Timeout: "1h"}}}
 	for pending, want := range map[string]time.Duration{crm.Starting: time.Hour, crm.Migrating: minIdleWait} {
