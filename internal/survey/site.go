@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
@@ -58,11 +59,14 @@ func (s *Survey) FollowedSite() string { return s.CIB.FollowedSite(s.Resource) }
 // SiteHosts returns the hosts in a site's address.
 func SiteHosts(address string) []string { return strings.Split(address, ",") }
 
+// AskHosts queries each host of a site. Their timeout begins after this node has answered, so that its slowness does not shorten it.
 func (s *Survey) AskHosts(ctx context.Context, address string) (all []SiteAnswer) {
 	own, err := pg.Conninfo{}, s.Local.Err
 	if s.Instance.Instance != nil {
-		own, err = s.PrimaryConninfo(ctx)
+		own, err = Bounded(ctx, SiteWait, s.PrimaryConninfo)
 	}
+	ctx, cancel := command.WithTimeout(ctx, SiteWait)
+	defer cancel()
 	hosts := SiteHosts(address)
 	answers := OfEach(hosts, func(host string) Answer {
 		if err != nil {

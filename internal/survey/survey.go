@@ -173,11 +173,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 	}
 	var site []SiteAnswer
 	if address := f.FollowedSite(); address != "" {
-		asked.Go(func() {
-			ctx, cancel := command.WithTimeout(ctx, SiteWait)
-			defer cancel()
-			site = f.AskHosts(ctx, address)
-		})
+		asked.Go(func() { site = f.AskHosts(ctx, address) })
 	}
 	f.askOtherNodes(ctx)
 	f.Resolve(ctx, LookWait, f.senders()...)

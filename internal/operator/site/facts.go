@@ -38,8 +38,6 @@ func furtherAddresses(s survey.Surveyor) ([]string, error) {
 
 // askSite queries each host of a site as this node's WAL receiver would connect to it.
 func askSite(ctx context.Context, s *survey.Survey, address string) []survey.SiteAnswer {
-	ctx, cancel := command.WithTimeout(ctx, survey.SiteWait)
-	defer cancel()
 	return s.Identified(s.AskHosts(ctx, address))
 }
 

@@ -49,6 +49,7 @@ func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWai
 	}
 	facts := siteFacts{version: r.Call.Version}
 	address := siteInQuestion(&found, r.o)
+	// A site that has not answered the survey is asked again, because its silence allows a promotion.
 	if address != "" && (r.o.address != "" || address != found.FollowedSite() || !found.Site.OK()) {
 		facts.hosts = askSite(ctx, &found, address)
 		found.Site = survey.MostTelling(facts.hosts)
