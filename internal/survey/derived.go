@@ -227,15 +227,18 @@ func RunsResources(n crm.Node) bool {
 	return n.Online && !n.Standby && !n.Maintenance && !n.Unclean && !n.Shutdown
 }
 
-// AwaitsPrimaryMonitor reports whether a monitor has yet to tell Pacemaker the role of a running primary. Pacemaker records a reload as
-// a pending monitor, and then as a start, so after each change of a parameter it shows the primary as unpromoted until its next monitor.
-func (s *Survey) AwaitsPrimaryMonitor() bool {
-	return slices.ContainsFunc(s.NodeNames(), func(node string) bool {
+// PrimaryAwaitingMonitor returns the node of a running primary whose role a monitor has yet to report, or "". Pacemaker records a reload
+// as a pending monitor, and then as a start, so after each change of a parameter it shows the primary as unpromoted until its next monitor.
+func (s *Survey) PrimaryAwaitingMonitor() string {
+	for _, node := range s.NodeNames() {
 		report := s.ReportOf(node)
 		i, runs := s.State.On(s.Resource.Name, node)
-		if report == nil || report.InRecovery || !runs || !i.Managed || i.Failed {
-			return false
+		if report == nil || report.InRecovery || !runs || !i.Managed || i.Failed || i.UnderWay() {
+			continue
 		}
-		return i.Role == crm.RoleUnpromoted && s.PromotedNode() == "" || s.CIB.UnderWay(s.Resource.Name, node, metadata.Monitor)
-	})
+		if i.Role == crm.RoleUnpromoted && s.PromotedNode() == "" || s.CIB.UnderWay(s.Resource.Name, node, metadata.Monitor) {
+			return node
+		}
+	}
+	return ""
 }

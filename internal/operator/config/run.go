@@ -150,7 +150,7 @@ func (r *configurer) store(ctx context.Context, cluster parameterStore) error {
 	})...)
 }
 
-// applied is the condition that no running node has still to apply the change, and that the next command will find the primary.
+// applied is the condition that no running node has still to apply the change, and that no primary awaits its monitor.
 func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 	found, err := r.s.Look(ctx, r.Call.Now())
 	if err = errors.Join(err, ctx.Err(), found.StateErr, found.LiveCIBErr); err != nil {
@@ -164,7 +164,7 @@ func (r *configurer) applied(ctx context.Context) (missing, fatal error) {
 	before := r.v.Nodes
 	r.v.Nodes = configProgressOf(&found, procedure.RunningNodes(&found), now, names)
 	r.v.notePending(&found)
-	if found.AwaitsPrimaryMonitor() {
+	if found.PrimaryAwaitingMonitor() != "" {
 		missing = procedure.ErrNotYet
 	}
 	for _, n := range r.v.Nodes {

@@ -48,7 +48,7 @@ func (w *IdleWait) Wait(ctx context.Context, found survey.Survey) bool {
 	}
 	busy := found.State.UnderWay(resource)
 	awaited := crm.Actions(busy)
-	if found.AwaitsPrimaryMonitor() || w.AllResources && diagnosis.Of(found).Has(diagnosis.ScoreOutdated) {
+	if found.PrimaryAwaitingMonitor() != "" || w.AllResources && diagnosis.Of(found).Has(diagnosis.ScoreOutdated) {
 		awaited = append(awaited, "the primary's next monitor")
 	}
 	if len(awaited) == 0 {

@@ -1,6 +1,7 @@
 package switchover
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -142,7 +143,7 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 		found.Configurations, found.Unlogged = found.AskConfigurations(ctx), found.AskUnlogged(ctx)
 		plan = NewPlan(found, target)
 		if first == nil {
-			first = &Plan{From: plan.From}
+			first = &Plan{From: primaryOf(found, plan)}
 		}
 		return found, plan.Refused
 	})
@@ -150,6 +151,11 @@ func planWhenIdle(ctx context.Context, s survey.Surveyor, target string, now fun
 		plan.refuseAfterFailover(first.From)
 	}
 	return found, plan, err
+}
+
+// primaryOf returns the primary's node, also while a reload hides its role from Pacemaker.
+func primaryOf(found survey.Survey, plan Plan) string {
+	return cmp.Or(plan.From, found.PrimaryAwaitingMonitor())
 }
 
 // askNext returns NextStarts for a switchover, which restarts the primary. It queries only if the new value of a setting

@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
@@ -86,4 +87,14 @@ func TestSwitchoverAfterAFailover(t *testing.T) {
 	plan.refuseAfterFailover("")
 	require.True(t, plan.Refused)
 	require.Equal(t, 1, plan.Checks.Count(diagnosis.LevelError))
+}
+
+func TestAReloadIsNoFailover(t *testing.T) {
+	primary := NewPlan(operatortest.HealthyCluster(t), "").From
+	require.NotEmpty(t, primary)
+	for pending, want := range map[string]string{"Monitoring": primary, crm.Promoting: ""} {
+		found := operatortest.HealthyCluster(t)
+		operatortest.Change(found.State, primary, func(i *crm.Instance, _ *crm.Node) { i.Role, i.Pending = crm.RoleUnpromoted, pending })
+		require.Equal(t, want, primaryOf(found, NewPlan(found, "")), pending)
+	}
 }
