@@ -26,6 +26,7 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.part("pgbackrest-setup", func() {
 		c.setUpBackups(withPgBackRest) // includes a switchover
 		r.answers("n1", "select slot_name from pg_stat_wal_receiver", "pgsqlms_n1")
+		r.reachesArchive("pgbackrest --stanza=main info", "status: ok")
 	})
 	r.part("pgbackrest-follows", func() { c.backUpAfterFailover(withPgBackRest) })
 	r.part("pgbackrest-table", func() { r.giveRole(c.nextTarget()); c.dropAndGetBack(withPgBackRest, true) })
@@ -56,7 +57,10 @@ func TestRestoreOnHosts(t *testing.T) {
 		assert.NotContains(r.t, r.sqlOn(c.write(), "select slot_name from pg_replication_slots"), "barman")
 	})
 
-	r.part("rsync-setup", func() { c.setUpBackups(withBarmanRsync) })
+	r.part("rsync-setup", func() {
+		c.setUpBackups(withBarmanRsync)
+		r.reachesArchive("barman-wal-archive --test backup.example.com main DUMMY", "Ready to accept WAL files")
+	})
 	r.part("rsync-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanRsync, true) })
 	r.part("rsync-standby", func() { r.standbyFromBackup("n3", "Barman") })
 	r.part("rsync-restore", func() { c.powerPrimaryOff(); c.dropAndRestore(withBarmanRsync, "pgsqlms adopt") })
@@ -66,6 +70,12 @@ func TestRestoreOnHosts(t *testing.T) {
 		assert.Equal(r.t, r.sqlInShop("n1", "select count(*) from orders"), r.sqlInShop("n2", "select count(*) from orders"))
 	})
 	r.part("barman-back", func() { r.typeFromText("backups.md", "n1", "su - postgres -c 'dropuser barman'") })
+}
+
+// reachesArchive types the test of the archive that nodes.md has for a new machine.
+func (r *reader) reachesArchive(command, shows string) {
+	require.Contains(r.t, read(r.t, "docs/nodes.md"), "`"+command+"` shows `"+shows+"`")
+	r.typed("n3", 0, shows, "su - postgres -c '"+command+"'")
 }
 
 // restoreAndUndo restores across the last promotion. The adopt is killed and repeated, and then undone by a kept standby.
