@@ -109,6 +109,7 @@ func archiving(t *testing.T) (a agenttest.RealInstance, archive string) {
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	a.Promoted(t)
 	a.Req.Request = agenttest.RecurringMonitor()
+	archivesAll(a, t)
 	return a, archive
 }
 
