@@ -103,8 +103,12 @@ type Config struct {
 
 	PGConf map[string]string // postgresql.conf settings, added to or replacing the lab's
 	NoSync bool              // fsync=off, for tests that only care about the cluster
+	// PGDirs are further directories that postgres owns on each node, before its first start.
+	PGDirs []string
 	// HostList leaves the virtual address out. Standbys find the primary by a list of the other nodes.
 	HostList bool
+	// ClientNetwork puts the virtual IP on a second interface, which Corosync does not use: see clientnet.go. It needs Init.
+	ClientNetwork bool
 	// WALVolume puts pg_wal of the first node on a file system of its own, which FreezeVolume can make hang.
 	WALVolume bool
 	// OtherSite adds the machine OtherSite, for a PostgreSQL that is not the cluster's.
@@ -220,7 +224,7 @@ func (c Config) validate() error {
 	if c.Disks && c.Systemd != "" {
 		return errors.New("hosts that boot systemd have no disks that lose writes")
 	}
-	if err := errors.Join(c.validateHosts(), c.validateInit()); err != nil {
+	if err := errors.Join(c.validateHosts(), c.validateInit(), c.validateClientNetwork()); err != nil {
 		return err
 	}
 	if slices.Contains(packagedAgents, c.Agent) {

@@ -93,6 +93,9 @@ func (l *Lab) SetFencing(ctx context.Context, m FencingMode) error {
 func (l *Lab) BlockPort(ctx context.Context, node, from string, port int) error {
 	if addr := l.addressOf(from); addr != "" {
 		from = addr
+		if l.plan.Config.ClientNetwork {
+			from = "{ " + addr + ", " + inClientNetwork(addr) + " }"
+		}
 	}
 	src, dst := "", ""
 	if from != "" {
@@ -116,7 +119,7 @@ func (l *Lab) Lose(ctx context.Context, node string, percent int) error {
 	return l.nft(ctx, node, fmt.Sprintf(`
 add table inet lab
 add chain inet lab input { type filter hook input priority 0; }
-add rule inet lab input iifname "eth0" numgen random mod 100 < %d drop
+add rule inet lab input iifname "eth*" numgen random mod 100 < %d drop
 `, percent))
 }
 
@@ -131,6 +134,9 @@ func (l *Lab) Separate(ctx context.Context, node string, from []string) error {
 			return err
 		}
 		addrs = append(addrs, other.Addr)
+		if l.plan.Config.ClientNetwork {
+			addrs = append(addrs, inClientNetwork(other.Addr))
+		}
 	}
 	return l.nft(ctx, node, fmt.Sprintf(`
 add table inet apart

@@ -28,6 +28,8 @@ type machine struct {
 	boots  string // what it starts when it starts something, see servicesMain
 	volume volume // of Config.WALVolume; empty if it has none
 	disks  []disk
+	// clientNetwork is that of Config.
+	clientNetwork bool
 	// filter sets packet filters in the machine.
 	filter func(ctx context.Context, script string) error
 
@@ -41,8 +43,15 @@ type machine struct {
 	power    bool
 	starting bool // see PowerState
 	cut      string
-	gen      int // counts the times that the power was switched
+	unlinked bool // see PowerState
+	gen      int  // counts the times that the power was switched
 }
+
+// SharedInNode is where each node has the directory that all of them share.
+const SharedInNode = "/srv/shared"
+
+// SharedDir is where the host has it.
+func (l *Lab) SharedDir() string { return sharedDir(l.dir) }
 
 // sharedDir stands for a file server that all nodes have mounted.
 func sharedDir(labDir string) string { return filepath.Join(labDir, "shared") }
@@ -61,13 +70,14 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			Binds: []Bind{
 				{Host: filepath.Join(dir, "data"), Inside: dataInNode, Write: true},
 				{Host: filepath.Join(labDir, "bin"), Inside: filepath.Dir(helperPath)},
-				{Host: sharedDir(labDir), Inside: "/srv/shared", Write: true},
+				{Host: sharedDir(labDir), Inside: SharedInNode, Write: true},
 				{Host: powerDir(labDir), Inside: powerDirInNode},
 			},
 		},
-		net:    network{p.Config.Name},
-		cgroup: nodeCgroup(p, n.Name),
-		boots:  systemOf(p.Config.Agent).services(n),
+		net:           network{p.Config.Name},
+		cgroup:        nodeCgroup(p, n.Name),
+		boots:         systemOf(p.Config.Agent).services(n),
+		clientNetwork: p.Config.ClientNetwork,
 		filter: func(ctx context.Context, script string) error {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
@@ -107,8 +117,8 @@ func (m *machine) on(ctx context.Context, services bool) error {
 		return fmt.Errorf("powering %s: %w (and cleaning up: %s)", m.node.Name, err, orOK(m.wipe(ctx)))
 	}
 	m.power = true
-	if m.cut == "cut" {
-		return nil
+	if err := m.setClientPort(ctx); err != nil || m.cut == "cut" {
+		return err
 	}
 	return m.net.portUp(ctx, m.node.Name)
 }
@@ -120,18 +130,8 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	if err := m.startStorage(ctx); err != nil {
 		return err
 	}
-	if err := m.net.plug(ctx, m.node.Name, m.node.Addr, 10+m.node.ID); err != nil {
+	if err := m.startNetwork(ctx); err != nil {
 		return err
-	}
-	if m.subnet != "" {
-		if err := m.net.route(ctx, m.node.Name, m.subnet); err != nil {
-			return err
-		}
-	}
-	if m.cut == "silent" {
-		if err := m.net.isolate(ctx, m.node.Name); err != nil {
-			return err
-		}
 	}
 	if err := m.cgroup.create(); err != nil {
 		return err
@@ -145,6 +145,26 @@ func (m *machine) start(ctx context.Context, services bool) error {
 	}
 	if m.cut == "corosync" { // the switch port is down as yet
 		return m.filter(ctx, cutCorosync)
+	}
+	return nil
+}
+
+func (m *machine) startNetwork(ctx context.Context) error {
+	if err := m.net.plug(ctx, m.node.Name, m.node.Addr, 10+m.node.ID); err != nil {
+		return err
+	}
+	if m.clientNetwork {
+		if err := m.net.plugIntoClientNetwork(ctx, m.node.Name, m.node.Addr, 10+m.node.ID); err != nil {
+			return err
+		}
+	}
+	if m.subnet != "" {
+		if err := m.net.route(ctx, m.node.Name, m.subnet); err != nil {
+			return err
+		}
+	}
+	if m.cut == "silent" {
+		return m.net.isolate(ctx, m.node.Name)
 	}
 	return nil
 }
@@ -269,7 +289,11 @@ func (m *machine) off(ctx context.Context, linked bool) error {
 	m.gen++
 	if !linked && m.cut != "cut" {
 		// First, so that no FIN or RST tells the others that it died.
-		if err := m.net.portDown(ctx, m.node.Name); err != nil {
+		err := m.net.portDown(ctx, m.node.Name)
+		if err == nil && m.clientNetwork {
+			err = m.net.portDown(ctx, clientPort(m.node.Name))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -300,6 +324,10 @@ func (m *machine) wipe(ctx context.Context) error {
 func (m *machine) cable(ctx context.Context, op string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	return errors.Join(m.firstCable(ctx, op), m.setClientPort(ctx))
+}
+
+func (m *machine) firstCable(ctx context.Context, op string) error {
 	if err := m.restoreCable(ctx); err != nil {
 		return err
 	}
@@ -385,5 +413,5 @@ func (m *machine) generation() int {
 func (m *machine) state() PowerState {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return PowerState{Powered: m.power, Starting: m.starting, Cut: m.cut, Frozen: m.power && m.cgroup.frozen()}
+	return PowerState{Powered: m.power, Starting: m.starting, Cut: m.cut, Unlinked: m.unlinked, Frozen: m.power && m.cgroup.frozen()}
 }

@@ -60,6 +60,9 @@ func (l *Lab) makeDebiansInstance(ctx context.Context) error {
 		return err
 	}
 	rules := "host all postgres " + clientAddr + "/32 trust\nhost all postgres samehost trust\n"
+	if l.plan.Config.ClientNetwork {
+		rules += "host all postgres " + inClientNetwork(clientAddr) + "/32 trust\n"
+	}
 	err = errors.Join(l.appendTo(ctx, first.Name, "/pg_hba.conf", rules), l.writeOwnSettings(first))
 	if err != nil {
 		return err

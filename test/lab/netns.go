@@ -77,12 +77,14 @@ func (n network) route(ctx context.Context, machine, subnet string) error {
 	return ipBatch(ctx, n.ns(machine), "route add "+subnet+" dev eth0")
 }
 
-// unplug takes a machine's cable and namespace away, and with them every socket
+// unplug takes a machine's cables and namespace away, and with them every socket
 // of it that the kernel still holds.
 func (n network) unplug(ctx context.Context, machine string) error {
-	if exists(filepath.Join(netnsDir, n.switchNS())) && n.hasPort(machine) {
-		if err := ipBatch(ctx, n.switchNS(), "link del "+machine); err != nil {
-			return err
+	for _, port := range []string{machine, clientPort(machine)} {
+		if exists(filepath.Join(netnsDir, n.switchNS())) && n.hasPort(port) {
+			if err := ipBatch(ctx, n.switchNS(), "link del "+port); err != nil {
+				return err
+			}
 		}
 	}
 	return delNetns(ctx, n.ns(machine))

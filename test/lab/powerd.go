@@ -146,6 +146,8 @@ func (d *powerd) switchNode(ctx context.Context, m *machine, req powerRequest) e
 		return nil
 	case "cut", "silentcut", "clustercut", "heal":
 		return m.cable(ctx, req.Op)
+	case "unlink", "relink":
+		return m.setUnlinked(ctx, req.Op == "unlink")
 	case "freeze", "thaw":
 		return m.setFrozen(ctx, req.Op == "freeze")
 	}

@@ -12,7 +12,7 @@ import (
 // The power switch answers one JSON request per connection.
 
 type powerRequest struct {
-	Op   string // on, off, reboot, status, cut, silentcut, clustercut, heal, freeze, thaw, pull, plug, fencing, autostart
+	Op   string // on, off, reboot, status, cut, silentcut, clustercut, heal, unlink, relink, freeze, thaw, pull, plug, fencing, autostart
 	Node string
 	// By is the node whose fence agent asks; empty for the lab itself. Only
 	// requests with it are fencings, and fail or are delayed as a test wishes.
@@ -36,6 +36,8 @@ type PowerState struct {
 	Powered bool
 	Cut     string // "", "cut", "silent", or "corosync" where only the cluster's own network is cut
 	Frozen  bool
+	// Unlinked says that its cable to the clients' network is pulled.
+	Unlinked bool
 	// Starting says that it is switched on, and that its firmware has yet to boot it.
 	Starting bool
 }

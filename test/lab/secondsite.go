@@ -15,6 +15,9 @@ func (c Config) vip() string {
 	if c.StandbyOf != "" {
 		return secondSiteVIP
 	}
+	if c.ClientNetwork {
+		return clientNetVIP
+	}
 	return vipAddr
 }
 

@@ -179,7 +179,10 @@ func (l *Lab) connect(ctx context.Context) error {
 	if first := l.plan.Config.StandbyOf; first != "" {
 		return own.link(ctx, network{first})
 	}
-	return own.makeClient(ctx)
+	if err := own.makeClient(ctx); err != nil || !l.plan.Config.ClientNetwork {
+		return err
+	}
+	return own.makeClientNetwork(ctx)
 }
 
 func (l *Lab) helper() string { return filepath.Join(l.dir, "bin", "lab") }
@@ -218,7 +221,7 @@ func (l *Lab) equip(n Node) error {
 		{"/etc/hosts", hostsFile(l.Nodes(), l.VIP()), "", 0o644},
 		{"/etc/hostname", n.Name + "\n", "", 0o644},
 	}
-	owned := []string{dataInNode}
+	owned := append([]string{dataInNode}, c.PGDirs...)
 	if !c.Init {
 		owned = append(owned, f.pgconf(), "/var/log/postgresql")
 		files = append(files,
