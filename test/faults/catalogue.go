@@ -14,7 +14,7 @@ func Catalogue() []Fault {
 		fullDisk(), lossOfAll(), manySwitchovers(), everyStep("", nil), busyPrimary(), skewedClocks(),
 		divergedConfirmer(), lyingFencing(), longReplay(), takenBack(), mutedCandidate(), deafAgent(), outsiders(), ruledCrash(),
 		thawedPrimary(), damagedWAL(), hungVolume(), coldStartAfterAlone(), cutWhileGoingAlone(), oldPrimaryInTheList(), restartedHandover(),
-		splitWithNewcomer(), secondSite(), slowLoss(),
+		splitWithNewcomer(), secondSite(), slowLoss(), removedAddress(), lostLink(), deadSwitch(),
 	}
 }
 

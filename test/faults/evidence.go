@@ -23,10 +23,11 @@ const (
 	I6 Invariant = "I6" // within the time budget
 	I7 Invariant = "I7" // no needless restart, failover or fencing
 	I8 Invariant = "I8" // every refusal has its reason
+	I9 Invariant = "I9" // a restore without options returns every row
 )
 
 // Invariants are all of them, in order.
-var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8}
+var Invariants = []Invariant{I1, I2, I3, I4, I5, I6, I7, I8, I9}
 
 // Breach is an invariant that did not hold. It is an error, so that a scenario can end with it.
 type Breach struct {
@@ -51,6 +52,7 @@ type Evidence struct {
 	VIP      writer.History     // of the writer at the virtual IP
 	All      writer.History     // of every writer, this one too
 	Stored   map[int64]struct{} // which ids the primary has afterwards; nil if nobody could be asked
+	Restored *Restored          // nil if there is no Stored to compare it with
 	Work     workload.Verdict
 	WorkErr  error              // why that is not known
 	Logs     map[string]NodeLog // of each node, since the beginning

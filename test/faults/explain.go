@@ -49,6 +49,9 @@ func (s Step) effect() effect {
 	if s.Kind == stepStopManager && s.Length >= managerKilled {
 		e.moves = 1
 	}
+	if s.Kind == stepRemoveAddress {
+		e.moves = s.Amount / removalsPerMove
+	}
 	return e
 }
 
@@ -108,8 +111,11 @@ var effects = map[string]effect{
 	// A stop that is killed has the node fenced, and after its boot the next action is killed, too.
 	stepKillAgent: {starts: 3, fencings: 3, moves: 2, away: true, abrupt: true, mute: true},
 	// Pacemaker stops it for want of quorum, its power goes late, and who was to take over waits for that.
-	stepFencingLies: {starts: 3, fencings: 2, moves: 2, away: true, abrupt: true, mute: true},
-	stepStopManager: {},
+	stepFencingLies:   {starts: 3, fencings: 2, moves: 2, away: true, abrupt: true, mute: true},
+	stepStopManager:   {},
+	stepRemoveAddress: {},
+	stepLoseLink:      {moves: 1},
+	stepDeadSwitch:    {moves: 1}, // the nodes do not notice it at the same moment
 	// What is wrong around PostgreSQL explains nothing.
 	stepHideSocket:   {alone: true},
 	stepCloseLocal:   {alone: true},

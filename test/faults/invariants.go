@@ -17,7 +17,7 @@ import (
 // checks are the invariants, each a function of the evidence and of what the scenario allows.
 var checks = map[Invariant]func(Evidence, Allowance, *Finding){
 	I1: nothingLost, I2: onePrimary, I3: bestPromoted, I4: divergedSeen,
-	I5: wholeAgain, I6: inTime, I7: nothingNeedless, I8: reasonsGiven,
+	I5: wholeAgain, I6: inTime, I7: nothingNeedless, I8: reasonsGiven, I9: allRestored,
 }
 
 // Check holds the evidence against all invariants.
@@ -377,6 +377,17 @@ func backAfter(h writer.History, calm time.Time) (back time.Duration) {
 	return back
 }
 
+// lastGap is the time from the last acknowledgement to the end of a history. An earlier gap may be longer.
+func lastGap(h writer.History) time.Duration {
+	var acknowledged, end time.Duration
+	for _, a := range h.Attempts {
+		if end = max(end, a.Answered); a.Kind == writer.Acknowledged {
+			acknowledged = max(acknowledged, a.Answered)
+		}
+	}
+	return end - acknowledged
+}
+
 // backInTime is the second guarantee.
 func backInTime(e Evidence, a Allowance, f *Finding) {
 	back, most := backAfter(e.VIP, e.Calm), a.Back+abandoned(e.Fencings)
@@ -395,9 +406,9 @@ func inTime(e Evidence, a Allowance, f *Finding) {
 	a.Serve += abandoned(e.Fencings)
 	gap := writer.WriteGap(e.VIP, e.VIP.At(e.Fault))
 	f.Figure = fmt.Sprintf("gap %.1f of %.0f s, whole %.1f of %.0f s", gap.Length().Seconds(), a.Serve.Seconds(), e.Whole.Seconds(), a.Whole.Seconds())
-	switch {
-	case gap.Open && !e.Ended && gap.Length() > underWay:
-		f.breach("no write was acknowledged any more, for %.1f s until the end", gap.Length().Seconds())
+	switch last := lastGap(e.VIP); {
+	case !e.Ended && (gap.Open && gap.Length() > underWay || last > outage):
+		f.breach("no write was acknowledged any more, for %.1f s until the end", last.Seconds())
 	case gap.Length() > a.Serve:
 		f.breach("nobody could write for %.1f s, more than %.0f s", gap.Length().Seconds(), a.Serve.Seconds())
 	}

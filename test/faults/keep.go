@@ -30,6 +30,7 @@ func (r *Runner) keep(ctx context.Context, p *Play, run *Run) {
 		p.Lab.CollectLogs(dir),
 		os.WriteFile(filepath.Join(dir, "run.json"), record, 0o644),
 		saveHistory(filepath.Join(dir, "writers.jsonl"), run.evidence.All),
+		saveArchive(p.Lab, dir),
 		saveCluster(ctx, p.Lab, dir))
 	if err != nil {
 		r.options.Say("not all of the evidence could be kept: " + err.Error())

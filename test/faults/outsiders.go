@@ -15,7 +15,6 @@ const (
 	hungReceiver   = "a backup's pg_receivewal that stands still, in a switchover"
 	archiveGone    = "restore_command, when the archive is lost with the primary's node"
 	outsiderExtra  = 10 * time.Second // what such a wait may cost beyond the usual time
-	stuckCommand   = "sleep 400"
 	hangingRestore = "sleep 20; exit 1"
 	hangingCalls   = 7 * 20 * time.Second // two before it connects, three for the history of the new timeline, two for its segment
 )
@@ -46,17 +45,16 @@ func outsiders() Fault {
 	}
 }
 
-// hangArchiver gives the primary something to archive, and a command that does not end.
+// hangArchiver gives the primary something to archive, and has its command hang.
 func (p *Play) hangArchiver(ctx context.Context) error {
-	err := p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, map[string]string{"archive_command": stuckCommand}))
-	if err != nil {
+	if err := hangArchive(p.Lab); err != nil {
 		return err
 	}
 	return lab.Await(ctx, 20*time.Second, 500*time.Millisecond, func(ctx context.Context) error {
 		if _, err := p.Lab.SQL(ctx, p.Primary, "select pg_switch_wal()"); err != nil {
 			return err
 		}
-		if out, err := p.Lab.Run(ctx, p.Primary, "pgrep", "-f", "^"+stuckCommand); err != nil {
+		if out, err := p.Lab.Run(ctx, p.Primary, "pgrep", "-f", "archiver archiving"); err != nil {
 			return errors.New("nothing is being archived: " + out)
 		}
 		return nil

@@ -267,6 +267,8 @@ func (p *Play) primitive(ctx, whole context.Context, plan Plan, s Step, node str
 func (p *Play) primitiveOfNode(ctx, whole context.Context, plan Plan, s Step, node string) (undo func() error, err error) {
 	l := p.Lab
 	switch s.Kind {
+	case stepRemoveAddress, stepLoseLink, stepDeadSwitch:
+		return p.primitiveOfAddress(ctx, whole, s, node)
 	case stepFreeze:
 		return func() error { return p.thaw(whole, node) }, p.freeze(ctx, node)
 	case stepPowerLoss:
@@ -317,11 +319,7 @@ func (p *Play) primitiveAround(ctx, whole context.Context, s Step, node string) 
 	case stepMistypeHost:
 		return func() error { return p.setHost(whole, p.Lab.ResourceParams()["pghost"]) }, p.setHost(ctx, "/tmp")
 	}
-	archive := func(ctx context.Context, more map[string]string) error {
-		return p.Lab.ConfigurePostgres(ctx, settings(p.Lab, p.Mode, more))
-	}
-	return func() error { return errors.Join(p.areUp(whole, p.nodes()...), archive(whole, nil)) },
-		archive(ctx, map[string]string{"archive_command": stuckCommand})
+	return func() error { return releaseArchive(p.Lab) }, hangArchive(p.Lab)
 }
 
 // signalled stops a process of PostgreSQL, and lets it go on. By then it may be another one, to which it does nothing.

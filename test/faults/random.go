@@ -28,7 +28,7 @@ type Step struct {
 	At     time.Duration // after the begin of the first
 	Length time.Duration // until it is taken back; 0 if there is nothing to take back
 	Target Target
-	Amount int // MB or percent, by the kind
+	Amount int // MB, percent or times, by the kind
 }
 
 // Target is a node by its role.
@@ -95,9 +95,12 @@ const (
 	stepCloseLocal     = "close-local"
 	stepMistypeHost    = "mistype-pghost"
 	stepHangArchiver   = "hang-archiver"
+	stepRemoveAddress  = "remove-address"
+	stepLoseLink       = "lose-link"
+	stepDeadSwitch     = "dead-switch"
 )
 
-// draws are all kinds, with their weights.
+// draws are the kinds that any cluster has, with their weights.
 var draws = []draw{
 	{stepKillPostgres, 6, anyNode, span{}, span{}},
 	{stepKillPostmaster, 6, anyNode, span{}, span{}},
@@ -128,6 +131,13 @@ var draws = []draw{
 	{stepHangArchiver, 3, []Target{AllNodes}, span{10, 40}, span{}},
 }
 
+// addressDraws are the kinds that need the virtual IP of init.
+var addressDraws = []draw{
+	{stepRemoveAddress, 10, primary, span{}, span{1, 6}},
+	{stepLoseLink, 10, anyNode, span{15, 20}, span{}},
+	{stepDeadSwitch, 10, []Target{AllNodes}, span{15, 20}, span{}},
+}
+
 // Draw makes the plan of a seed.
 func Draw(seed uint64) Plan {
 	r := rand.New(rand.NewPCG(seed, 0x70677371))
@@ -140,7 +150,7 @@ func Draw(seed uint64) Plan {
 	}
 	at := time.Duration(0)
 	for range pick(r, []int{1, 1, 2, 2, 3}) {
-		s := drawStep(r, p.Mode)
+		s := drawStep(r, p.Mode, draws)
 		s.At = at
 		p.Steps = append(p.Steps, s)
 		// Soon, so that it falls into what the cluster does about the one before.
@@ -166,7 +176,7 @@ func DrawOverlapping(seed uint64) Plan {
 	}
 	at := time.Duration(0)
 	for n := 2 + r.IntN(2); len(p.Steps) < n; {
-		s := drawStep(r, p.Mode)
+		s := drawStep(r, p.Mode, slices.Concat(draws, addressDraws))
 		if len(p.Steps) == 0 && effects[s.Kind].starts == 0 {
 			continue
 		}
@@ -183,7 +193,7 @@ func DrawOverlapping(seed uint64) Plan {
 // reach is for how long a step keeps the cluster busy, at least.
 func (s Step) reach() time.Duration { return cmp.Or(s.Length, time.Second) }
 
-func drawStep(r *rand.Rand, mode Mode) Step {
+func drawStep(r *rand.Rand, mode Mode, draws []draw) Step {
 	total := 0
 	for _, d := range draws {
 		total += d.weight
@@ -209,6 +219,16 @@ func (p Plan) kept(nodes int) Plan {
 		}
 		if nodes == 2 && p.Steps[i].Target == SecondStandby {
 			p.Steps[i].Target = FirstStandby
+		}
+	}
+	return p
+}
+
+// withoutAddress is the plan for a cluster that has no virtual IP: a cut takes the place of each step that needs one.
+func (p Plan) withoutAddress() Plan {
+	for i, s := range p.Steps {
+		if slices.ContainsFunc(addressDraws, func(d draw) bool { return d.kind == s.Kind }) {
+			p.Steps[i] = Step{Kind: stepCut, At: s.At, Length: max(s.Length, replaceAfter), Target: ThePrimary}
 		}
 	}
 	return p

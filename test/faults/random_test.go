@@ -80,5 +80,13 @@ func TestOverlappingPlans(t *testing.T) {
 			}
 		}
 	}
-	assert.Len(t, kinds, len(draws))
+	assert.Len(t, kinds, len(draws)+len(addressDraws))
+}
+
+func TestNoStepNeedsAnAddressThatIsNotThere(t *testing.T) {
+	for seed := range uint64(200) {
+		for _, s := range DrawOverlapping(seed).withoutAddress().Steps {
+			assert.NotContains(t, []string{stepRemoveAddress, stepLoseLink, stepDeadSwitch}, s.Kind)
+		}
+	}
 }

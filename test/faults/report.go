@@ -23,6 +23,7 @@ type Report struct {
 const (
 	OutcomeLost     = "lost"     // acknowledged rows are gone
 	OutcomeSplit    = "split"    // two nodes acknowledged
+	OutcomeBackup   = "backup"   // a restore does not return the rows
 	OutcomeWrong    = "wrong"    // the promoted node did not hold the most
 	OutcomeStuck    = "stuck"    // it does not go on without a person
 	OutcomeFenced   = "fenced"   // a node was fenced that need not have been
@@ -46,7 +47,7 @@ func (r Run) Outcome() string {
 		is   bool
 		name string
 	}{
-		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I3], OutcomeWrong},
+		{breached[I1], OutcomeLost}, {breached[I2], OutcomeSplit}, {breached[I9], OutcomeBackup}, {breached[I3], OutcomeWrong},
 		{breached[I5] || breached[I6] && r.GapOpen, OutcomeStuck}, {fenced, OutcomeFenced}, {breached[I4], OutcomeDiverged},
 		{breached[I7], OutcomeNeedless}, {breached[I6], OutcomeLate}, {breached[I8], OutcomeSilent}, {r.Error != "", OutcomeError},
 	} {

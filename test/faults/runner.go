@@ -102,10 +102,9 @@ func NewRunner(o Options) *Runner {
 	config := lab.Config{
 		Name: o.Name, Suite: o.Suite, Agent: o.Agent, Ops: operations(o.Agent, o.Monitor),
 		// The default, 60 s, would end a fencing that takes a minute.
-		Props: map[string]string{"stonith-timeout": fmt.Sprintf("%ds", fencingTimeout/time.Second)},
-		// As in most places WAL is archived: a shutdown waits for the archiver.
-		PGConf: map[string]string{"archive_mode": "on", "archive_command": "/bin/true"},
-		Init:   !o.Manual && o.Agent != lab.AgentPAF, Disks: true,
+		Props:  map[string]string{"stonith-timeout": fmt.Sprintf("%ds", fencingTimeout/time.Second)},
+		PGConf: archiveSettings(), PGDirs: []string{lab.SharedInNode, archiveDir},
+		Init: !o.Manual && o.Agent != lab.AgentPAF, Disks: true,
 		Tied: true, HostList: o.HostList, RestToken: o.RestToken, Nodes: o.Nodes,
 	}
 	maps.Copy(config.PGConf, workload.Settings())
@@ -158,9 +157,7 @@ func (r *Runner) Play(ctx context.Context, f Fault, mode Mode, round int, seed u
 		Rand:  rand.New(rand.NewPCG(seed, uint64(round))), stand: r.stand, say: say, began: time.Now(),
 		started: map[string]int{},
 	}
-	bounded, cancel := context.WithTimeout(ctx, f.bound())
-	defer cancel()
-	r.course(bounded, f, p, &run)
+	r.course(ctx, f, p, &run)
 	run.Took = time.Since(run.Begun).Seconds()
 	run.Events = p.events
 	return run, r.afterwards(ctx, f, p, &run)
@@ -182,7 +179,9 @@ func (r *Runner) healthy(ctx context.Context, mode Mode, say func(string)) (*lab
 }
 
 // course is everything that counts: from the last look at a healthy cluster to the verdict.
-func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
+func (r *Runner) course(whole context.Context, f Fault, p *Play, run *Run) {
+	ctx, cancel := context.WithTimeout(whole, f.bound())
+	defer cancel()
 	if err := r.begin(ctx, f, p); err != nil {
 		run.Error = err.Error()
 		return
@@ -203,6 +202,13 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 	}
 	evidence := p.gather(context.WithoutCancel(ctx), vip, all)
 	evidence.Whole = took
+	if evidence.Stored != nil && whole.Err() == nil {
+		primary := evidence.After
+		if p.Allow.Retired {
+			primary = lab.OtherSite
+		}
+		evidence.Restored = p.restore(whole, primary)
+	}
 	var late *notWhole
 	if errors.As(err, &late) {
 		evidence.WholeErr = late.Error()
@@ -215,9 +221,12 @@ func (r *Runner) course(ctx context.Context, f Fault, p *Play, run *Run) {
 	run.conclude(evidence, p.Allow)
 }
 
-// begin makes everything ready for the fault: the scenario's own preparations, the table, the workload, the marks in the logs.
+// begin makes everything ready for the fault: the backup, the scenario's own preparations, the table, the workload, the marks in the logs.
 func (r *Runner) begin(ctx context.Context, f Fault, p *Play) error {
 	if err := p.look(ctx); err != nil {
+		return err
+	}
+	if err := p.backUp(ctx); err != nil { // first, because of its checkpoint
 		return err
 	}
 	if f.Prepare != nil {
@@ -358,6 +367,8 @@ func Plays(faults []Fault, modes []Mode, rounds int) int {
 // plan is that of a seed on the runner's cluster.
 func (r *Runner) plan(seed uint64) Plan {
 	switch {
+	case r.config.Init && r.config.HostList:
+		return DrawOverlapping(seed).kept(r.options.Nodes).withoutAddress()
 	case r.config.Init:
 		return DrawOverlapping(seed).kept(r.options.Nodes)
 	case r.options.KeepList != "":

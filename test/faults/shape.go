@@ -67,6 +67,9 @@ func shapeOf(c lab.Config) Shape {
 // unaided says that the cluster is to come back without a person.
 func (s Shape) unaided() bool { return !s.Manual && !s.NoRepair }
 
+// clientNetwork says that the virtual IP has an interface of its own. In the manual setup the standbys stream through that address.
+func (s Shape) clientNetwork() bool { return !s.Manual && !s.HostList }
+
 func (s Shape) String() string {
 	text := fmt.Sprintf("%d nodes, made by init", s.Nodes)
 	if s.Manual {

@@ -53,7 +53,7 @@ func (s *stand) ready(ctx context.Context, mode Mode) (*lab.Lab, error) {
 // up brings a cluster up. After a failure, what it has made is gone.
 func (s *stand) up(ctx context.Context, mode Mode) error {
 	config := s.config
-	config.Sync = mode == Sync
+	config.Sync, config.ClientNetwork = mode == Sync, shapeOf(config).clientNetwork()
 	s.say("bringing a cluster up: " + shapeOf(config).String())
 	l, err := s.make(ctx, config, nil)
 	if err != nil {
@@ -133,6 +133,9 @@ func (s *stand) tidy(ctx context.Context) error {
 		}
 		if state.Cut != "" {
 			errs = append(errs, l.Heal(ctx, name))
+		}
+		if state.Unlinked {
+			errs = append(errs, l.HealClientLink(ctx, name))
 		}
 		if state.Powered {
 			errs = append(errs, l.Unblock(ctx, name))

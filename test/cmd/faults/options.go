@@ -159,12 +159,12 @@ func (o *options) complete(ctx context.Context, out io.Writer) error {
 		o.shorten()
 	}
 	var leftOut []string
-	shape := faults.Shape{Nodes: o.nodes, KeepList: o.keepList}
+	shape := faults.Shape{Nodes: o.nodes, KeepList: o.keepList, HostList: o.hostList, Manual: o.manual}
 	if !o.manual {
 		shape.KeepList = cmp.Or(o.keepList, metadata.SyncPrefer)
 	}
 	if o.faults, leftOut = shape.Playable(o.faults); len(leftOut) > 0 {
-		fmt.Fprintf(out, "left out, because they need another -nodes or -sync, or -manual: %s\n", strings.Join(leftOut, " "))
+		fmt.Fprintf(out, "left out, because they need another -nodes, -sync, -manual or -host-list: %s\n", strings.Join(leftOut, " "))
 	}
 	for _, agent := range o.agents {
 		if faults.Plays(o.faultsOf(agent), o.modes, o.rounds) > 0 {
@@ -211,12 +211,13 @@ func (o *options) withFailpoints(ctx context.Context, out io.Writer) error {
 func isSteps(f faults.Fault) bool { return f.ID == faults.StepsID }
 
 // faultsOf are those that are played with an agent: this project's with failpoints is not put in another one's place, and
-// PAF keeps no list.
+// PAF has the manual setup and keeps no list.
 func (o options) faultsOf(agent string) []faults.Fault {
 	if agent != lab.AgentPAF {
 		return o.faults
 	}
-	return slices.DeleteFunc(slices.Clone(o.faults), func(f faults.Fault) bool { return isSteps(f) || f.Needs.KeepList != "" })
+	manual, _ := faults.Shape{Nodes: o.nodes, KeepList: o.keepList, Manual: true}.Playable(o.faults)
+	return slices.DeleteFunc(manual, func(f faults.Fault) bool { return isSteps(f) || f.Needs.KeepList != "" })
 }
 
 // until is when the random mode begins no further run; the zero time for never.
