@@ -3,6 +3,7 @@ package agenttest
 import (
 	"bytes"
 	"context"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -27,6 +29,9 @@ type Agent struct{ *assembly.Parts }
 
 // LocalHost is this machine, on which no process can be started.
 var LocalHost = system.LocalHost("", nil)
+
+// testUser runs the test. It is the only one that a test can act as without root.
+var testUser = command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
 
 // New returns an agent for a promotion on node b, and its cluster with these private attributes.
 func New(private map[string]string) (*Agent, *FakeCluster) {
@@ -89,6 +94,7 @@ func WithoutServer(t *testing.T) (*Agent, *FakeCluster) {
 	a, cluster := New(map[string]string{})
 	a.UseRunDir(t.TempDir())
 	a.Conf.DataDir, a.Conf.Host, a.Conf.Port = t.TempDir(), t.TempDir(), 5432
+	a.Conf.User = testUser
 	a.UseInstance()
 	return a, cluster
 }

@@ -5,7 +5,6 @@ import (
 	"os"
 
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/readiness"
@@ -41,8 +40,7 @@ func (f *FakeInstance) Control(context.Context) (datadir.ControlData, error) {
 }
 
 func (f *FakeInstance) ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error) {
-	self := command.User{UID: uint32(os.Geteuid()), GID: uint32(os.Getegid())}
-	return pg.New(pg.Config{PGData: os.DevNull, User: self}).ReadConninfo(ctx, "host=vip")
+	return pg.New(pg.Config{PGData: os.DevNull, User: testUser}).ReadConninfo(ctx, "host=vip")
 }
 
 func (f *FakeInstance) IsPrimaryAt(_ context.Context, c pg.Conninfo, _ string) bool {

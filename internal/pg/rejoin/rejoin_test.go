@@ -336,6 +336,7 @@ func TestCopiesHaveTheirModes(t *testing.T) {
 	for name, mode := range modes {
 		require.NoError(t, os.Chmod(filepath.Join(from, name), mode))
 	}
+	t.Cleanup(func() { os.Chmod(filepath.Join(from, "conf.d/read-only"), 0o755) }) // only root could empty it otherwise
 	was := syscall.Umask(0o077)
 	err := errors.Join(os.Mkdir(to, 0o700), copyEntries(context.Background(), from, to, func(string) bool { return true }))
 	syscall.Umask(was)
