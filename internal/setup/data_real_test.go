@@ -46,8 +46,15 @@ func newInstance(t *testing.T) *instance {
 	return i
 }
 
+// ctl runs pg_ctl. Its stop returns once postmaster.pid is gone, which is before the postmaster has exited.
 func (i *instance) ctl(args ...string) {
 	require.NoError(i.t, here.Tool("pg_ctl", append(args, "-D", i.Layout.DataDir, "-l", i.Root+"/log")...))
+	if args[0] == "stop" {
+		pgtest.WaitFor(i.t, "the exit of PostgreSQL", func() bool {
+			found, err := i.db.Processes()
+			return err == nil && !found.Running()
+		})
+	}
 }
 
 func (i *instance) sql(database, statement string) {

@@ -4,7 +4,9 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -86,10 +88,19 @@ func (l *Lab) runOnce(ctx context.Context, node string) error {
 // administrator does by hand, and waits until it is done, unless further options say otherwise.
 func (l *Lab) PgCtl(ctx context.Context, node, action string, options ...string) error {
 	f := l.plan.Facts
+	postmaster, _, _ := l.postgresProcesses(node) // pg_ctl says so if it needs one
 	_, err := l.runAs(ctx, node, "postgres", append([]string{f.bindir() + "/pg_ctl", action, "--wait", "--silent",
 		"--pgdata", f.pgdata(), "--log", "/var/log/postgresql/start.log", "--mode", "fast",
 		"--options", "-c config_file=" + f.pgconf() + "/postgresql.conf"}, options...)...)
-	return err
+	if err != nil || action != "stop" || slices.Contains(options, "--no-wait") {
+		return err
+	}
+	return Await(ctx, HangLimit, time.Millisecond, func(context.Context) error { // pg_ctl waits only until postmaster.pid is gone
+		if now, runs := readProcess(postmaster.pid); runs && now.title == postmaster.title {
+			return fmt.Errorf("the postmaster on %s has not exited", node)
+		}
+		return nil
+	})
 }
 
 // ConfigurePostgres writes every powered node's configuration anew, with these settings added to

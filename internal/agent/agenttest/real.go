@@ -144,7 +144,7 @@ func (a RealInstance) Down(t *testing.T, how pg.ShutdownMode) {
 	require.NoError(t, a.DB.Shutdown(t.Context(), how))
 	require.Eventually(t, func() bool {
 		p, err := a.DB.Processes()
-		return err == nil && p.Postmaster == 0 && len(p.Orphans) == 0
+		return err == nil && !p.Running()
 	}, time.Minute, timing.PollInterval)
 }
 
