@@ -5,10 +5,12 @@ package setup
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sys/unix"
 
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/local"
@@ -109,6 +111,27 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error { return first.completeRole(t.Context(), conn) }))
 	i.askAs(&i.joinPlanner)
 	assert.Empty(t, i.Checks)
+}
+
+// PostgreSQL 19 takes memory by the planner's estimate. The function of an earlier release has no LIMIT, and pg_upgrade keeps it.
+func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
+	i := newInstance(t)
+	i.ctl("start")
+	running, err := i.db.Processes()
+	require.NoError(t, err)
+	require.NoError(t, unix.Prlimit(running.Postmaster, unix.RLIMIT_DATA, &unix.Rlimit{Cur: 128 << 20, Max: 128 << 20}, nil))
+	read := func() {
+		i.askAs(&i.joinPlanner)
+		require.Len(t, i.source.config.files, 4)
+	}
+	read()
+	i.createRole()
+	i.sql("postgres", "select * from pgsqlms.configuration_files()") // as the join of an earlier release asks
+
+	earlier := regexp.MustCompile(`LIMIT \d\d+`).ReplaceAllString(query.FilesFunctionSQL, "")
+	require.NotEqual(t, query.FilesFunctionSQL, earlier)
+	i.sql("postgres", earlier)
+	read()
 }
 
 func TestRealACloneGetsTheLinkedFiles(t *testing.T) {

@@ -23,13 +23,16 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
 	// configurationFilesSQL needs a superuser. No view names a file that only includes others, or an @file, so the query follows
 	// these references itself. It takes no path from its caller, who must not read other files.
 	// pg_hba_file_rules has the column file_name since PostgreSQL 16.
+	//
+	// The LIMIT is for the planner, which otherwise expects 1.9 billion rows. PostgreSQL 19 sizes the hash table of a recursive UNION
+	// by that estimate alone, at 32 GiB.
 	configurationFilesSQL = `
   WITH RECURSIVE files (path, has_rules) AS (
     SELECT setting, name <> 'config_file' FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
     UNION SELECT current_setting('data_directory') || '/postgresql.auto.conf', false
     UNION SELECT sourcefile, false FROM pg_file_settings
     UNION SELECT to_jsonb(r) ->> 'file_name', true FROM pg_hba_file_rules r
-    UNION SELECT named.path COLLATE "default", has_rules FROM files,
+    UNION (SELECT named.path COLLATE "default", has_rules FROM files,
       encode(pg_read_binary_file(files.path, 0, 1048577, true), 'escape') AS body,
       LATERAL (` + referencesSQL + `) AS reference (directive, escaped),
       convert_from(decode(escaped, 'escape'), getdatabaseencoding()) AS target,
@@ -38,7 +41,8 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
         SELECT absolute.path WHERE directive !~* 'include_dir'
         UNION ALL SELECT absolute.path || '/' || name
         FROM pg_ls_dir(CASE WHEN directive ~* 'include_dir' THEN absolute.path END, true, false) AS name
-        WHERE CASE WHEN name ~ '^[^.].*[.]conf$' THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path))
+        WHERE CASE WHEN name ~ '^[^.].*[.]conf$' THEN NOT (pg_stat_file(absolute.path || '/' || name, true)).isdir END) AS named (path)
+      LIMIT 10000))
   SELECT path, pg_read_binary_file(path, 0, 1048577, true) FROM files WHERE path IS NOT NULL `
 
 	// referencesSQL finds the directives and @files in body. Among rules it matches comments and all other tokens too, to skip them.
@@ -58,6 +62,9 @@ WHERE n.nspname = 'pgsqlms' AND p.proname = 'configuration_files' AND p.pronargs
           UNION SELECT regexp_replace(path, '/([.]?|(?![.][.]?/)[^/]+/[.][.])/', '/') FROM shortened)
         SELECT rtrim(path, '/') FROM shortened ORDER BY length(path) LIMIT 1`
 
+	// lowEstimateSQL does for the rest of a transaction what the LIMIT does, since the function of an earlier release lacks that.
+	lowEstimateSQL = `SELECT pg_catalog.set_config(name, min_val, true) FROM pg_catalog.pg_settings WHERE name = 'recursive_worktable_factor';`
+
 	maxConfigurationFile = 1 << 20
 )
 
@@ -72,12 +79,12 @@ func (c *Conn) ConfigurationFiles(ctx context.Context) (map[string]string, error
 	if !r.null(0) {
 		from = configurationFilesFunction
 	}
-	tables, err := c.Query(ctx, "SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+" AS f (path, content) WHERE content IS NOT NULL")
+	tables, err := c.Query(ctx, lowEstimateSQL+"SELECT path, pg_catalog.encode(content, 'hex') FROM "+from+" AS f (path, content) WHERE content IS NOT NULL")
 	if err != nil {
 		return nil, err
 	}
 	files := map[string]string{}
-	for _, r := range tables[0] {
+	for _, r := range tables[1] {
 		content, err := hex.DecodeString(r.Text(1))
 		if err != nil || len(content) > maxConfigurationFile {
 			return nil, fmt.Errorf("%s: expected a configuration file of at most %d bytes", r.Text(0), maxConfigurationFile)
