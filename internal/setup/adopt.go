@@ -169,6 +169,7 @@ func (p *adoptPlanner) handOver(context.Context) error {
 	p.addOnlyScore()
 	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
 	p.addWaitForRecord()
+	p.addFunctionUpdate()
 	p.addRebuilds(rebuilt)
 	p.Downtime = p.downtime()
 	p.Next = append(p.Next, "take a backup")
@@ -204,7 +205,19 @@ func (p *adoptPlanner) finish(ctx context.Context) {
 		}
 		p.addWaitForRecord()
 	}
+	if p.primary() == "" || len(rebuilt) > 0 {
+		p.addFunctionUpdate()
+	}
 	p.addRebuilds(rebuilt)
+}
+
+// addFunctionUpdate appends that step in a cluster that init has made. Restored or upgraded data has the function that it had before.
+func (p *adoptPlanner) addFunctionUpdate() {
+	if p.cib.NeedsJoin(p.resource) {
+		s := p.updateFunction()
+		s.text += ", if it is another release's"
+		p.addRoleStep(s)
+	}
 }
 
 // addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.

@@ -119,6 +119,30 @@ func TestRealAdoptContinues(t *testing.T) {
 	assert.NotNil(t, i.adoption(func(p *adoptPlanner) { clear(p.resource.Meta) }).Remember, "the copy of the blocks")
 }
 
+func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
+	i := withTable(t)
+	i.cib = adopting(t, crm.Join("db", "a").XML).cib
+	steps := i.adoption(nil).Steps
+	index := func(text string) int {
+		return slices.IndexFunc(steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, text) })
+	}
+	require.Positive(t, index("update the function"))
+	require.Less(t, index("update the function"), index("have b replace"))
+	updated := func() (role query.RoleState) {
+		require.NoError(t, steps[index("update the function")].Do(t.Context(), nil))
+		require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) (err error) {
+			role, err = conn.ReplicationRoleState(t.Context(), "")
+			return err
+		}))
+		return role
+	}
+	i.ctl("start")
+	assert.Zero(t, updated(), "data from before init")
+	i.createRole()
+	i.sql("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* another release's */", 1))
+	assert.Equal(t, query.RoleState{Exists: true, HasFunction: true}, updated())
+}
+
 func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 	i := withTable(t)
 	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))

@@ -26,7 +26,7 @@ type roleStep struct {
 	do           func(context.Context, *query.Conn) error
 }
 
-func (p *initPlanner) addRoleStep(s roleStep) {
+func (p *planner) addRoleStep(s roleStep) {
 	p.Add(s.text, s.byHand, func(ctx context.Context) error {
 		return p.withConn(ctx, func(conn *query.Conn) error {
 			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
@@ -48,6 +48,19 @@ func (p *initPlanner) createRole(password string) roleStep {
 	return s
 }
 
+// updateFunction returns the step that replaces the function of another release. Data without the function stays so.
+func (p *planner) updateFunction() roleStep {
+	return roleStep{
+		text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + query.FilesFunctionSQL),
+		do: func(ctx context.Context, conn *query.Conn) error {
+			if role, err := conn.ReplicationRoleState(ctx, ""); err != nil || !role.OldFunction {
+				return err
+			}
+			return conn.UpdateFilesFunction(ctx)
+		},
+	}
+}
+
 // missingOfRole returns what a later run does to the role. The administrator may have changed its password, or taken rights away.
 // So it gets a password only from --password-file, and its rights only if a node needs them to join.
 func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
@@ -58,10 +71,7 @@ func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 		steps = append(steps, p.createRole(""))
 	}
 	if role.OldFunction {
-		steps = append(steps, roleStep{
-			text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + query.FilesFunctionSQL),
-			do: func(ctx context.Context, conn *query.Conn) error { return conn.UpdateFilesFunction(ctx) },
-		})
+		steps = append(steps, p.updateFunction())
 	}
 	if !role.HasPassword && p.o.Password != "" {
 		steps = append(steps, roleStep{
