@@ -15,7 +15,7 @@ slices() {
 	for release in $releases; do
 		echo "$release-create $release-quickstart $release-e2e $release-demo $release-faults"
 	done
-	echo 'logical paf older pacemaker postgresql-minor arm64 release'
+	echo 'cluster-19 logical paf older pacemaker postgresql-minor arm64 release'
 }
 
 # tests TAGS PACKAGE PATTERN: in the cluster's lab, to their end or their own bounds
@@ -27,6 +27,7 @@ play() {
 	case $1 in
 	postgresql-minor) tests lab,matrix ./test/pages '^TestMinorUpgradeOfPostgreSQL$' ;;
 	postgresql-*) GO="$go" tools/postgresql.sh "${1#postgresql-}" tools/realpg.sh ;;
+	cluster-*) tools/postgresql.sh "${1#cluster-}" "$go" test -tags lab,matrix -count=1 -v -timeout 3h -run '^TestClusterOfAnotherPostgreSQL$' ./test/mixed ;;
 	*-quickstart) PGSQLMS_SUITE=${1%-quickstart} tests lab ./test/pages '^TestManualSetupDebian$' ;;
 	*-create) PGSQLMS_SUITE=${1%-create} tests lab ./test/e2e '^TestResourcesCreatedAsInTheQuickStart$' ;;
 	*-e2e) PGSQLMS_SUITE=${1%-e2e} tests lab ./test/e2e . ;;

@@ -65,6 +65,9 @@ type Config struct {
 	Suite string // Debian release: "bookworm"
 	// Packages are Debian's, on the nodes beside what every lab has. With some the lab is in a tree of its own.
 	Packages []string
+	// BinDir has the binaries of another PostgreSQL on this machine, which the nodes have instead of the tree's; PGSQLMS_BINDIR.
+	// RunOnClient lacks them.
+	BinDir string
 
 	// Systemd makes the nodes hosts that boot systemd, on which the lab sets nothing up. Of the fields below only Files,
 	// FenceReboot, ReadyTimeout, Keep and Tied apply to them.
@@ -188,6 +191,8 @@ func (c Config) withDefaults() Config {
 	def(&c.DCDeadtime, 5*time.Second)
 	if c.Systemd != "" {
 		def(&c.FenceReboot, firmwareTime)
+	} else {
+		def(&c.BinDir, defaultBinDir)
 	}
 	def(&c.FenceReboot, 3*time.Second)
 	def(&c.ReadyTimeout, HangLimit)

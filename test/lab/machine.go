@@ -82,6 +82,7 @@ func newMachine(labDir string, p plan, n Node) *machine {
 			return (&Lab{dir: labDir, plan: p}).nft(ctx, n.Name, script)
 		},
 	}
+	m.root.Binds = append(m.root.Binds, p.otherPostgresBinds(labDir)...)
 	if p.systemd() {
 		m.asHost(labDir, p)
 	}

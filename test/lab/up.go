@@ -55,6 +55,9 @@ func planFor(ctx context.Context, cfg Config, progress func(string)) (plan, erro
 		return plan{}, err
 	}
 	facts, err := readFacts(tree)
+	if err == nil && cfg.BinDir != "" {
+		facts.PostgreSQL, err = majorOf(ctx, cfg.BinDir)
+	}
 	return plan{Config: cfg, Tree: tree, Facts: facts}, err
 }
 
@@ -138,7 +141,7 @@ func (l *Lab) steps() []step {
 
 // startSwitches makes what is around the machines: the lab's directories, the network switch and the power switch.
 func (l *Lab) startSwitches(ctx context.Context) error {
-	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755)); err != nil {
+	if err := errors.Join(os.MkdirAll(filepath.Join(l.dir, "bin"), 0o755), os.MkdirAll(sharedDir(l.dir), 0o755), l.linkOtherPostgres()); err != nil {
 		return err
 	}
 	if err := copySelf(l.helper()); err != nil {
