@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
@@ -50,9 +52,15 @@ func Deletion(id string) string {
 func manageInstances(r crm.Resource) string { return r.UnsetCommand("is-managed") }
 
 // Psql returns the command with which a person runs sql on a node's instance.
-func Psql(r crm.Resource, node, sql string) string {
+func Psql(r crm.Resource, node, sql string) string { return PsqlIn(r, node, "postgres", sql) }
+
+// PsqlIn is like Psql for another database.
+func PsqlIn(r crm.Resource, node, database, sql string) string {
+	if strings.ContainsAny(database, "=:") { // psql would take it for a connection string
+		database = libpq.Pair("dbname", database)
+	}
 	p := survey.Parameters(r)
-	text := fmt.Sprintf(`psql -h %s -p %d -d postgres -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Double(sql), p.SystemUser)
+	text := fmt.Sprintf(`psql -h %s -p %d -d %s -c %s, as %s`, shell.Word(p.Host), p.Port, shell.Word(database), shell.Double(sql), p.SystemUser)
 	if node != "" {
 		text += ", on " + node
 	}

@@ -1,6 +1,7 @@
 package diagnosis_test
 
 import (
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -9,6 +10,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/check"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/probe"
 	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
@@ -27,6 +29,25 @@ func TestCommitsOutsideTheGuarantee(t *testing.T) {
 	require.Len(t, found, 2)
 	assert.Contains(t, found[0].ToDo, "alter role app reset synchronous_commit")
 	assert.Contains(t, found[1].Found, `database "shop"`)
+}
+
+func TestSubscriptionsOutsideTheGuarantee(t *testing.T) {
+	f := healthy(t)
+	f.Checkups = map[string]survey.Checkup{"n1": {}}
+	f.Subscriptions = probe.Answered([]query.Subscription{
+		{Name: "inbound", Database: "shop", Commit: "off"}, {Name: "A b", Database: "host=other", Commit: "False"}, {Commit: "local"}, {Commit: "remote_write"},
+		{Commit: "on"}, {Commit: "true"}, {Commit: "remote_apply"},
+	})
+	assert.Empty(t, f.checked("subscription-commit"), "an asynchronous cluster promises nothing")
+
+	f.Resource.Params[metadata.Sync] = metadata.SyncPrefer
+	found := f.checked("subscription-commit")
+	require.Len(t, found, 4)
+	assert.Contains(t, found[0].ToDo, `-d shop -c "alter subscription inbound set (synchronous_commit = on)"`)
+	assert.Contains(t, found[1].ToDo, "dbname=host=other")
+
+	f.Subscriptions = probe.Of([]query.Subscription(nil), context.DeadlineExceeded)
+	assert.Len(t, f.checked("subscriptions-unasked"), 1)
 }
 
 func TestAlterSystemMustBeAllowed(t *testing.T) {

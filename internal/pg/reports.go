@@ -20,6 +20,16 @@ func (i *Instance) Checkup(ctx context.Context) (query.Checkup, error) {
 	return c.Checkup(ctx)
 }
 
+// Subscriptions connects to the running instance as the system user and runs Conn.Subscriptions.
+func (i *Instance) Subscriptions(ctx context.Context) ([]query.Subscription, error) {
+	c, err := i.Connect(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer c.Close()
+	return c.Subscriptions(ctx)
+}
+
 // ConfiguredStatus returns the settings in a standby's Status, as its configuration files have them.
 func (i *Instance) ConfiguredStatus(ctx context.Context) (query.Status, error) {
 	found, err := i.Settings(ctx, "synchronous_standby_names", "max_wal_senders", "recovery_min_apply_delay", "primary_conninfo")

@@ -92,3 +92,20 @@ func TestRealCheckupFindsCommitDefaults(t *testing.T) {
 	}
 	assert.Empty(t, must(s.Checkup(t.Context())).CommitDefaults)
 }
+
+func TestRealSubscriptionsOfAllDatabasesAreFound(t *testing.T) {
+	s := newPrimary(t)
+	s.start()
+	in := func(database, sql string) {
+		require.NoError(t, here.Tool("psql", "-X", "-h", s.file("socket"), "-c", sql, database))
+	}
+	const disabled = ` CONNECTION '' PUBLICATION p WITH (connect = false`
+	in("postgres", `CREATE SUBSCRIPTION "user"`+disabled+`)`)
+	in("template1", `CREATE SUBSCRIPTION "A b"`+disabled+`, synchronous_commit = 'No')`)
+	found := must(s.Subscriptions(t.Context()))
+	require.Equal(t, []query.Subscription{{Name: "user", Database: "postgres", Commit: "off"}, {Name: "A b", Database: "template1", Commit: "No"}}, found)
+	for n, one := range found {
+		in(one.Database, one.WaitSQL())
+		assert.Equal(t, "on", must(s.Subscriptions(t.Context()))[n].Commit)
+	}
+}

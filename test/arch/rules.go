@@ -46,7 +46,7 @@ var mayImport = map[string][]string{
 	"internal/diagnosis": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness",
 		"internal/parameters", "internal/survey", "internal/past", "internal/pg", "internal/crm", "internal/ocf", "internal/election", "internal/wal", "metadata", "internal/console",
-		"internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
+		"internal/libpq", "internal/pg/logical", "internal/pg/rejoin", "internal/pg/restored", "internal/pg/settings", "internal/pg/unlogged", "internal/systemd", "internal/topology",
 	},
 	"internal/survey": {
 		"internal/history", "internal/nodereport", "internal/pg/readiness",

@@ -1,6 +1,8 @@
 package check
 
 import (
+	"fmt"
+	"slices"
 	"strconv"
 
 	"pgsqlms/internal/diagnosis"
@@ -11,14 +13,21 @@ import (
 
 const CommitSetting = "synchronous_commit"
 
+const expectedCommit = "on or remote_apply: only such commits are safe on a standby"
+
+// synchronousCheckup is like checkup, for a node whose commits are meant to be synchronous.
+func (j *checker) synchronousCheckup(node string) (c survey.Checkup, is bool) {
+	c, answered := j.checkup(node)
+	return c, answered && (c.Settings["synchronous_standby_names"] != "" || survey.Parameters(j.Resource).Sync != "")
+}
+
 // commitDefaults warns of the servers, roles and databases whose commits do not wait for a standby's flush, in a cluster that is
 // meant to be synchronous.
 func (j *checker) commitDefaults() {
-	const expected = "on or remote_apply: only such commits are safe on a standby"
 	var defaults []query.SessionDefault
 	for _, node := range j.DatabaseNodes() {
-		c, answered := j.checkup(node)
-		if !answered || c.Settings["synchronous_standby_names"] == "" && survey.Parameters(j.Resource).Sync == "" {
+		c, synchronous := j.synchronousCheckup(node)
+		if !synchronous {
 			continue
 		}
 		value := c.Settings[CommitSetting]
@@ -26,7 +35,7 @@ func (j *checker) commitDefaults() {
 			value = s.Value
 		}
 		if risk := settings.Caution(CommitSetting, value); risk != "" {
-			j.Warn("setting-"+CommitSetting, "settings", node, risk, expected, j.settingToDo(node, CommitSetting))
+			j.Warn("setting-"+CommitSetting, "settings", node, risk, expectedCommit, j.settingToDo(node, CommitSetting))
 		}
 		if _, ofPrimary := j.checkup(j.Primary); node == j.Primary || !ofPrimary {
 			defaults = c.CommitDefaults
@@ -34,7 +43,24 @@ func (j *checker) commitDefaults() {
 	}
 	for _, d := range defaults {
 		if risk := settings.Caution(CommitSetting, d.Value); risk != "" {
-			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, expected, "unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(CommitSetting)))
+			j.Warn("commit-default", "synchronous", "", whoseDefault(d)+": "+risk, expectedCommit, "unless that is intended, "+diagnosis.Psql(j.Resource, j.Primary, d.ResetSQL(CommitSetting)))
+		}
+	}
+}
+
+// subscriptions warns of the subscriptions whose commits do not wait for a standby's flush, as is their default. They confirm rows that
+// only the primary has, and the publisher does not send those again.
+func (j *checker) subscriptions() {
+	const check = "synchronous"
+	if !slices.ContainsFunc(j.DatabaseNodes(), func(node string) bool { _, is := j.synchronousCheckup(node); return is }) {
+		return
+	}
+	all, err := j.Subscriptions.Get()
+	j.unanswered("subscriptions-unasked", check, "whether the commits of subscriptions wait for a standby", err, diagnosis.Psql(j.Resource, j.Node, "select subname, subsynccommit from pg_subscription"))
+	for _, s := range all {
+		if risk := settings.Caution(CommitSetting, s.Commit); risk != "" {
+			j.Warn("subscription-commit", check, "", fmt.Sprintf("subscription %q in database %q: %s, and the publisher does not send them again", s.Name, s.Database, risk),
+				expectedCommit, diagnosis.PsqlIn(j.Resource, j.Primary, s.Database, s.WaitSQL()))
 		}
 	}
 }

@@ -59,6 +59,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("nodes-differ", (*checker).compareNodes),
 			setup("synchronous", (*checker).synchronous),
 			setup("commit-defaults", (*checker).commitDefaults),
+			setup("subscriptions", (*checker).subscriptions),
 			setup("kept-wal", (*checker).keptWAL),
 			setup("logical-slots", (*checker).logicalSlots),
 			setup("service", (*checker).service),

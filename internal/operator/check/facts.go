@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/probe"
@@ -44,6 +45,8 @@ type Facts struct {
 	Detection   probe.Result[crm.Detection]       // how long Corosync takes to detect a lost node
 
 	OutsiderWAL map[string]probe.Result[restored.Segment] // by outsider: the segment that it has last confirmed
+
+	Subscriptions probe.Result[[]query.Subscription] // from this node's instance, which has the primary's catalog
 
 	HealthSocket probe.Result[HealthSocket]
 	Host         Host
@@ -97,6 +100,7 @@ func gather(ctx context.Context, cluster *crm.Cluster, s survey.Survey, version 
 	}
 	if s.Local.OK() {
 		here = []string{s.Node}
+		asked.Go(func() { f.Subscriptions = probe.Of(survey.Query(ctx, s.Instance, (*pg.Instance).Subscriptions)) })
 	}
 	if f.SelfTried = err == nil && s.Local.OK() && s.Node != ""; f.SelfTried {
 		asked.Go(func() {
