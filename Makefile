@@ -58,7 +58,7 @@ COMMAND_DIR = $(DESTDIR)/usr/sbin
 UNIT_DIR    = $(DESTDIR)/usr/lib/systemd/system
 
 .PHONY: install
-install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and a drop-in for Pacemaker's unit
+install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link to it in $(DESTDIR)/usr/sbin, and drop-ins for Pacemaker's unit and needrestart
 	install -d -m 0755 "$(AGENT_DIR)"
 	install -m 0755 bin/pgsqlms "$(AGENT_DIR)/.pgsqlms.new"
 	mv -f "$(AGENT_DIR)/.pgsqlms.new" "$(AGENT_DIR)/pgsqlms"
@@ -67,6 +67,7 @@ install: bin/pgsqlms ## install the agent below $(DESTDIR)/usr/lib/ocf, a link t
 	ln -sfn "$(OCF_ROOT)/resource.d/heartbeat/pgsqlms" "$(COMMAND_DIR)/pgsqlms"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker.service.d/10-pgsqlms.conf"
 	install -D -m 0644 packaging/pgsqlms-pacemaker.conf "$(UNIT_DIR)/pacemaker_remote.service.d/10-pgsqlms.conf"
+	install -D -m 0644 packaging/pgsqlms-needrestart.conf "$(DESTDIR)/etc/needrestart/conf.d/10-pgsqlms.conf"
 	[ -n "$(DESTDIR)" ] || PGSQLMS_AGENT_DIR="$(AGENT_DIR)" sh packaging/postinstall.sh
 
 .PHONY: packages

@@ -119,6 +119,7 @@ func writeFiles(p *page) {
 	p.item("/run/resource-agents/pgsqlms-RESOURCE.json", "What one action leaves for the next. It may be lost at any time.")
 	p.item("/var/log/pgsqlms/RESOURCE.log", "What PostgreSQL says before its own log is open; with logging_collector off, all of it.")
 	p.item("/etc/logrotate.d/pgsqlms", "Rotates that log.")
+	p.item("/etc/needrestart/conf.d/10-pgsqlms.conf", "Keeps needrestart from restarting the cluster.")
 	p.item("/var/lib/pgsqlms/RESOURCE.record", "The newest promotion record that this node has seen, and the votes that it has given.")
 	p.item("/var/log/pacemaker/pacemaker.log", "Pacemaker's log, which has the agent's messages.")
 }

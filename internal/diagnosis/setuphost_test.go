@@ -41,3 +41,12 @@ func TestMountThatPacemakerDoesNotWaitFor(t *testing.T) {
 	require.Len(t, found, 1)
 	assert.Contains(t, found[0].ToDo, "RequiresMountsFor=/wal ")
 }
+
+func TestNeedrestartWithoutThePackagesFile(t *testing.T) {
+	f := healthy(t)
+	assert.Empty(t, f.checked("needrestart"))
+	f.Host.Restarted = probe.Answered([]string{"corosync", "pacemaker"})
+	found := f.checked("needrestart")
+	require.Len(t, found, 1)
+	assert.Equal(t, `echo '$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;' >>/etc/needrestart/conf.d/10-pgsqlms.conf`, found[0].ToDo)
+}

@@ -355,6 +355,8 @@ var checks = []problem{
 		"Set this meta attribute, for example to 5"},
 	{"mounts", "At boot, Pacemaker does not wait for a volume of the instance",
 		"Add the printed line with `systemctl edit pacemaker`"},
+	{"needrestart", "needrestart is installed, and no file keeps it from restarting Pacemaker and Corosync",
+		"Add the printed line, which the package of pgsqlms installs"},
 	{"next primary", "A node lacks a locale or a library that the databases use",
 		"Install it"},
 	{"next start", "PostgreSQL runs, but its next start would fail",

@@ -143,6 +143,27 @@ func TestDebIsUpgradedAndRemoved(t *testing.T) {
 	require.NotContains(t, out, "left behind")
 }
 
+// needrestart may be installed at any time. An earlier release has had init, or the administrator, write a file for it.
+func TestDebKeepsNeedrestartFromTheCluster(t *testing.T) {
+	out := sandbox(t, shell+`
+		dir=/etc/needrestart/conf.d
+		dpkg -i /deb
+		perl -e 'do $ARGV[0]; for $unit (qw(corosync pacemaker pacemaker_remote sbd ssh)) {
+			print "$unit is left alone\n" if grep { "$unit.service" =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}} }' $dir/*.conf
+		line=$(grep -v '^#' $dir/*.conf)
+		echo "$line" >$dir/pgsqlms.conf
+		dpkg -P pgsqlms
+		test ! -e $dir/pgsqlms.conf
+		mkdir -p $dir
+		printf '# mine\n%s\n' "$line" >$dir/pgsqlms.conf
+		dpkg -i /deb </dev/null
+		dpkg -P pgsqlms
+		grep mine $dir/pgsqlms.conf`)
+	require.Contains(t, out, "corosync is left alone\npacemaker is left alone\npacemaker_remote is left alone\nsbd is left alone\n")
+	require.NotContains(t, out, "ssh is")
+	require.Contains(t, out, "# mine\n")
+}
+
 // A node that cannot stop its virtual IP is fenced.
 func TestTheAgentOfTheVirtualIPStaysWhileInUse(t *testing.T) {
 	out := sandbox(t, shell+`
@@ -264,7 +285,7 @@ func TestRpm(t *testing.T) {
 	require.Contains(t, out, "\nresource-agents-paf\n", "Obsoletes")
 	require.Regexp(t, `-rwxr-xr-x +1 root +root .* /usr/lib/ocf/resource.d/heartbeat/pgsqlms\n`, out)
 	require.Contains(t, out, "/usr/sbin/pgsqlms -> ../lib/ocf/resource.d/heartbeat/pgsqlms\n")
-	require.Contains(t, out, "\n/etc/logrotate.d/pgsqlms\npgsqlms: not removed: ")
+	require.Contains(t, out, "\n/etc/logrotate.d/pgsqlms\n/etc/needrestart/conf.d/10-pgsqlms.conf\npgsqlms: not removed: ")
 	require.Contains(t, out, "\npaf\npgsqlms-", "after the obsolete package only ours is installed")
 	require.NotContains(t, out, "left behind")
 }

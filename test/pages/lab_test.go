@@ -140,7 +140,7 @@ func (r *reader) end() {
 func (r *reader) debian() {
 	for _, n := range r.Nodes() {
 		r.as(n.Name, "systemctl stop corosync; rm -rf /etc/postgresql/15/main /var/lib/postgresql/15 /etc/corosync/corosync.conf; "+
-			"pg_createcluster --locale C.UTF-8 15 main; mkdir -p /etc/needrestart/conf.d")
+			"pg_createcluster --locale C.UTF-8 15 main")
 	}
 }
 

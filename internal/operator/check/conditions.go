@@ -65,6 +65,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("service", (*checker).service),
 			setup("unit", (*checker).postmasterUnit),
 			setup("mounts", (*checker).awaitedMounts),
+			setup("needrestart", (*checker).needrestart),
 			setup("health-socket", (*checker).healthSocket),
 			setup("free-space", (*checker).freeSpace),
 			setup("kept-data", (*checker).keptData),

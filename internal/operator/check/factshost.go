@@ -2,6 +2,7 @@ package check
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
@@ -19,6 +20,8 @@ import (
 type Host struct {
 	Unit   probe.Result[string]          // the unit in which the postmaster runs; empty if there is no postmaster
 	Mounts probe.Result[[]systemd.Mount] // those that hold the instance's directories
+
+	Restarted probe.Result[[]string] // the cluster's services that needrestart may restart
 }
 
 func askHost(ctx context.Context, i survey.Instance) (h Host) {
@@ -27,6 +30,7 @@ func askHost(ctx context.Context, i survey.Instance) (h Host) {
 	}
 	var asked sync.WaitGroup
 	asked.Go(func() { h.Unit = probe.Of(postmasterUnit(ctx, i)) })
+	h.Restarted = probe.Of(restartedServices(os.DirFS("/")))
 	h.Mounts = probe.Of(instanceMounts(ctx, i))
 	asked.Wait()
 	return h

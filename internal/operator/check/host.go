@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/shell"
 	"pgsqlms/internal/systemd"
 )
 
@@ -50,5 +51,16 @@ func (j *checker) awaitedMounts() {
 		j.Warn("mount-not-awaited", check, j.Node, systemd.Pacemaker+" does not wait for "+m.Point+", which holds files of the instance",
 			"a dependency: if the volume is mounted late at boot, PostgreSQL's start fails",
 			"add "+line+" under [Unit] with systemctl edit "+systemd.Pacemaker)
+	}
+}
+
+// needrestart warns of a node that lacks the package's file for needrestart, as after an installation of the binary alone.
+func (j *checker) needrestart() {
+	const check = "needrestart"
+	services, err := j.Host.Restarted.Get()
+	j.unanswered("needrestart-unasked", check, "whether needrestart leaves the cluster alone", err, "correct that file")
+	if len(services) > 0 {
+		j.Warn("needrestart", check, j.Node, "after the upgrade of a library, needrestart may restart "+strings.Join(services, " and ")+", which stops PostgreSQL",
+			"an exception for the cluster's services, as the package of pgsqlms installs it", shell.Line("echo", needrestartLine)+" >>"+shell.Word(needrestartFile))
 	}
 }

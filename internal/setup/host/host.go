@@ -24,16 +24,10 @@ type Editor struct {
 	HasData    bool // the data directory is neither empty nor left by an interrupted run
 }
 
-const needrestartFile = "/etc/needrestart/conf.d/pgsqlms.conf"
-
 // Prepare appends the steps that make the operating system fit for an instance with files in these directories.
 func (h Editor) Prepare(ctx context.Context, dirs []string) error {
 	if err := h.prepareUnits(ctx, dirs); err != nil {
 		return err
-	}
-	if _, err := os.Stat(h.Root + filepath.Dir(needrestartFile)); err == nil {
-		h.AddEdit(plan.FileEdit("keep needrestart from restarting the cluster", h.Root+needrestartFile,
-			"$nrconf{override_rc}{qr(^(corosync|pacemaker|sbd))} = 0;\n"))
 	}
 	return h.markPackages(ctx, hold, "hold the packages that you upgrade node by node")
 }

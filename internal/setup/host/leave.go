@@ -75,7 +75,6 @@ func (h Editor) Release(ctx context.Context, shared bool) (err error) {
 	}
 	files := []string{h.dropIn(debianService), h.dropIn(systemd.Pacemaker)}
 	if !shared {
-		files = slices.Insert(files, 0, h.Root+needrestartFile)
 		err = h.markPackages(ctx, unhold, "release the holds that stop security updates, even if you had set them before")
 	}
 	h.AddRemoval("the drop-ins of init and join", slices.DeleteFunc(files, isMissing)...)
