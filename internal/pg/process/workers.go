@@ -73,6 +73,8 @@ func (t *Table) Workers() ([]Worker, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A worker's child has the worker's title until it executes its command. A signal that was meant for the archiver would end archive_command.
+	workers = slices.DeleteFunc(workers, func(w Worker) bool { return !slices.Contains(below[found.Postmaster], w.PID) })
 	for n, w := range workers {
 		workers[n].Programs = t.programs(below, w.PID)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 )
 
 func TestTitles(t *testing.T) {
@@ -26,4 +27,15 @@ func TestTitles(t *testing.T) {
 		kind, doing := parseTitle(title)
 		assert.Equal(t, want, Worker{Kind: kind, Doing: doing}, "%q", title)
 	}
+}
+
+func TestTheArchiversChildIsNoArchiver(t *testing.T) {
+	f := newFakeProc(t)
+	f.server(100, 1, masterTitle)
+	f.server(110, 100, "postgres: archiver archiving 00000002.history")
+	f.server(111, 110, "postgres: archiver archiving 00000002.history")
+	workers, err := f.table.Workers()
+	require.NoError(t, err)
+	require.Len(t, workers, 1)
+	assert.Equal(t, 110, workers[0].PID)
 }
