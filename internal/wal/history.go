@@ -19,7 +19,8 @@ type History struct {
 
 // ParseHistory parses the text of the history file of timeline t, by the rules of PostgreSQL's readTimeLineHistory: a line
 // holds a timeline ID, white space, the LSN at which it was left, and a free remark; empty lines and lines that begin with #
-// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see clampEnds.
+// count for nothing; IDs increase from line to line and stay below t. The LSNs may decrease: see clampEnds. A Placeholder
+// has no ancestors.
 func ParseHistory(t Timeline, text string) (History, error) {
 	h := History{Timeline: t}
 	if t == 0 {
@@ -33,6 +34,9 @@ func ParseHistory(t Timeline, text string) (History, error) {
 		if err != nil {
 			return History{}, fmt.Errorf("history of timeline %d, line %d: %w", t, n+1, err)
 		}
+	}
+	if len(h.Ancestors) == 1 && h.Ancestors[0] == placeholderParent {
+		h.Ancestors = nil
 	}
 	h.clampEnds()
 	return h, nil

@@ -95,7 +95,7 @@ func Play(t *testing.T, plan Plan, detail Detail) (result Result) {
 	synctest.Test(t, func(*testing.T) {
 		c := newCluster(plan, detail)
 		defer c.world.Close()
-		for _, phase := range []func(){c.start, c.injectAll, c.promoteSite, c.expectPrimary, c.expectConsumer, c.expectRecovery} {
+		for _, phase := range []func(){c.start, c.injectAll, c.promoteSite, c.expectPrimary, c.expectConsumer, c.expectRecovery, c.expectArchive} {
 			if c.result.Violation == nil {
 				phase()
 			}
@@ -131,7 +131,7 @@ func newCluster(plan Plan, detail Detail) *cluster {
 func (c *cluster) postgresConfig() postgres.Config {
 	s := c.plan.Setup
 	config := postgres.Config{SynchronousStandbyNames: func(*machine.Node) string { return s.List }, Archive: s.Archive, Outsider: s.Outsider}
-	config.LongTransactions, config.BusyRewinds = s.LongTransactions, s.BusyRewinds
+	config.LongTransactions, config.BusyRewinds, config.ArchiveRefusesCopies = s.LongTransactions, s.BusyRewinds, s.ArchiveRefuses
 	if !s.HostList {
 		config.VIP = c.addressFrom
 	}

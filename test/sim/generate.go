@@ -52,7 +52,7 @@ const initShare = 0.3
 
 // planForInit returns a plan for such a cluster, without the faults that the second guarantee rules out.
 func (g *generator) planForInit(r *machine.Rand) Plan {
-	g.plan.Setup = g.plan.Setup.asInitMakesIt(r)
+	g.plan.Setup = g.plan.Setup.asInitMakesIt(r).withArchive(machine.NewRand(g.plan.Seed, "archive"))
 	g.chooseHabits()
 	g.chooseKinds()
 	closed := g.drawClosed()

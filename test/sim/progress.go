@@ -84,6 +84,7 @@ func (c *cluster) watchProgress() {
 	c.checkRejoins()
 	c.checkUpstreams()
 	c.checkDelayedStatus()
+	c.checkPlaceholders()
 }
 
 // needlessWait returns how long an election may take that lacks no vote. It waits half a minute for the last primary in any case.

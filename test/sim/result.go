@@ -37,6 +37,7 @@ const (
 	SitePromoted     Check = "a node of a standby site is promoted"
 	NoTakeover       Check = "a standby site cannot take over"
 	LostCommandMoves Check = "the constraint of a command that has lost its node demotes a primary"
+	ArchiveGap       Check = "a restore from the archive does not find the primary's timeline"
 	Panicked         Check = "the agent panics"
 )
 

@@ -24,6 +24,8 @@ type Setup struct {
 	Upstreams []string `json:",omitempty"`
 	// Archive says that archive_mode is on.
 	Archive bool
+	// ArchiveRefuses says that archive_command fails for a file that the archive has.
+	ArchiveRefuses bool `json:",omitempty"`
 	// Outsider says that a receiver outside the cluster streams, and that sync_outsiders and permanent_slots name it.
 	Outsider bool `json:",omitempty"`
 	// NoQuorumFreeze says that no-quorum-policy is freeze instead of stop: a minority runs on until it is fenced.
@@ -135,7 +137,9 @@ func (s Setup) String() string {
 	if len(s.Upstreams) > 0 {
 		parts = append(parts, fmt.Sprintf("upstreams %q", s.Upstreams))
 	}
-	if s.Archive {
+	if s.ArchiveRefuses {
+		parts = append(parts, "archive that refuses copies")
+	} else if s.Archive {
 		parts = append(parts, "archive")
 	}
 	if s.LongTransactions {

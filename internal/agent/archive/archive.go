@@ -32,6 +32,9 @@ const (
 	// fileTimeout is how long the archiver gets for one file. It is polled every pollInterval.
 	fileTimeout  = 5 * time.Minute
 	pollInterval = 200 * time.Millisecond
+
+	// restoreTimeout is how long restore_command gets for one history file.
+	restoreTimeout = time.Minute
 )
 
 // Keeper publishes the archive's progress, and makes a new primary archive what the previous one had not.
@@ -52,6 +55,9 @@ type State struct {
 	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // the timeline for which the backfill has reviewed the marks
 	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after a gap, whichever node has found it
 	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when the archive last accepted no file, of any timeline
+
+	// PlaceholdersFor is the timeline whose skipped numbers all have their history files, also in the archive if there is one.
+	PlaceholdersFor wal.Timeline `json:"placeholdersOf,omitempty"`
 }
 
 // KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
@@ -77,11 +83,13 @@ func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
 	}
 	ar.closeGap(ctx, files)
 	last, pending := progress(files, t)
-	switch {
-	case !isArchiving(files, t):
-	case st.needsBackfill(ar.Host, ar.Server.PromotedAt(), t, pending):
+	archives := isArchiving(files, t)
+	mayLackWAL := archives && st.needsBackfill(ar.Host, ar.Server.PromotedAt(), t, pending)
+	mayLackPlaceholders := st.PlaceholdersFor != t && len(h.Skipped()) > 0
+	if mayLackWAL || mayLackPlaceholders {
 		ar.StartBackfill(ctx)
-	case len(pending) == 0 && last != "":
+	}
+	if archives && !mayLackWAL && len(pending) == 0 && last != "" {
 		ar.publishArchived(ctx, last)
 	}
 }

@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -42,11 +43,7 @@ func (ar *Keeper) Backfill(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	defer conn.Close()
 	bf := backfill{ar: ar, conn: conn}
-	enabled, err := conn.Archives(ctx)
-	if err == nil && enabled {
-		err = bf.run(ctx)
-	}
-	if err != nil {
+	if err := bf.run(ctx); err != nil {
 		ar.Log.Infof("a later monitor sees to it that the archive has all WAL: %v", err)
 	}
 	return ocf.Success, nil
@@ -75,7 +72,7 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 	return conn, err
 }
 
-// backfill has the WAL of earlier timelines archived.
+// backfill has the WAL of earlier timelines archived, and the placeholders of skipped ones.
 type backfill struct {
 	ar   *Keeper
 	conn system.Conn
@@ -84,20 +81,38 @@ type backfill struct {
 }
 
 func (bf *backfill) run(ctx context.Context) error {
-	t, err := bf.prepare(ctx)
+	onlyAsPrimary, err := bf.conn.Archives(ctx)
 	if err != nil {
 		return err
 	}
-	return bf.archivePending(ctx, t)
+	status, err := bf.conn.Status(ctx)
+	if err != nil {
+		return err
+	}
+	t := status.Current.Timeline
+	if onlyAsPrimary {
+		t, err = bf.prepare(ctx, status)
+	} else if status.InRecovery { // no mark is in doubt, and a monitor of the primary asks for the placeholders
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	h, err := bf.ar.Server.History(t)
+	if err != nil {
+		return err
+	}
+	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived already.
+	err = bf.archivePlaceholders(ctx, h)
+	if onlyAsPrimary {
+		err = errors.Join(err, bf.archivePending(ctx, h))
+	}
+	return err
 }
 
 // prepare waits for the end of the promotion, and returns the new timeline. Afterwards the archive can lack only files that are
 // not marked as done.
-func (bf *backfill) prepare(ctx context.Context) (wal.Timeline, error) {
-	status, err := bf.conn.Status(ctx)
-	if err != nil {
-		return 0, err
-	}
+func (bf *backfill) prepare(ctx context.Context, status query.Status) (wal.Timeline, error) {
 	if !status.InRecovery && bf.ar.State.Get().ArchiveReviewedFor == status.Current.Timeline {
 		return status.Current.Timeline, nil
 	}
@@ -194,16 +209,12 @@ func (bf *backfill) unmarkAfter(h wal.History, last string) error {
 }
 
 // archivePending marks the files that the archive already has as done, and hands the others to the archiver.
-func (bf *backfill) archivePending(ctx context.Context, t wal.Timeline) error {
-	h, err := bf.ar.Server.History(t)
-	if err != nil {
-		return err
-	}
+func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 	files, err := bf.ar.DB.WALFiles(h)
 	if err != nil {
 		return err
 	}
-	_, names := progress(files, t)
+	_, names := progress(files, h.Timeline)
 	if len(names) == 0 {
 		return nil
 	}

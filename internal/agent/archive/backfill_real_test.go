@@ -151,7 +151,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 
 	_, err := a.Archive.Backfill(t.Context())
 	require.NoError(t, err)
-	done, err := a.DB.IsArchived(has)
+	done, err := a.DB.HasMark(has, datadir.ArchiveDone)
 	require.NoError(t, err)
 	require.True(t, done, "the archiver would try it before any other file, and for ever")
 	archivesAll(a, t)
@@ -209,39 +209,5 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 	require.Eventually(t, func() bool {
 		b.SQL(t, "CHECKPOINT")
 		return lacks()
-	}, 2*time.Minute, timing.PollInterval)
-}
-
-// A placeholder stays out of the archive, where it would block the node that has begun that timeline. So a restore must name its timeline.
-func TestRealSkippedTimelineStaysFreeInTheArchive(t *testing.T) {
-	a, archive := archiving(t)
-	a.Down(t, pg.Fast)
-	absent := a.Copied(t)
-	backups := map[string]agenttest.RealInstance{"latest": a.Copied(t), "4": a.Copied(t)}
-	require.NoError(t, a.Server.StartStandby(t.Context()))
-	require.NoError(t, a.DB.SkipTimeline(t.Context(), 3))
-	a.Promoted(t)
-	_, err := a.Archive.Backfill(t.Context())
-	require.NoError(t, err)
-	a.SQL(t, "CREATE TABLE later ()")
-	a.SQL(t, "SELECT pg_switch_wal()")
-	archivesAll(a, t)
-	const skipped = "00000003.history"
-	require.NoFileExists(t, filepath.Join(archive, skipped))
-
-	for target, b := range backups {
-		b.Configure(t, "archive_mode = off\nrestore_command = 'cp "+archive+"/%f %p'\nrecovery_target_timeline = '"+target+"'\n")
-		require.NoError(t, os.WriteFile(filepath.Join(b.Conf.DataDir, "recovery.signal"), nil, 0o644))
-		b.Run(t, "pg_ctl", "start", "-w", "-D", b.Conf.DataDir, "-o", "-k "+b.Conf.Host, "-l", filepath.Join(b.Conf.DataDir, "restore.log"))
-		require.Eventually(t, func() bool { return b.SQL(t, "SELECT pg_is_in_recovery()") == "f" }, time.Minute, timing.PollInterval)
-		require.Equal(t, target == "latest", b.SQL(t, "SELECT to_regclass('later') IS NULL") == "t", target)
-	}
-
-	a.SQL(t, "COPY (SELECT '# a placeholder') TO '"+filepath.Join(archive, skipped)+"'")
-	absent.Req.Request = agenttest.RecurringMonitor()
-	require.NoError(t, absent.Server.StartStandby(t.Context()))
-	absent.Promoted(t)
-	require.Eventually(t, func() bool {
-		return absent.SQL(t, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver") == skipped
 	}, 2*time.Minute, timing.PollInterval)
 }

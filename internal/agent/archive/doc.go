@@ -5,4 +5,6 @@
 // done. So the primary's monitor publishes the last archived file to every node, and a promotion starts the backfill process,
 // which has the rest archived. An archive may refuse a file that it already has, and PostgreSQL then archives nothing after it.
 // The backfill finds such files and marks them as done.
+//
+// The backfill also archives a history file for each timeline number that a promotion has skipped (placeholders.go).
 package archive

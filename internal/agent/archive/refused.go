@@ -119,7 +119,7 @@ func (bf *backfill) offer(ctx context.Context, name string) (taken bool, err err
 	}
 	tries := failures{matches: func(failed string) bool { return failed == name }, last: before}
 	err = bf.await(ctx, func(now query.Archived) (bool, error) {
-		if taken, err = bf.ar.DB.IsArchived(name); taken || err != nil {
+		if taken, err = bf.ar.DB.HasMark(name, datadir.ArchiveDone); taken || err != nil {
 			return taken, err
 		}
 		if !tries.enough(now) {

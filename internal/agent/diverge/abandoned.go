@@ -51,7 +51,7 @@ func (j *Judge) refusedTimelines(control datadir.ControlData) (refused []wal.Tim
 			return refused
 		case err != nil:
 			return nil
-		case len(h.Ancestors) == 0: // a placeholder, which no start targets
+		case h.IsPlaceholder(): // which no start targets
 		case h.Contains(replayed):
 			refused = nil
 		default:

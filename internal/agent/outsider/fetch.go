@@ -154,10 +154,13 @@ func (s *scan) unrecorded(known wal.Timeline) []wal.Timeline {
 	return timelines
 }
 
-// findUnrecorded asks for a timeline's history file. That of the lineage counts as absent.
+// findUnrecorded asks for a timeline's history file. That of the lineage counts as absent, and so does the placeholder
+// of a number that the lineage has skipped.
 func (s *scan) findUnrecorded(ctx context.Context, t wal.Timeline) error {
 	found, err := s.archive.History(ctx, t, false)
-	if want, ours := s.job.Lineage.Until(t); err == nil && ours && found.Same(want) {
+	want, ours := s.job.Lineage.Until(t)
+	skipped := found.IsPlaceholder() && t < s.job.Lineage.Timeline
+	if err == nil && (skipped || ours && found.Same(want)) {
 		return restored.ErrAbsent
 	}
 	return err

@@ -20,6 +20,7 @@ const size = 1000
 type archive struct {
 	ends    []wal.LSN
 	history wal.Timeline
+	skipped wal.Timeline // has a placeholder
 	fault   func(a *archive, n int) error
 	asked   int
 }
@@ -41,6 +42,9 @@ func (a *archive) Segment(_ context.Context, start wal.Position, _ bool) (restor
 }
 
 func (a *archive) History(_ context.Context, t wal.Timeline, _ bool) (wal.History, error) {
+	if t == a.skipped {
+		return wal.ParseHistory(t, wal.Placeholder)
+	}
 	if t != a.history {
 		return wal.History{}, restored.ErrAbsent
 	}
@@ -118,6 +122,17 @@ func TestAnOutsiderMayBeOnATimelineBelowTheRecords(t *testing.T) {
 			}
 		})
 	}
+}
+
+// archive_command may deliver to the outsider's archive, too. A placeholder beyond the lineage shows that a later timeline has begun.
+func TestOnlyThePlaceholderOfALaterPromotionHoldsUpTheElection(t *testing.T) {
+	job := election.Fetch{Lineage: wal.History{Timeline: 1}.After(4, 5800), Unrecorded: []wal.Timeline{5, 6}}
+	run := func(skipped wal.Timeline) error {
+		s := scan{archive: &archive{ends: []wal.LSN{5800}, skipped: skipped}, job: job, own: wal.Position{Timeline: 4, LSN: 5950}}
+		return s.run(t.Context())
+	}
+	require.NoError(t, run(3))
+	require.ErrorContains(t, run(5), "00000005.history")
 }
 
 // The outsider's only segment is the one in which timeline 2 has begun.

@@ -160,11 +160,12 @@ type Upstream interface {
 type WALArchive interface {
 	Archive(ctx context.Context, names []string) (refused []string, err error)
 	MarkUnarchivedReady(names []string) error
-	IsArchived(name string) (bool, error)
+	HasMark(name string, mark datadir.ArchiveMark) (bool, error)
 	WALFiles(h wal.History) (files []datadir.WALFile, err error)
 	MarkWALFile(name string, mark datadir.ArchiveMark) error
 	MarkWALFiles(names []string, mark datadir.ArchiveMark) error
 	WakeArchiver() error
+	WritePlaceholder(t wal.Timeline) error
 }
 
 // UnloggedTables keeps their files through a start as a standby. These are unlogged.Keep, unlogged.Look and unlogged.Discard. The

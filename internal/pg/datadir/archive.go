@@ -25,6 +25,10 @@ const (
 	Unmarked     ArchiveMark = ""
 	ArchiveReady ArchiveMark = ".ready" // waits for the archiver
 	ArchiveDone  ArchiveMark = ".done"
+
+	// ArchiveConfirmed is the agent's own mark, for the history file of a skipped timeline: this node has seen that the archive has
+	// it. ArchiveDone cannot say that, because a standby gives it to every history file that it receives. PostgreSQL ignores this mark.
+	ArchiveConfirmed ArchiveMark = ".pgsqlms"
 )
 
 const archiveStatus = "pg_wal/archive_status"
@@ -155,7 +159,7 @@ func markFile(path string, mark ArchiveMark) error {
 	return nil
 }
 
-// IsArchived reports whether a file is marked as done.
-func (d *Dir) IsArchived(name string) (bool, error) {
-	return d.FileExists(filepath.Join(archiveStatus, name+string(ArchiveDone)))
+// HasMark reports whether a file has a mark.
+func (d *Dir) HasMark(name string, mark ArchiveMark) (bool, error) {
+	return d.FileExists(filepath.Join(archiveStatus, name+string(mark)))
 }

@@ -48,7 +48,7 @@ func TestWALFilesAndTheirArchiveMarks(t *testing.T) {
 		files, err = d.WALFiles(h)
 		require.NoError(t, err)
 		require.Equal(t, mark, files[1].Mark)
-		archived, err := d.IsArchived(segment("1", "4"))
+		archived, err := d.HasMark(segment("1", "4"), ArchiveDone)
 		require.NoError(t, err)
 		require.Equal(t, mark == ArchiveDone, archived)
 	}

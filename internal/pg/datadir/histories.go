@@ -85,7 +85,7 @@ func (d *Dir) historyFile(t wal.Timeline) (file HistoryFile, found bool) {
 		file.History, err = wal.ParseHistory(t, string(text))
 	}
 	file.History.Timeline = t
-	file.Err, file.Skipped = err, err == nil && len(file.History.Ancestors) == 0
+	file.Err, file.Skipped = err, err == nil && file.History.IsPlaceholder()
 	return file, true
 }
 

@@ -40,8 +40,8 @@ func (c ClusterWAL) shares(name string) bool {
 	end, ends := c.History.SwitchPoint(t)
 	known := ends || t == c.History.Timeline
 	switch {
-	case !known: // recovery probes history files in sequence, so it needs those of IDs that the cluster skipped
-		return WALFile{Name: name}.IsHistory() && t < c.History.Timeline
+	case !known: // the primary archives a placeholder for a number that the cluster has skipped
+		return false
 	case !c.Left.IsZero() && t > c.Left.Timeline:
 		return false
 	case WALFile{Name: name}.IsHistory(), strings.HasSuffix(name, ".backup"): // no WAL is in them

@@ -30,7 +30,7 @@ func TestOnlyTheClustersWALIsForTheArchive(t *testing.T) {
 		},
 		"a timeline that was skipped": {
 			wal.Position{Timeline: 2, LSN: 0x6000000}, segment,
-			[]string{t2 + "05", "00000003.history"}, []string{t2 + "06.partial", t3 + "06", t3 + "07"},
+			[]string{t2 + "05"}, []string{t2 + "06.partial", "00000003.history", t3 + "06", t3 + "07"},
 		},
 		"promoted by hand": {
 			wal.Position{Timeline: 4, LSN: 0x8000100}, segment,

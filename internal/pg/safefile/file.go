@@ -147,7 +147,7 @@ func resolve(path string, links int) string {
 // CreateOnce creates a file with that text unless it exists, and syncs it in either case: an existing file may not be on disk
 // yet. Its mode follows that of dataDir.
 func CreateOnce(dataDir, path, text string) error {
-	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fileMode(dataDir))
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, FileMode(dataDir))
 	switch {
 	case errors.Is(err, fs.ErrExist):
 		f, err = Open(path, os.O_RDONLY, 0)
@@ -170,8 +170,8 @@ func syncAndClose(f *os.File) error {
 	return SyncDirectory(filepath.Dir(f.Name()))
 }
 
-// fileMode returns 0600, or 0640 if the data directory is group-readable, as the server does for its own files.
-func fileMode(dataDir string) fs.FileMode {
+// FileMode returns 0600, or 0640 if the data directory is group-readable, as the server does for its own files.
+func FileMode(dataDir string) fs.FileMode {
 	info, err := os.Stat(dataDir)
 	if err != nil {
 		return 0o600

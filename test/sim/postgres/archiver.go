@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 const archiveTries = 3 // NUM_ARCHIVE_RETRIES
@@ -20,12 +22,26 @@ type archiver struct {
 }
 
 // store is archive_command.
-func (c *Cluster) store(name string) (taken bool) {
+func (c *Cluster) store(from *dataDir, name string) (taken bool) {
 	if c.archiveDown || c.archive[name] && c.config.ArchiveRefusesCopies {
 		return false
 	}
 	c.archive[name] = true
+	if f := (datadir.WALFile{Name: name}); f.IsHistory() {
+		c.archivedHistories[f.Timeline()] = from.history(f.Timeline())
+	}
 	return true
+}
+
+// ArchivedHistory returns the history file of a timeline that the archive has.
+func (c *Cluster) ArchivedHistory(t wal.Timeline) (h wal.History, found bool) {
+	h, found = c.archivedHistories[t]
+	return h, found
+}
+
+// ArchivedTimelines returns the timelines that have a history file in the archive, in ascending order.
+func (c *Cluster) ArchivedTimelines() []wal.Timeline {
+	return slices.Sorted(maps.Keys(c.archivedHistories))
 }
 
 // ready returns the files that wait, in the order in which they are archived: history files first.
@@ -62,7 +78,7 @@ func (a *archiver) work(attempt int) {
 }
 
 func (a *archiver) archive(name string) bool {
-	if !a.node.cluster.store(name) {
+	if !a.node.cluster.store(a.server.data, name) {
 		a.stats.Failures++
 		a.stats.LastFailed = name
 		return false

@@ -31,8 +31,16 @@ func belongsInArchive(f datadir.WALFile, h wal.History) bool {
 	return f.IsHistory() || f.Name[8:] < wal.SegmentSuffix(end, segmentSize)
 }
 
-func (i *instance) IsArchived(name string) (bool, error) {
-	return look(i, "IsArchived", func() bool { return i.data.files[name] == datadir.ArchiveDone })
+func (i *instance) HasMark(name string, mark datadir.ArchiveMark) (bool, error) {
+	return look(i, "HasMark", func() bool { return i.data.files[name] == mark })
+}
+
+func (i *instance) WritePlaceholder(t wal.Timeline) error {
+	err := i.call(machine.DataIO, "WritePlaceholder", t.String())
+	if err == nil && !i.data.hasHistory(t) {
+		i.data.writeHistory(wal.History{Timeline: t}, i.node.Now(), datadir.Unmarked)
+	}
+	return err
 }
 
 func (i *instance) MarkWALFile(name string, mark datadir.ArchiveMark) error {
@@ -71,7 +79,7 @@ func (i *instance) Archive(ctx context.Context, names []string) (refused []strin
 		if err := i.caller.Call(ctx, machine.DataExec, "Archive", name); err != nil {
 			return append(refused, names[n:]...), err
 		}
-		if _, found := i.data.files[name]; found && i.node.cluster.store(name) {
+		if _, found := i.data.files[name]; found && i.node.cluster.store(i.data, name) {
 			i.data.files[name] = datadir.ArchiveDone
 		} else {
 			refused = append(refused, name)

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -66,7 +67,9 @@ type Cluster struct {
 	nodes       []*node
 	archive     map[string]bool
 	archiveDown bool
-	outsider    *outsider // nil without one
+
+	archivedHistories map[wal.Timeline]wal.History
+	outsider          *outsider // nil without one
 }
 
 // node is PostgreSQL on one machine.
@@ -90,7 +93,7 @@ type node struct {
 func New(w *machine.World, config Config) *Cluster {
 	config.WALKeep, config.SlotLimit = cmp.Or(config.WALKeep, 1<<30), cmp.Or(config.SlotLimit, 10<<30)
 	config.RetryInterval, config.Timeout = cmp.Or(config.RetryInterval, 200*time.Millisecond), cmp.Or(config.Timeout, time.Minute)
-	c := &Cluster{config: config, world: w, archive: map[string]bool{}}
+	c := &Cluster{config: config, world: w, archive: map[string]bool{}, archivedHistories: map[wal.Timeline]wal.History{}}
 	first := firstRecord()
 	for _, m := range w.Nodes {
 		n := &node{Node: m, cluster: c, random: w.Rand("postgres " + m.Name), hosts: c.hostsFor(m), replayRate: defaultReplayRate}

@@ -1,0 +1,116 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/wal"
+)
+
+// A restore looks for the latest timeline by asking for one history file after the other, and stops at the first that is missing.
+// Example: a backup is on timeline 1, and a promotion has skipped 2 and 3 to begin 4. Without files for 2 and 3, the restore ends with
+// the last WAL of timeline 1, and reports success. So the primary archives a wal.Placeholder for each skipped number.
+//
+// It archives 4, then 3, then 2. The search then ends at 1 or at 4, and never at a placeholder, with which no standby starts.
+
+// archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the archive.
+func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) error {
+	numbers, err := bf.prepareHistories(h)
+	archives := false
+	if err == nil && len(numbers) > 0 {
+		archives, err = bf.awaitOwnHistory(ctx, h)
+	}
+	if err == nil && archives {
+		err = bf.offerHistories(ctx, h, numbers)
+	}
+	if err == nil {
+		bf.ar.State.Save(func(st *State) { st.PlaceholdersFor = h.Timeline })
+	}
+	return err
+}
+
+// prepareHistories writes the placeholders that the archive may lack. It returns their numbers from the highest down, along with the
+// ancestors between them whose real files the archive may lack. None of these files is ready afterwards: an interrupted backfill may
+// have left one that the archive refuses, and the archiver would get to no other file.
+func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err error) {
+	for _, t := range h.Skipped() {
+		if confirmed, _ := bf.ar.DB.HasMark(t.HistoryFile(), datadir.ArchiveConfirmed); !confirmed { // in doubt, it is checked again
+			numbers = append(numbers, t)
+			err = errors.Join(err, bf.ar.DB.MarkWALFile(t.HistoryFile(), datadir.Unmarked), bf.ar.DB.WritePlaceholder(t))
+		}
+	}
+	if err != nil || len(numbers) == 0 {
+		return nil, err
+	}
+	lowest := slices.Min(numbers)
+	files, err := bf.ar.DB.WALFiles(h)
+	for _, f := range files {
+		if t := f.Timeline(); f.IsHistory() && f.Mark != datadir.ArchiveDone && lowest < t && t < h.Timeline {
+			numbers = append(numbers, t)
+			err = errors.Join(err, bf.ar.DB.MarkWALFile(f.Name, datadir.Unmarked))
+		}
+	}
+	slices.Sort(numbers)
+	slices.Reverse(numbers)
+	return numbers, err
+}
+
+// awaitOwnHistory waits until the archive has the history file of h's timeline. archives is false if that timeline has begun without
+// archiving, so that no restore gets to it from an earlier one.
+func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (archives bool, err error) {
+	name := h.Timeline.HistoryFile()
+	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
+	defer cancel()
+	if err := bf.ar.DB.WakeArchiver(); err != nil { // only once: while the archive fails, PostgreSQL's own attempts are enough
+		return false, err
+	}
+	err = timing.Poll(ctx, pollInterval, func() (bool, error) {
+		ready, err := bf.ar.DB.HasMark(name, datadir.ArchiveReady)
+		if err == nil {
+			_, err = bf.conn.Archived(ctx) // fails when the server has stopped
+		}
+		return !ready, err
+	})
+	if err != nil {
+		return false, err
+	}
+	return bf.ar.DB.HasMark(name, datadir.ArchiveDone)
+}
+
+// offerHistories hands the archiver one file at a time, because PostgreSQL would archive the lowest number first.
+func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers []wal.Timeline) (err error) {
+	has := bf.restorable(ctx)
+	for _, t := range numbers {
+		if !has(t) {
+			_, err = bf.refusedHistories(ctx, h, []string{t.HistoryFile()}) // what the archive refuses, it has
+		}
+		if err == nil && !h.IsAncestor(t) {
+			err = bf.ar.DB.MarkWALFile(t.HistoryFile(), datadir.ArchiveConfirmed)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	bf.ar.Log.Infof("the archive has a history file for each number that was skipped before timeline %d", h.Timeline)
+	return nil
+}
+
+// restorable returns a function that reports whether restore_command delivers a timeline's history file. Such a file is not offered.
+// It may be that of a timeline which the cluster has given up, and which an administrator may still want to restore. pgBackRest would
+// overwrite it, and Barman would report an error.
+func (bf *backfill) restorable(ctx context.Context) func(wal.Timeline) bool {
+	restorer, err := bf.ar.DB.OpenRestorer(ctx)
+	if err != nil {
+		bf.ar.Log.Debugf("it is not known which history files the archive has: %v", err)
+		return func(wal.Timeline) bool { return false }
+	}
+	return func(t wal.Timeline) bool {
+		ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
+		defer cancel()
+		_, err := restorer.History(ctx, t, false)
+		return err == nil
+	}
+}

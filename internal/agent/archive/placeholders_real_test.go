@@ -1,0 +1,195 @@
+//go:build realpg
+
+package archive_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/wal"
+)
+
+// skipping is a primary on timeline 2 with an archive, which is about to skip 3 and 4.
+type skipping struct {
+	agenttest.RealInstance
+	archive string
+	backup  agenttest.RealInstance // from timeline 2
+}
+
+// newSkipping returns that instance as a standby. With overwrites, its archive replaces files that it has, as pgBackRest does with
+// history files. Every name that archive_command is called for is added to the file "offered" there, and the file "hold" makes it fail.
+func newSkipping(t *testing.T, overwrites bool) skipping {
+	t.Helper()
+	a, archive := archiving(t)
+	a.Down(t, pg.Fast)
+	s := skipping{a, archive, a.Copied(t)}
+	command := "echo %f >>$a/offered && test ! -e $a/hold && test ! -f $a/%f && cp %p $a/%f"
+	if overwrites {
+		command = strings.Replace(command, " && test ! -f $a/%f", "", 1)
+	}
+	a.Configure(t, "archive_command = '"+strings.ReplaceAll(command, "$a", archive)+"'\n")
+	a.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000002FFFFFFFFFFFFFFFF" // all of timeline 2
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	return s
+}
+
+func (s skipping) promote(t *testing.T) {
+	t.Helper()
+	require.NoError(t, s.DB.SkipTimeline(t.Context(), 3))
+	require.NoError(t, s.DB.SkipTimeline(t.Context(), 4))
+	s.Promoted(t)
+	s.SQL(t, "CREATE TABLE early ()")
+}
+
+func (s skipping) promoteAgain(t *testing.T) {
+	t.Helper()
+	promotedAgain(s.RealInstance, t)
+	s.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000005FFFFFFFFFFFFFFFF"
+}
+
+func (s skipping) backfill(t *testing.T) {
+	t.Helper()
+	_, err := s.Archive.Backfill(t.Context())
+	require.NoError(t, err)
+}
+
+func (s skipping) inWAL(t wal.Timeline) string {
+	return filepath.Join(s.Conf.DataDir, "pg_wal", t.HistoryFile())
+}
+
+func (s skipping) archived(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(s.archive, name))
+	require.NoError(t, err)
+	return string(text)
+}
+
+// offered returns the history files for which archive_command was called, in that order.
+func (s skipping) offered(t *testing.T) (names []string) {
+	t.Helper()
+	for name := range strings.FieldsSeq(s.archived(t, "offered")) {
+		if strings.HasSuffix(name, ".history") {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// restored starts a copy of the backup with a signal file and settings, and no target timeline.
+func (s skipping) restored(t *testing.T, signal, settings string) agenttest.RealInstance {
+	t.Helper()
+	b := s.backup.Copied(t)
+	b.Configure(t, "archive_mode = off\nwal_retrieve_retry_interval = '100ms'\nrestore_command = 'cp "+s.archive+"/%f %p'\n"+settings)
+	require.NoError(t, os.WriteFile(filepath.Join(b.Conf.DataDir, signal), nil, 0o644))
+	b.Run(t, "pg_ctl", "start", "-w", "-D", b.Conf.DataDir, "-o", "-k "+b.Conf.Host, "-l", filepath.Join(b.Conf.DataDir, "restore.log"))
+	return b
+}
+
+func requireAnswer(t *testing.T, i agenttest.RealInstance, query, want string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return i.SQL(t, query) == want }, time.Minute, timing.PollInterval, "%s, expected %s", query, want)
+}
+
+const tablesAndRole = "SELECT concat_ws(' ', to_regclass('early'), to_regclass('late'), pg_is_in_recovery())"
+
+func TestRealRestoreGetsPastSkippedTimelines(t *testing.T) {
+	s := newSkipping(t, false)
+	follower := s.restored(t, "standby.signal", "")
+	s.promote(t)
+	s.backfill(t)
+	between := s.SQL(t, "SELECT clock_timestamp()")
+	s.SQL(t, "CREATE TABLE late ()")
+	s.SQL(t, "SELECT pg_switch_wal()")
+	archivesAll(s.RealInstance, t)
+	require.Equal(t, []string{"00000005.history", "00000004.history", "00000003.history"}, s.offered(t))
+
+	requireAnswer(t, s.restored(t, "recovery.signal", ""), tablesAndRole, "early late f")
+	target := "recovery_target_time = '" + between + "'\nrecovery_target_action = promote\n"
+	requireAnswer(t, s.restored(t, "recovery.signal", target), tablesAndRole, "early f")
+	requireAnswer(t, follower, tablesAndRole, "early late t")
+
+	s.promoteAgain(t)
+	s.backfill(t)
+	require.Equal(t, 1, strings.Count(s.archived(t, "offered"), "00000003.history"), "the archive would refuse it at every promotion")
+}
+
+// Releases up to 0.4.0 have archived no placeholder. Theirs is a comment, which a standby marks as done, and which a clone lacks.
+func TestRealGapOfAnEarlierReleaseIsClosed(t *testing.T) {
+	s := newSkipping(t, false)
+	s.promote(t)
+	archivesAll(s.RealInstance, t)
+	s.promoteAgain(t)
+	require.NoError(t, os.WriteFile(s.inWAL(3), []byte("# pgsqlms: another node began timeline 3\n"), 0o600))
+	require.NoError(t, s.DB.MarkWALFile("00000003.history", datadir.ArchiveDone))
+	require.NoError(t, os.Remove(s.inWAL(4)))
+	s.backfill(t)
+	require.Equal(t, wal.Placeholder, s.archived(t, "00000003.history"))
+	require.Equal(t, wal.Placeholder, s.archived(t, "00000004.history"))
+}
+
+// A lost node has really begun timeline 3, and archived its history file.
+func TestRealPlaceholderLeavesARealHistoryFile(t *testing.T) {
+	const begun = "1\t0/1000000\tx\n2\t0/1000100\tx\n"
+	for name, overwrites := range map[string]bool{"the archive refuses it": false, "restore_command delivers it": true} {
+		t.Run(name, func(t *testing.T) {
+			s := newSkipping(t, overwrites)
+			s.promote(t)
+			require.NoError(t, os.WriteFile(filepath.Join(s.archive, "00000003.history"), []byte(begun), 0o666))
+			require.NoError(t, os.Chmod(filepath.Join(s.archive, "00000003.history"), 0o666))
+			if overwrites {
+				s.Configure(t, "restore_command = 'cp "+s.archive+"/%f %p'\n")
+			}
+			s.backfill(t)
+			s.SQL(t, "SELECT pg_switch_wal()")
+			archivesAll(s.RealInstance, t)
+			require.Equal(t, begun, s.archived(t, "00000003.history"))
+			require.Equal(t, wal.Placeholder, s.archived(t, "00000004.history"))
+			require.EqualValues(t, 5, s.Remembered().PlaceholdersFor)
+		})
+	}
+}
+
+// The archive fails during two promotions. PostgreSQL would archive the lowest history file first when it works again.
+func TestRealPlaceholdersWaitForTheRealHistoryFiles(t *testing.T) {
+	s := newSkipping(t, false)
+	hold := filepath.Join(s.archive, "hold")
+	require.NoError(t, os.WriteFile(hold, nil, 0o644))
+	s.promote(t)
+	s.promoteAgain(t)
+	require.NoError(t, s.DB.MarkWALFile("00000003.history", datadir.ArchiveReady), "as an interrupted backfill leaves it")
+	over := make(chan error, 1)
+	go func() {
+		_, err := s.Archive.Backfill(t.Context())
+		over <- err
+	}()
+	requireAnswer(t, s.RealInstance, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000006.history")
+	require.NoError(t, os.Truncate(filepath.Join(s.archive, "offered"), 0))
+	require.NoError(t, os.Remove(hold))
+	require.NoError(t, s.DB.WakeArchiver())
+	require.NoError(t, <-over)
+	require.Equal(t, []string{"00000006.history", "00000005.history", "00000004.history", "00000003.history"}, slices.Compact(s.offered(t)))
+}
+
+// Without an archive, a standby from before the promotion still asks the primary for every history file.
+func TestRealCloneGetsItsPlaceholders(t *testing.T) {
+	a := agenttest.RealAgent(t, "")
+	a.Down(t, pg.Fast)
+	require.NoError(t, a.Server.StartStandby(t.Context()))
+	s := skipping{RealInstance: a}
+	require.NoError(t, a.DB.SkipTimeline(t.Context(), 2))
+	s.promote(t)
+	require.NoError(t, os.Remove(s.inWAL(4)))
+	a.Req.Request = agenttest.RecurringMonitor()
+	s.backfill(t)
+	require.FileExists(t, s.inWAL(4))
+}
