@@ -304,6 +304,11 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"archive-gap": func(f *cluster) {
 		f.ArchiveGaps = probe.Answered(map[string]string{"n1": "000000020000000000000017 00000002000000000000001A"})
 	},
+	"streamed-archive-only": (*cluster).onlyStreamsToBarman,
+	"streamed-archive-gap": func(f *cluster) {
+		f.onlyStreamsToBarman()
+		f.CIB.Properties[crm.PropertyName("pgsqld")] = "serial=1 timeline=4 node=n1 from=1@0/1742110 sync=n1:1:n2,n3"
+	},
 	"receiver-silent":    func(f *cluster) { f.waits("n1", query.Waits{Silent: []query.WALSender{{PID: 7}}}) },
 	"restore-slow":       func(f *cluster) { f.waits(f.Node, query.Waits{SlowRestore: probe.Answered(true)}) },
 	"query-holds-replay": func(f *cluster) { f.waits("n3", query.Waits{Queries: []query.Session{{PID: 7}}}) },
@@ -401,6 +406,13 @@ func (f *cluster) behind() {
 	f.Others["n1"].Report.Standbys[1].Flush, f.Others["n1"].Report.Standbys[1].Replay = &received, &replayed
 }
 
+func (f *cluster) onlyStreamsToBarman() {
+	f.report("n1", func(r *query.Report) {
+		r.Backlog = probe.Answered(query.Backlog{Off: true})
+		r.Standbys = append(r.Standbys, query.StandbyReport{Standby: query.Standby{ApplicationName: "barman_receive_wal", State: "streaming"}})
+	})
+}
+
 func (f *cluster) waits(node string, w query.Waits) {
 	f.Waits = map[string]probe.Result[query.Waits]{node: probe.Answered(w)}
 }
@@ -424,6 +436,14 @@ func TestADivergedNodeIsStartedForAnElectionThatWaits(t *testing.T) {
 	f.demoted()
 	assert.Equal(t, "if the election waits for n3, have it started to vote: crm_resource --cleanup -r pgsqld --node n3; "+
 		"when there is a primary: pgsqlms rejoin, on n3", advice())
+}
+
+func TestArchiveCommandCompletesAStreamedArchive(t *testing.T) {
+	f := healthy(t)
+	examples["streamed-archive-gap"](f)
+	assert.Contains(t, f.shownCodes(), diagnosis.Code("streamed-archive-gap"))
+	f.report("n1", func(r *query.Report) { r.Backlog = probe.Answered(query.Backlog{}) })
+	assert.Empty(t, f.shownCodes())
 }
 
 func TestTheAdviceForAWaitForAClosedStandby(t *testing.T) {

@@ -3,11 +3,13 @@ package diagnosis
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
@@ -49,6 +51,10 @@ var outsiderConditions = []Condition{
 				"no gap: no restore from an older backup gets past it",
 				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
 		}},
+	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: func(d *Diagnosis) []Case { return d.streamedArchive(true) }},
+	{Code: "streamed-archive-only", Check: "archiving", Level: LevelWarning, Shown: InCheck,
+		Find: func(d *Diagnosis) []Case { return d.streamedArchive(false) }},
 	{Code: "receiver-silent", Check: "receivers", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			waits, err := d.Waits[v.Name].Get()
@@ -105,6 +111,35 @@ func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 		"read PostgreSQL's log on "+v.Name+", and check with ps there what hangs below its archiver")
 	if b.Since > archiveLate {
 		found[0].Level = LevelError
+	}
+	return found
+}
+
+// walArchivers are the application names with which Barman and pg_receivewal stream, unless they are given others.
+var walArchivers = []string{"barman_receive_wal", "pg_receivewal"}
+
+// streamedArchive reports an archive that gets its WAL only by streaming. pg_receivewal fetches the history files of the timelines that
+// it streams, so those of skipped numbers reach its archive only by archive_command. hasSkipped selects a cluster that has skipped a
+// number, or one that has not yet.
+func (d *Diagnosis) streamedArchive(hasSkipped bool) (found []Case) {
+	if d.upstream == nil {
+		return nil
+	}
+	record, _ := election.ParseRecord(d.CIB.Record(d.Resource.Name)) // other conditions report an unreadable one
+	skipped := record.History.Skipped()
+	if b, err := d.upstream.Backlog.Get(); err != nil || !b.Off || hasSkipped != (len(skipped) > 0) {
+		return nil
+	}
+	text, todo := "a failover may skip a timeline number, whose history file it does not fetch", "set archive_command as in docs/backups.md, Complete a streamed archive"
+	if hasSkipped {
+		text, todo = fmt.Sprintf("timeline %d was skipped, whose history file it does not fetch", skipped[0]), "take a new backup, and "+todo
+	}
+	names := slices.Concat(walArchivers, d.Outsiders())
+	for _, s := range d.upstream.Standbys {
+		if slices.Contains(names, s.ApplicationName) {
+			found = append(found, Report(s.ApplicationName+" streams the WAL, and archive_mode is off: "+text,
+				"every history file in its archive: a restore from an older backup stops at a missing one, and reports success", todo)...)
+		}
 	}
 	return found
 }

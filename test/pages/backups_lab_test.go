@@ -18,14 +18,13 @@ import (
 type backupMethod struct {
 	heading   string
 	otherTool string // whose blocks a restore leaves out
-	timeline  string // the option that names one
 }
 
 var (
-	withPgBackRest  = backupMethod{"pgBackRest", "barman", "--target-timeline"}
-	withSharedRepo  = backupMethod{"pgBackRest without a backup machine", "barman", "--target-timeline"}
-	withBarmanRsync = backupMethod{"Barman with rsync", "pgbackrest", "--target-tli"}
-	withBarmanSlot  = backupMethod{"Barman with a slot", "pgbackrest", "--target-tli"}
+	withPgBackRest  = backupMethod{"pgBackRest", "barman"}
+	withSharedRepo  = backupMethod{"pgBackRest without a backup machine", "barman"}
+	withBarmanRsync = backupMethod{"Barman with rsync", "pgbackrest"}
+	withBarmanSlot  = backupMethod{"Barman with a slot", "pgbackrest"}
 )
 
 const (
@@ -56,11 +55,9 @@ func (c *clients) stopArchiving() {
 }
 
 // dropAndGetBack gets a table back from a spare instance. At the target, the DROP TABLE holds its lock and has not committed.
-func (c *clients) dropAndGetBack(m backupMethod, namesTimeline bool) {
+func (c *clients) dropAndGetBack(m backupMethod) {
 	r, primary := c.r, c.write()
-	if namesTimeline {
-		r.archiveLatestWAL(m) // and its history file, which state lists
-	}
+	r.archiveLatestWAL(m) // and its history file, which state lists
 	r.sqlInShop(primary, "insert into orders values (1)")
 	state := func() []string {
 		return []string{r.sqlInShop(primary, "select count(*) from orders"), r.sqlInShop(primary, "select tableowner from pg_tables where tablename = 'orders'"),
@@ -69,9 +66,6 @@ func (c *clients) dropAndGetBack(m backupMethod, namesTimeline bool) {
 	}
 	before := state()
 	target := r.sqlInShop(primary, "begin; drop table orders; select clock_timestamp(); commit") + `"`
-	if namesTimeline {
-		target += " " + m.timeline + "=" + r.currentTimeline(primary)
-	}
 	gap := c.losesNoMore(droppedTable, func() { r.typeForBackups(droppedTable, m.otherTool, targetOnPage+`"`, target) })
 	assert.Less(r.t, gap, briefGap)
 	assert.Equal(r.t, before, state())
@@ -83,10 +77,6 @@ func (r *reader) sqlInShop(node, sql string) string {
 	out, err := r.Run(r.ctx, node, "runuser", "-u", "postgres", "--", "psql", "shop", "-qAtc", sql)
 	require.NoError(r.t, err)
 	return strings.TrimSpace(out)
-}
-
-func (r *reader) currentTimeline(primary string) string {
-	return r.sqlOn(primary, "select ('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int")
 }
 
 // dropAndGetFromDelayed gets a table back as a delayed standby has it. n3 stands for n4.

@@ -29,7 +29,7 @@ func TestRestoreOnHosts(t *testing.T) {
 		r.reachesArchive("pgbackrest --stanza=main info", "status: ok")
 	})
 	r.part("pgbackrest-follows", func() { c.backUpAfterFailover(withPgBackRest) })
-	r.part("pgbackrest-table", func() { r.giveRole(c.nextTarget()); c.dropAndGetBack(withPgBackRest, true) })
+	r.part("pgbackrest-table", func() { r.giveRole(c.nextTarget()); c.dropAndGetBack(withPgBackRest) })
 	r.part("pgbackrest-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
 	r.part("pgbackrest-restore", c.restoreAndUndo)
 
@@ -39,17 +39,23 @@ func TestRestoreOnHosts(t *testing.T) {
 		c.setUpBackups(withSharedRepo)
 	})
 	r.part("shared-standby", func() { r.standbyFromBackup("n3", "pgBackRest") })
-	r.part("shared-table", func() { c.dropAndGetBack(withSharedRepo, false) })
+	r.part("shared-table", func() { c.dropAndGetBack(withSharedRepo) })
 	r.part("shared-switchover", func() { c.backUpAfterSwitchover(withSharedRepo) })
 	r.part("shared-follows", func() { c.backUpAfterFailover(withSharedRepo) })
 	r.part("stop-archiving", c.stopArchiving)
 
 	r.part("barman-role", func() { r.giveRole("n1"); c.keepsPrimary(task{"backups.md", "Prepare for Barman"}) })
 	r.part("slot-setup", func() { assert.Less(r.t, c.setUpBackups(withBarmanSlot), briefGap) })
-	r.part("slot-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanSlot, true) })
+	r.part("slot-histories", func() {
+		const heading = "Complete a streamed archive"
+		r.asked("n1", 0, "archive_mode is off", "pgsqlms check | tr -s ' \\n' ' '")
+		c.losesNoMore(heading, func() { r.perform(task{"backups.md", heading}) })
+	})
+	r.part("slot-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanSlot) })
 	r.part("slot-switchover", func() { c.backUpAfterSwitchover(withBarmanSlot) })
 	r.part("slot-follows", func() { c.backUpAfterFailover(withBarmanSlot) })
 	r.part("slot-back", func() {
+		c.stopArchiving()
 		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots= && crm_resource --wait")
 		r.as(lab.Client, "echo 'active = false' >>/etc/barman.d/main.conf")
 		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main", "barman receive-wal --drop-slot main")
@@ -61,7 +67,7 @@ func TestRestoreOnHosts(t *testing.T) {
 		c.setUpBackups(withBarmanRsync)
 		r.reachesArchive("barman-wal-archive --test backup.example.com main DUMMY", "Ready to accept WAL files")
 	})
-	r.part("rsync-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanRsync, true) })
+	r.part("rsync-table", func() { r.giveRole("n2"); c.dropAndGetBack(withBarmanRsync) })
 	r.part("rsync-standby", func() { r.standbyFromBackup("n3", "Barman") })
 	r.part("rsync-restore", func() { c.powerPrimaryOff(); c.dropAndRestore(withBarmanRsync, "pgsqlms adopt") })
 	r.part("rsync-follows", func() {
@@ -128,15 +134,13 @@ func (c *clients) dropAndRestore(m backupMethod, adopt string) writer.History {
 	rows, history := r.sqlInShop(primary, "select count(*) from orders"), c.History()
 	earlier := c.lostRows(history)
 	target := r.sqlOn(primary, "select now()")
-	timeline := r.currentTimeline(primary)
 	c.write() // so the recovery pauses before the table is locked
 	r.sqlInShop(primary, "drop table orders")
 	c.write()
 	beforeRestore := c.History()
 	c.during("restore with "+m.heading, func() {
 		r.archiveLatestWAL(m)
-		r.typeForBackups("Restore the cluster", m.otherTool, targetOnPage, target, "timeline=7", "timeline="+timeline, "tli 7", "tli "+timeline,
-			"pgsqlms adopt --keep n3", adopt, "pgsqlms status", "pgsqlms status || true") // a node may be off
+		r.typeForBackups("Restore the cluster", m.otherTool, targetOnPage, target, "pgsqlms adopt --keep n3", adopt)
 	})
 	r.t.Logf("%d of these rows were lost before", len(earlier))
 	assert.Equal(r.t, rows, r.sqlInShop("n1", "select count(*) from orders"))

@@ -10,6 +10,7 @@ import (
 
 // Backlog describes the WAL files that wait for a server's archiver.
 type Backlog struct {
+	Off   bool // archive_mode is off
 	Files int
 	Since time.Duration // how long the oldest file has waited
 	Fails bool          // archive_command fails, so a shutdown does not wait for it
@@ -39,7 +40,7 @@ WHERE name LIKE '%.ready'`
 func (c *Conn) backlog(ctx context.Context) (Backlog, error) {
 	archiver, err := c.Single(ctx, archiverSQL, 2)
 	if err != nil || !archiver.Bool(0) {
-		return Backlog{}, err
+		return Backlog{Off: err == nil}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, backlogWait)
 	defer cancel()
