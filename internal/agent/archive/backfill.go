@@ -77,12 +77,13 @@ type backfill struct {
 	ar   *Keeper
 	conn system.Conn
 
+	onlyAsPrimary bool // the server archives, but not as a standby, so it has marked files as done that nobody may have archived
+
 	seen []string // the files whose .done mark has been removed once
 }
 
-func (bf *backfill) run(ctx context.Context) error {
-	onlyAsPrimary, err := bf.conn.Archives(ctx)
-	if err != nil {
+func (bf *backfill) run(ctx context.Context) (err error) {
+	if bf.onlyAsPrimary, err = bf.conn.Archives(ctx); err != nil {
 		return err
 	}
 	status, err := bf.conn.Status(ctx)
@@ -90,7 +91,7 @@ func (bf *backfill) run(ctx context.Context) error {
 		return err
 	}
 	t := status.Current.Timeline
-	if onlyAsPrimary {
+	if bf.onlyAsPrimary {
 		t, err = bf.prepare(ctx, status)
 	} else if status.InRecovery { // no mark is in doubt, and a monitor of the primary asks for the placeholders
 		return nil
@@ -104,7 +105,7 @@ func (bf *backfill) run(ctx context.Context) error {
 	}
 	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived already.
 	err = bf.archivePlaceholders(ctx, h)
-	if onlyAsPrimary {
+	if bf.onlyAsPrimary {
 		err = errors.Join(err, bf.archivePending(ctx, h))
 	}
 	return err
@@ -221,6 +222,8 @@ func (bf *backfill) archivePending(ctx context.Context, h wal.History) error {
 	has, err := bf.refused(ctx, h, names)
 	if err != nil {
 		bf.ar.Log.Debugf("%s of the last timeline are left to the archiver: %v", describeFiles(names), err)
+	}
+	if errors.Is(err, errArchiveFails) { // after another error, such as a crash of the server, a refused file must not hold up all WAL for that pause
 		bf.ar.State.Save(func(st *State) { st.ArchiveFailedAt = bf.ar.Host.Now() })
 	}
 	rest := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(has, name) })

@@ -211,3 +211,19 @@ func TestRealStandbyRemovesWhatIsNotArchived(t *testing.T) {
 		return lacks()
 	}, 2*time.Minute, timing.PollInterval)
 }
+
+// The files stay ready, and one that the archive refuses holds up all others. So the next monitor has to try again.
+func TestRealLostConnectionIsNoFailureOfTheArchive(t *testing.T) {
+	a, _ := archiving(t)
+	promotedAgain(a, t)
+	over := make(chan error, 1)
+	go func() {
+		_, err := a.Archive.Backfill(t.Context())
+		over <- err
+	}()
+	requireAnswer(t, a, "SELECT coalesce(last_failed_wal, '') FROM pg_stat_archiver", "00000002.history")
+	require.Equal(t, "t", a.SQL(t, "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE backend_type = 'client backend' AND query LIKE '%pg_stat_archiver%' "+
+		"AND application_name <> 'psql'"))
+	require.NoError(t, <-over)
+	require.Zero(t, a.Remembered().ArchiveFailedAt)
+}

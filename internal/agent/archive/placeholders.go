@@ -33,8 +33,10 @@ func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) erro
 }
 
 // prepareHistories writes the placeholders that the archive may lack. It returns their numbers from the highest down, along with the
-// ancestors between them whose real files the archive may lack. None of these files is ready afterwards: an interrupted backfill may
-// have left one that the archive refuses, and the archiver would get to no other file.
+// ancestors between them whose real files the archive may lack.
+//
+// It takes these files from the archiver, and all others that archivePending sees to. An interrupted backfill may have left one ready that
+// the archive refuses, and the archiver would get to no file behind it.
 func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err error) {
 	for _, t := range h.Skipped() {
 		if confirmed, _ := bf.ar.DB.HasMark(t.HistoryFile(), datadir.ArchiveConfirmed); !confirmed { // in doubt, it is checked again
@@ -45,13 +47,16 @@ func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err
 	if err != nil || len(numbers) == 0 {
 		return nil, err
 	}
-	lowest := slices.Min(numbers)
 	files, err := bf.ar.DB.WALFiles(h)
-	for _, f := range files {
-		if t := f.Timeline(); f.IsHistory() && f.Mark != datadir.ArchiveDone && lowest < t && t < h.Timeline {
-			numbers = append(numbers, t)
-			err = errors.Join(err, bf.ar.DB.MarkWALFile(f.Name, datadir.Unmarked))
+	_, pending := progress(files, h.Timeline)
+	lowest := slices.Min(numbers)
+	for _, name := range pending {
+		if f := (datadir.WALFile{Name: name}); f.IsHistory() && f.Timeline() > lowest {
+			numbers = append(numbers, f.Timeline())
 		}
+	}
+	if err == nil && bf.onlyAsPrimary {
+		err = bf.ar.DB.MarkWALFiles(pending, datadir.Unmarked)
 	}
 	slices.Sort(numbers)
 	slices.Reverse(numbers)
