@@ -21,7 +21,8 @@ func AddressXML(version string) string {
 			"For any other setup, use ocf:heartbeat:IPaddr2.",
 		parameters: []Parameter{
 			{Name: AddressIP, Type: TypeString, Unique: true, Required: true, Short: "The address", Long: "An unused IPv4 or IPv6 address in a network that the node is on."},
-			{Name: AddressBits, Type: TypeInteger, Short: "The prefix length", Long: "The length of the address's prefix, such as 24. The default is that of the network."},
+			{Name: AddressBits, Type: TypeString, Short: "The prefix length", Long: "The prefix of the address's network, as in 24 or 255.255.255.0. " +
+				"It can be left out: the address always gets the network's prefix. A value that differs fails the validation, and a start warns of it."},
 		},
 		actions: []Action{
 			{Name: Start, Timeout: timeout}, {Name: Stop, Timeout: timeout}, {Name: Monitor, Timeout: timeout, Interval: 10 * time.Second},

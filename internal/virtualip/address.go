@@ -21,6 +21,9 @@ var errAbsent = errors.New("this node does not have the address")
 // forever is the lifetime of an address that does not expire.
 const forever = min(math.MaxUint32, math.MaxInt)
 
+// loopback is the index of the interface lo, in every network namespace.
+const loopback = 1
+
 // list reads a table of the kernel for the family of ip. It reads again if the table has changed meanwhile, since entries may be missing then.
 func list[T any](ctx context.Context, ip netip.Addr, read func(netlink.Link, int) ([]T, error)) ([]T, error) {
 	family := netlink.FAMILY_V6
@@ -34,13 +37,24 @@ func list[T any](ctx context.Context, ip netip.Addr, read func(netlink.Link, int
 	}
 }
 
-// assignments returns where this node has an address, with any prefix.
+// assignments returns where this node has an address, with any prefix. It leaves out a copy on an interface outside the address's
+// network, as some load balancers need. An interface can lose its routes and keep the address, so in doubt only the loopback is outside.
 func assignments(ctx context.Context, ip netip.Addr) ([]netlink.Addr, error) {
 	all, err := list(ctx, ip, netlink.AddrList)
 	if err != nil {
 		return nil, fmt.Errorf("the addresses of this node cannot be read: %w", err)
 	}
-	return slices.DeleteFunc(all, func(a netlink.Addr) bool { return a.IPNet == nil || !a.IP.Equal(ip.AsSlice()) }), nil
+	routes, err := directRoutes(ctx, ip)
+	isOutside := func(index int) bool {
+		if len(routes) == 0 || slices.ContainsFunc(routes, func(r netlink.Route) bool { return r.LinkIndex == index }) {
+			return index == loopback
+		}
+		link, err := net.InterfaceByIndex(index)
+		return err == nil && link.Flags&net.FlagUp != 0
+	}
+	return slices.DeleteFunc(all, func(a netlink.Addr) bool {
+		return a.IPNet == nil || !a.IP.Equal(ip.AsSlice()) || isOutside(a.LinkIndex)
+	}), err
 }
 
 // holder returns the interface that has an address, or errAbsent.
@@ -49,27 +63,33 @@ func holder(ctx context.Context, ip netip.Addr) (*net.Interface, error) {
 	if len(found) == 0 {
 		return nil, cmp.Or(err, errAbsent)
 	}
-	link, err := net.InterfaceByIndex(found[0].LinkIndex)
-	if err == nil && link.Flags&net.FlagUp == 0 {
-		err = &ocf.Error{Code: ocf.ErrGeneric, Text: fmt.Sprintf("interface %s of %s is down, expected up", link.Name, ip), Help: "bring the interface up"}
-	}
-	return link, err
+	return working(found[0].LinkIndex, ip)
 }
 
-// directRoute returns the route to the network of an address: the one with the longest prefix, and then the lowest metric.
-func directRoute(ctx context.Context, ip netip.Addr) (netlink.Route, error) {
+// directRoutes returns the routes to the networks that an address is in. The kernel's route to a copy of the address is none.
+func directRoutes(ctx context.Context, ip netip.Addr) ([]netlink.Route, error) {
 	routes, err := list(ctx, ip, netlink.RouteList)
 	if err != nil {
-		return netlink.Route{}, fmt.Errorf("the routes of this node cannot be read: %w", err)
+		return nil, fmt.Errorf("the routes of this node cannot be read: %w", err)
 	}
-	routes = slices.DeleteFunc(routes, func(r netlink.Route) bool { return !isDirect(r) || !r.Dst.Contains(ip.AsSlice()) })
+	return slices.DeleteFunc(routes, func(r netlink.Route) bool {
+		return !isDirect(r) || !r.Dst.Contains(ip.AsSlice()) || r.LinkIndex == loopback || r.Protocol == unix.RTPROT_KERNEL && bitsOf(r) == ip.BitLen()
+	}), nil
+}
+
+// place returns the working interface for an address, and the length of its network's prefix. The route with the longest prefix
+// decides, and then the lowest metric.
+func place(ctx context.Context, ip netip.Addr) (link *net.Interface, bits int, err error) {
+	routes, err := directRoutes(ctx, ip)
 	if len(routes) == 0 {
-		return netlink.Route{}, &ocf.Error{
+		return nil, 0, cmp.Or[error](err, &ocf.Error{
 			Code: ocf.ErrGeneric, Text: ip.String() + " is in none of this node's networks, expected an interface in its network",
 			Help: "bring that interface up, or correct the parameter ip",
-		}
+		})
 	}
-	return slices.MinFunc(routes, func(a, b netlink.Route) int { return cmp.Or(bitsOf(b)-bitsOf(a), a.Priority-b.Priority) }), nil
+	route := slices.MinFunc(routes, func(a, b netlink.Route) int { return cmp.Or(bitsOf(b)-bitsOf(a), a.Priority-b.Priority) })
+	link, err = working(route.LinkIndex, ip)
+	return link, bitsOf(route), err
 }
 
 // isDirect reports whether a route leads to a network on one interface, without a gateway.
@@ -82,25 +102,21 @@ func bitsOf(r netlink.Route) int {
 	return bits
 }
 
-// add adds an address to the interface of its network, and returns that interface.
-func add(ctx context.Context, ip netip.Addr, bits int) (*net.Interface, error) {
-	route, err := directRoute(ctx, ip)
-	if err != nil {
-		return nil, err
-	}
-	address := netlink.Addr{LinkIndex: route.LinkIndex, IPNet: &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(cmp.Or(bits, bitsOf(route)), ip.BitLen())}}
+// add adds an address to an interface.
+func add(link *net.Interface, ip netip.Addr, bits int) error {
+	address := netlink.Addr{LinkIndex: link.Index, IPNet: &net.IPNet{IP: ip.AsSlice(), Mask: net.CIDRMask(bits, ip.BitLen())}}
 	if ip.Is6() {
 		// Duplicate address detection would take a second or more, and the network has its route. With no preferred lifetime, the node's
 		// own connections do not come from an address that moves.
 		address.Flags, address.ValidLft, address.PreferedLft = unix.IFA_F_NODAD|unix.IFA_F_NOPREFIXROUTE, forever, 0
 	}
 	if err := netlink.AddrAdd(nil, &address); err != nil {
-		return nil, fmt.Errorf("%s cannot be added: %w", address.IPNet, err)
+		return fmt.Errorf("%s cannot be added: %w", address.IPNet, err)
 	}
-	return net.InterfaceByIndex(route.LinkIndex)
+	return nil
 }
 
-// remove removes an address from every interface. The address or its interface may vanish meanwhile.
+// remove removes the assignments of an address. The address or its interface may vanish meanwhile.
 func remove(ctx context.Context, ip netip.Addr) error {
 	found, err := assignments(ctx, ip)
 	for _, address := range found {

@@ -3,11 +3,14 @@
 package virtualip
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/netip"
+	"strconv"
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
@@ -45,7 +48,8 @@ func (a Agent) act(ctx context.Context) error {
 		fmt.Fprint(a.Stdout, metadata.AddressXML(a.Version))
 		return nil
 	case metadata.ValidateAll:
-		return wrong
+		_, network, _ := place(ctx, ip) // a node may lack the network for now
+		return cmp.Or(wrong, checkBits(bits, network))
 	case metadata.Start:
 		if wrong != nil {
 			return wrong
@@ -54,6 +58,9 @@ func (a Agent) act(ctx context.Context) error {
 	case metadata.Stop:
 		return remove(ctx, ip)
 	case metadata.Monitor:
+		if a.Req.Recurring() {
+			awaitLink(ctx, ip, a.Req.Timeout)
+		}
 		_, err := holder(ctx, ip)
 		return err
 	case string(background.AnnounceAddress):
@@ -72,11 +79,24 @@ func (a Agent) parameters() (ip netip.Addr, bits int, err error) {
 	if !set {
 		return ip, 0, nil
 	}
-	prefix, err := netip.ParsePrefix(ip.String() + "/" + text)
+	length := text
+	if mask, err := netip.ParseAddr(text); err == nil && mask.Is4() && ip.Is4() {
+		ones, _ := net.IPMask(mask.AsSlice()).Size() // 0 if it is no mask
+		length = strconv.Itoa(ones)
+	}
+	prefix, err := netip.ParsePrefix(ip.String() + "/" + length)
 	if err != nil || prefix.Bits() == 0 {
 		return ip, 0, wrongParameter(metadata.AddressBits, text, fmt.Sprintf("a number from 1 to %d", ip.BitLen()))
 	}
 	return ip, prefix.Bits(), nil
+}
+
+// checkBits compares the parameter with the length of the network's prefix. Either is 0 if there is none.
+func checkBits(bits, network int) error {
+	if bits == 0 || network == 0 || bits == network {
+		return nil
+	}
+	return wrongParameter(metadata.AddressBits, strconv.Itoa(bits), fmt.Sprintf("%d, as in the address's network", network))
 }
 
 func wrongParameter(name, found, expected string) error {
@@ -90,7 +110,7 @@ func wrongParameter(name, found, expected string) error {
 func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 	link, err := holder(ctx, ip)
 	if errors.Is(err, errAbsent) {
-		link, err = add(ctx, ip, bits)
+		link, err = a.assign(ctx, ip, bits)
 	}
 	if err != nil {
 		return err
@@ -101,4 +121,17 @@ func (a Agent) start(ctx context.Context, ip netip.Addr, bits int) error {
 		a.Log.Warnf("the virtual IP may not be announced on %s: %v", link.Name, err)
 	}
 	return nil
+}
+
+// assign adds the address with the prefix of its network: with another, the kernel would route the node's own traffic differently.
+// A parameter that differs is only reported, because a refusal would leave the clients without the address in a failover.
+func (a Agent) assign(ctx context.Context, ip netip.Addr, bits int) (*net.Interface, error) {
+	link, network, err := place(ctx, ip)
+	if err != nil {
+		return nil, err
+	}
+	if wrong := checkBits(bits, network); wrong != nil {
+		a.Log.Warnf("the virtual IP gets the prefix of its network: %v", wrong)
+	}
+	return link, add(link, ip, network)
 }

@@ -162,11 +162,93 @@ func TestRealWithoutTheInterface(t *testing.T) {
 	})
 }
 
+// setCarrier plugs or pulls the node's cable, and waits until the kernel has noticed that.
+func (n network) setCarrier(on bool) {
+	n.ip(n.client, "link set e0 %s", map[bool]string{true: "up", false: "down"}[on])
+	pgtest.WaitFor(n.T, "the carrier", func() bool { return strings.Contains(n.ip(n.node, "link show e0"), "state UP") == on })
+}
+
+func (n network) hasLink(name string) bool {
+	up, err := HasLink(n.Context(), n.virtual.Addr(), name)
+	require.NoError(n, err)
+	return up
+}
+
+// recurring returns the environment of a recurring monitor.
+func recurring(timeout time.Duration) []string {
+	return []string{"OCF_RESKEY_CRM_meta_on_node=n1", "OCF_RESKEY_CRM_meta_interval=10000", fmt.Sprint("OCF_RESKEY_CRM_meta_timeout=", timeout.Milliseconds())}
+}
+
+func TestRealWithoutACarrier(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		assert.Equal(n, []bool{true, true, false}, []bool{n.hasLink(""), n.hasLink("e0"), n.hasLink("e9")})
+		n.setCarrier(false)
+		assert.Equal(n, []bool{false, false}, []bool{n.hasLink(""), n.hasLink("e0")})
+		assert.Contains(n, n.expect(ocf.ErrGeneric, "monitor", recurring(2*time.Second)...), "no carrier")
+		n.expect(ocf.Success, "stop")
+		assert.Contains(n, n.expect(ocf.ErrGeneric, "start"), "no carrier")
+		n.expect(ocf.NotRunning, "monitor")
+	})
+}
+
+func TestRealAMonitorWaitsForTheLink(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		n.setCarrier(false)
+		require.NoError(n, unix.Setns(int(n.client.Fd()), unix.CLONE_NEWNET))
+		plug := exec.Command("sh", "-c", "sleep 1; ip link set e0 up") // the length of the fault
+		require.NoError(n, plug.Start())
+		require.NoError(n, unix.Setns(int(n.node.Fd()), unix.CLONE_NEWNET))
+		n.expect(ocf.Success, "monitor", recurring(20*time.Second)...)
+		require.NoError(n, plug.Wait())
+	})
+}
+
+func TestRealThePrefixIsThatOfTheNetwork(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		for _, bits := range []int{n.own.Bits() - 2, n.own.Bits() + 2, n.own.Addr().BitLen()} {
+			differs := fmt.Sprint("OCF_RESKEY_cidr_netmask=", bits)
+			n.expect(ocf.ErrConfigured, "validate-all", differs)
+			assert.Contains(n, n.expect(ocf.Success, "start", differs), "gets the prefix of its network")
+			assert.Contains(n, n.ip(n.node, "address show e0"), n.virtual.String())
+			n.expect(ocf.Success, "stop", differs)
+		}
+		n.expect(map[bool]ocf.ExitCode{true: ocf.Success, false: ocf.ErrConfigured}[n.own.Addr().Is4()], "validate-all", "OCF_RESKEY_cidr_netmask=255.255.255.0")
+	})
+}
+
+func TestRealACopyOutsideTheNetworkIsLeftAlone(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.ip(n.node, "link set lo up")
+		n.ip(n.node, "link add e1 up type veth peer name e2")
+		for _, other := range []string{"lo", "e1"} {
+			n.ip(n.node, "address add dev %s %s", other, n.virtual.Addr())
+			n.expect(ocf.NotRunning, "monitor")
+			n.expect(ocf.Success, "start")
+			assert.Contains(n, n.ip(n.node, "address show e0"), n.virtual.String())
+			n.expect(ocf.Success, "stop")
+			assert.NotContains(n, n.ip(n.node, "address show e0"), n.virtual.String())
+			assert.Contains(n, n.ip(n.node, "address show %s", other), n.virtual.Addr().String())
+		}
+	})
+}
+
+func TestRealAStopFindsTheAddressOnAnInterfaceWithoutRoutes(t *testing.T) {
+	inEachFamily(t, func(n network) {
+		n.expect(ocf.Success, "start")
+		n.ip(n.node, "link add e1 up type veth peer name e2")
+		n.ip(n.node, "route add %s dev e1", netip.PrefixFrom(n.own.Addr(), 16).Masked())
+		n.ip(n.node, "link set e0 down")
+		n.expect(ocf.Success, "stop")
+		assert.NotContains(n, n.ip(n.node, "address show e0"), n.virtual.String())
+	})
+}
+
 func TestRealWrongParameters(t *testing.T) {
 	inEachFamily(t, func(n network) {
-		n.expect(ocf.Success, "start", "OCF_RESKEY_cidr_netmask=32")
-		assert.Contains(n, n.ip(n.node, "address show e0"), n.virtual.Addr().String()+"/32")
-		for _, wrong := range []string{"cidr_netmask=129", "cidr_netmask=0", "ip=", "ip=db", "ip=::1", "ip=2001:db8::10%e0", "ip=::ffff:192.0.2.10"} {
+		n.expect(ocf.Success, "start")
+		for _, wrong := range []string{"cidr_netmask=129", "cidr_netmask=0", "cidr_netmask=255.0.255.0", "ip=", "ip=db", "ip=::1", "ip=2001:db8::10%e0", "ip=::ffff:192.0.2.10"} {
 			wrong = "OCF_RESKEY_" + wrong
 			n.expect(ocf.ErrConfigured, "validate-all", wrong)
 			n.expect(ocf.ErrConfigured, "start", wrong)
