@@ -14,6 +14,7 @@ var attributes = []Attribute{
 	{"master-RESOURCE", "node attribute, until the node's reboot", "the promotion score"},
 	{"RESOURCE-status", "node attribute, until the node's reboot", "what is wrong with a standby, or for which vote it waits; absent when all is well"},
 	{"RESOURCE-apply-delay", "node attribute, permanent", "a standby's `recovery_min_apply_delay`; absent without one"},
+	{"ADDRESS-link", "node attribute, until the node's reboot", "`up` or `down`: the link to the network of the virtual IP whose resource is ADDRESS; only if [a constraint refers to it](setup.md#when-the-network-fails)"},
 	{"pgsqlms-RESOURCE", "property in the CIB, permanent", "[the promotion record](pacemaker.md#glossary)"},
 	{"lsn_location-RESOURCE", "private node attribute", "the vote: timeline and end of WAL, in PAF's form"},
 	{"ballot-RESOURCE", "private node attribute", "the vote's history of the timeline, and what the voter has stored"},

@@ -115,6 +115,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.removeStaleBans(ctx)
 		a.takeUpLeftovers(ctx, status)
 		a.Delay.Publish(ctx, status.ApplyDelay)
+		a.Links.Publish(ctx, a.Nodes.LinkedAddresses())
 		if !a.Storage.IsStalled() {
 			a.Records.NoteHeld(ctx, status)
 			a.Settings.Monitor(ctx)
@@ -188,4 +189,5 @@ func (a *agent) resetPublished() {
 	a.Records.RepublishStored()
 	a.List.Republish()
 	a.SelfTest.Republish()
+	a.Links.Republish()
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"net/netip"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/beevik/etree"
@@ -24,7 +23,7 @@ type NewResource struct {
 func (r NewResource) Clone() string { return r.Name + "-clone" }
 
 // Address returns the name of the virtual IP's resource.
-func (r NewResource) Address() string { return r.Name + "-ip" }
+func (r NewResource) Address() string { return addressName(r.Name) }
 
 // Create returns the one change that adds the resource, its virtual IP and its constraints to this CIB. Pacemaker then knows
 // every rule before it starts anything.
@@ -44,23 +43,6 @@ func (c CIB) Create(r NewResource) Change {
 		c.addVirtualIP(resources, constraints, r)
 	}
 	return changeOf(configuration, "--modify", "--scope", "configuration")
-}
-
-// addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that the standbys receive the old
-// primary's last WAL.
-func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) {
-	name := r.Address()
-	params := values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}
-	address := c.addPrimitive(resources, name, r.IPAgent, params, []Op{
-		{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, {Name: "monitor", Interval: "10s", Timeout: "20s"},
-	})
-	addSet(address, "meta_attributes", name+"-meta", name, values{"migration-threshold": "5"})
-	addElement(constraints, "rsc_colocation", "id", name+"-with-primary",
-		"score", "INFINITY", "rsc", name, "with-rsc", r.Clone(), "with-rsc-role", c.roleName(RolePromoted))
-	for _, order := range [][2]string{{"promote", "start"}, {"demote", "stop"}} {
-		addElement(constraints, "rsc_order", "id", name+"-after-"+order[0],
-			"kind", "Mandatory", "symmetrical", "false", "first", r.Clone(), "first-action", order[0], "then", name, "then-action", order[1])
-	}
 }
 
 func (c CIB) addPrimitive(parent *etree.Element, name, agent string, params map[string]string, ops []Op) *etree.Element {

@@ -121,8 +121,9 @@ func simpleEnd(rule *etree.Element) time.Time {
 
 // LocationsOf returns the location constraints of a resource, by its own name or its clone's. It leaves out those by which
 // nodes have joined, which prefer no node; see AwaitsJoin. So it does with that of a standby site; see FollowedSite.
+// The rule about a link matters only where it holds, which InEffect tells.
 func (c CIB) LocationsOf(r Resource) []Location {
-	return slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return l.isJoin() || isSiteBan(l.ID) })
+	return slices.DeleteFunc(c.allLocationsOf(r), func(l Location) bool { return l.isJoin() || isSiteBan(l.ID) || l.NeedsLink() })
 }
 
 func (c CIB) allLocationsOf(r Resource) (found []Location) {

@@ -124,6 +124,8 @@ func Removal(l crm.Location, r crm.Resource) string {
 		return "leave it: it is of a pgsqlms restart, which removes it; if that was killed, it expires within minutes"
 	case crm.IsCrashed(l.ID):
 		return "wait: PostgreSQL has crashed there, and is started when a standby has taken over; if it stays for a minute: " + Deletion(l.ID)
+	case l.NeedsLink():
+		return "bring that node's interface to the network of " + l.Resource + " up, and check its cable and switch: ip -brief link; the ban then ends by itself"
 	case l.Rule && l.Score < 0:
 		return "leave it, it expires; repair what its rule checks: crm_mon -1A, and cibadmin --query --xpath " + shell.Double("//rsc_location[@id='"+l.ID+"']")
 	}

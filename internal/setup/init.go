@@ -212,6 +212,9 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	if err := p.refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
+	if u := p.cib.AddressUpdate(p.resource); len(u.Lacks) > 0 {
+		p.AddChange("give "+u.Address+", which keeps running, "+strings.Join(u.Lacks, "; "), u.Change)
+	}
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.cib.AwaitsJoin(p.resource, node) }))
 	primary := p.primary()
 	if primary == "" || slices.ContainsFunc(followers, func(name string) bool { _, runs := p.state.On(name, primary); return !runs }) {

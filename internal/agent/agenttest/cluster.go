@@ -150,6 +150,13 @@ func (f *FakeCluster) StoredScore(_ context.Context, node, _ string) (int, bool,
 	return v, ok, f.Failing
 }
 
+func (f *FakeCluster) SetLink(_ context.Context, node, address string, up bool) error {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
+	f.Attributes[node+" "+crm.LinkAttribute(address)] = map[bool]string{true: "up", false: "down"}[up]
+	return f.Failing
+}
+
 func (f *FakeCluster) RefreshAttributes(context.Context) error {
 	f.Mu.Lock()
 	defer f.Mu.Unlock()

@@ -58,6 +58,7 @@ type Parts struct {
 	Peers      *peers.View
 	Nodes      *peers.TopologyReader
 	Delay      *nodestatus.DelayPublisher
+	Links      *nodestatus.LinkPublisher
 	Status     *nodestatus.Reporter
 	Claim      *claim.Claim
 	Server     *server.Server
@@ -105,6 +106,7 @@ func (a *Parts) Wire() {
 	a.Peers = &peers.View{Env: a.Env}
 	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
 	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
+	a.Links = &nodestatus.LinkPublisher{Env: a.Env, State: section[nodestatus.LinkState](a)}
 	a.Status = &nodestatus.Reporter{Env: a.Env, Version: a.Program, State: section[nodestatus.State](a)}
 	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, State: section[nodestatus.SelfTestState](a)}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}

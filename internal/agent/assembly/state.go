@@ -55,6 +55,7 @@ type ActionState struct {
 	server.DemotedState
 	LeftoverState
 	nodestatus.SelfTestState
+	nodestatus.LinkState
 }
 
 // These aliases give distinct names to the embedded fields whose types are all called State.
@@ -98,6 +99,7 @@ func (m ActionState) keptByStart() ActionState {
 		TopologyState:   m.TopologyState,
 		DelayState:      m.DelayState,
 		SelfTestState:   m.SelfTestState,
+		LinkState:       m.LinkState,
 	}
 }
 

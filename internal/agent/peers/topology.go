@@ -22,6 +22,8 @@ type TopologyState struct {
 	TopologyCIBSaved time.Time         `json:"topologyCIBSaved,omitzero"` // the time of the CIB's file before that read
 	TopologyByRule   bool              `json:"topologyByRule,omitempty"`  // a rule may keep the promoted role off a node
 	TopologyFailedAt time.Time         `json:"topologyFailed,omitzero"`   // when a later read has failed
+
+	LinkedAddresses []crm.LinkedAddress `json:"linkedAddresses,omitempty"`
 }
 
 // TopologyReader reads the cluster's topology for the agent, and remembers it between monitors.
@@ -32,6 +34,9 @@ type TopologyReader struct {
 
 // Last returns the topology that was read last, which is empty if there is none.
 func (r *TopologyReader) Last() topology.Topology { return r.State.Get().Topology }
+
+// LinkedAddresses returns the virtual IPs that were read with Last.
+func (r *TopologyReader) LinkedAddresses() []crm.LinkedAddress { return r.State.Get().LinkedAddresses }
 
 // retryInterval is how long Recent waits after a failed read, and how long it trusts a ban. A ban by a rule, as for a ping resource,
 // ends without a change of the configuration.
@@ -85,6 +90,7 @@ func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	t := topology.Read(cib, s, r.Req.Instance)
 	r.State.Update(func(st *TopologyState) {
 		*st = TopologyState{Topology: t, TopologyReadAt: r.Host.Now(), TopologyCIBSaved: saved, TopologyByRule: byRule}
+		st.LinkedAddresses = cib.LinkedAddresses(r.Req.Instance, r.Req.Node())
 	})
 	return t, nil
 }

@@ -37,6 +37,7 @@ type Cluster interface {
 	Quorum(ctx context.Context) (crm.Quorum, error)
 	SetProperty(ctx context.Context, resource, value string) error
 	SetStatus(ctx context.Context, node, resource, text string) error
+	SetLink(ctx context.Context, node, address string, up bool) error
 	Promoted(ctx context.Context, resource string) (nodes []string, err error)
 	State(ctx context.Context) (crm.State, error)
 	ReportedFailures(ctx context.Context, node, resource string) (int, error)

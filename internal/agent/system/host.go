@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
@@ -26,6 +27,8 @@ type Host interface {
 	CIBSaved() (time.Time, error)
 	// IsOn reports whether a server runs on the host of that name.
 	IsOn(ctx context.Context, server remote.Server, name string) bool
+	// HasLink reports whether the interface for a virtual IP is up and has a carrier.
+	HasLink(ctx context.Context, address crm.LinkedAddress) (bool, error)
 }
 
 // Clock returns the wall-clock time, which may jump and may differ between nodes. Every time that is stored or passed to another

@@ -18,6 +18,7 @@ import (
 	"pgsqlms/internal/past"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/virtualip"
 )
 
 // Local returns this machine. environ is the process's environment, in which Pacemaker names its directories.
@@ -57,6 +58,10 @@ func (localHost) CIBSaved() (time.Time, error) {
 
 func (localHost) IsOn(ctx context.Context, server remote.Server, name string) bool {
 	return server.IsOn(ctx, name)
+}
+
+func (localHost) HasLink(ctx context.Context, address crm.LinkedAddress) (bool, error) {
+	return virtualip.HasLink(ctx, address.IP, address.Interface)
 }
 
 func (localHost) Note(recent string, e past.Entry) error { return past.Note(recent, e) }

@@ -301,11 +301,12 @@ func (j *checker) orders() {
 }
 
 func (j *checker) ordersOf(follower string) {
-	for _, want := range []struct{ first, then string }{{"promote", "start"}, {"demote", "stop"}} {
-		check, expected := "order", fmt.Sprintf("%s, then %s of %s, mandatory, symmetrical=false", want.first, want.then, follower)
+	// A mandatory stop is accepted, as PAF documents it. See address for what it costs.
+	for _, want := range []struct{ first, then, kind string }{{"promote", "start", "Mandatory"}, {"demote", "stop", "Optional"}} {
+		check, expected := "order", fmt.Sprintf("%s, then %s of %s, %s, symmetrical=false", want.first, want.then, follower, strings.ToLower(want.kind))
 		moved := j.CIB.GroupOf(follower)
-		pcs := fmt.Sprintf("pcs constraint order %s %s then %s %s symmetrical=false kind=Mandatory", shell.Word(want.first), shell.Word(j.Resource.TopLevelName()), shell.Word(want.then), shell.Word(moved))
-		crmsh := fmt.Sprintf("crm configure order %s-then-%s-%s Mandatory: %s:%[1]s %[3]s:%[2]s symmetrical=false", shell.Word(want.first), shell.Word(want.then), shell.Word(moved), j.Resource.TopLevelName())
+		pcs := fmt.Sprintf("pcs constraint order %s %s then %s %s symmetrical=false kind=%s", shell.Word(want.first), shell.Word(j.Resource.TopLevelName()), shell.Word(want.then), shell.Word(moved), shell.Word(want.kind))
+		crmsh := fmt.Sprintf("crm configure order %s-then-%s-%s %[5]s: %[4]s:%[1]s %[3]s:%[2]s symmetrical=false", shell.Word(want.first), shell.Word(want.then), shell.Word(moved), j.Resource.TopLevelName(), shell.Word(want.kind))
 		o, found := j.orderOf(follower, want.first, want.then)
 		switch {
 		case !found && len(j.CIB.OrderSets) > 0:
@@ -315,9 +316,18 @@ func (j *checker) ordersOf(follower string) {
 		default:
 			// pcs rejects a second order of the same two actions as a duplicate, so delete the old one first.
 			text := fmt.Sprintf("%s: %s, then %s of %s, mandatory=%t, symmetrical=%t", o.ID, want.first, want.then, follower, o.Mandatory, o.Symmetrical)
-			j.Add("order-wrong", check, "", o.Mandatory && !o.Symmetrical, diagnosis.LevelError, text, expected,
+			j.Add("order-wrong", check, "", (o.Mandatory || want.kind == "Optional") && !o.Symmetrical, diagnosis.LevelError, text, expected,
 				fmt.Sprintf("pcs constraint delete %s; %s, or crm configure delete %[1]s; %[3]s", shell.Word(o.ID), pcs, crmsh))
 		}
+	}
+}
+
+// address warns of a virtual IP that an earlier version's init has made.
+func (j *checker) address() {
+	if u := j.CIB.AddressUpdate(j.Resource); len(u.Lacks) > 0 {
+		j.Warn("address-outdated", "virtual IP", "", u.Address+" lacks "+strings.Join(u.Lacks, "; "),
+			"what init sets today: without it, the address can stay away after a fault of the network, or block a node's shutdown",
+			"when all nodes have this version, on the primary: pgsqlms init --resource "+shell.Word(j.Resource.Name))
 	}
 }
 

@@ -50,6 +50,7 @@ func Conditions(f *Facts) diagnosis.Own {
 			setup("operations", (*checker).operations),
 			setup("colocations", (*checker).colocations),
 			setup("orders", (*checker).orders),
+			setup("address", (*checker).address),
 			setup("versions", (*checker).compareVersions),
 			setup("way-in", (*checker).agentConnection),
 			setup("names", (*checker).applicationNames),
@@ -78,5 +79,5 @@ func Conditions(f *Facts) diagnosis.Own {
 // withoutInstance are the checks of the setup that need no instance on this node.
 var withoutInstance = []diagnosis.Code{
 	"no-quorum-policy", "nobody-to-fence", "fence-power", "two-nodes", "detection", "clone", "stickiness", "operations", "colocations",
-	"orders", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
+	"orders", "address", "synchronous", "query-of-node", "health-socket", "watchdog-timeouts",
 }

@@ -10,6 +10,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/background"
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/test/sim/machine"
 )
@@ -77,6 +78,9 @@ func (v view) CIBSaved() (saved time.Time, err error) {
 func (v view) IsOn(ctx context.Context, server remote.Server, name string) bool {
 	return v.p.Call(ctx, machine.Syscall, "IsOn", name) == nil && v.config.IsOn(server, name)
 }
+
+// HasLink is true: the simulated clients' network has no faults.
+func (view) HasLink(context.Context, crm.LinkedAddress) (bool, error) { return true, nil }
 
 func (v view) Start(ctx context.Context, name background.Name, environ []string) error {
 	argument := string(name)

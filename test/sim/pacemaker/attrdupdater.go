@@ -94,6 +94,9 @@ func (t tools) SetStatus(ctx context.Context, node, resource, text string) error
 	return t.update(ctx, "SetStatus", node, update{name: crm.StatusAttribute(resource), text: crm.ShownStatus(text)})
 }
 
+// SetLink does nothing: no simulated constraint refers to that attribute.
+func (tools) SetLink(context.Context, string, string, bool) error { return nil }
+
 func (t tools) RefreshAttributes(ctx context.Context) error {
 	a, err := t.attrd(ctx, "StoreAgain", "")
 	if err == nil {

@@ -1,0 +1,126 @@
+package crm
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/beevik/etree"
+)
+
+// LinkAttribute returns the name of the node attribute that says whether the node has a link to the network of a virtual IP.
+func LinkAttribute(address string) string { return address + "-link" }
+
+// The values of that attribute.
+const (
+	linkUp   = "up"
+	linkDown = "down"
+)
+
+// LinkDelay is how long no node's link may have changed before attrd writes them all to the CIB, in one update. The nodes notice the
+// loss or the return of a switch at different times, and Pacemaker would move the primary to one that seems better off meanwhile.
+const LinkDelay = 5 * time.Second
+
+// SetLink sets the LinkAttribute of a node until its next reboot.
+func (c *Cluster) SetLink(ctx context.Context, node, address string, up bool) error {
+	value := linkDown
+	if up {
+		value = linkUp
+	}
+	_, err := c.run(ctx, "attrd_updater", "-n", LinkAttribute(address), "-N", node, "--update-both="+value, "--delay="+LinkDelay.String())
+	return err
+}
+
+// LinkedAddress is a virtual IP whose LinkAttribute a rule refers to.
+type LinkedAddress struct {
+	Resource  string     `json:"resource"`
+	IP        netip.Addr `json:"ip,omitzero"`   // zero if the parameter is wrong
+	Interface string     `json:"nic,omitempty"` // the parameter nic of IPaddr2
+}
+
+// LinkedAddresses returns the virtual IPs of a resource for which a node has to publish its link.
+func (c CIB) LinkedAddresses(resource, node string) (found []LinkedAddress) {
+	r, _ := c.Resource(resource)
+	for _, name := range c.Followers(r) {
+		if c.UsesAttribute(LinkAttribute(name)) {
+			text, _, nic := c.VirtualIP(name, node)
+			ip, _ := netip.ParseAddr(text)
+			found = append(found, LinkedAddress{name, ip, nic})
+		}
+	}
+	return found
+}
+
+// NeedsLink reports whether the constraint is the rule that keeps a virtual IP off the nodes without a link.
+func (l Location) NeedsLink() bool { return l.While == LinkAttribute(l.Resource)+comparisons["eq"]+linkDown }
+
+// addressFailureTimeout lets clients write within a minute after the cause of a failure has ended. Since 2.0.3 Pacemaker wakes up for
+// it, whatever cluster-recheck-interval is.
+const addressFailureTimeout = "30s"
+
+func addressName(resource string) string { return resource + "-ip" }
+
+func stopOrderID(address string) string { return address + "-after-demote" }
+
+// addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams through it receives
+// the old primary's last WAL. The second order is optional: a mandatory one blocks the stop while there is no primary to demote.
+func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) {
+	name := r.Address()
+	address := c.addPrimitive(resources, name, r.IPAgent, values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}, []Op{
+		{Name: "start", Timeout: "20s"}, {Name: "stop", Timeout: "20s"}, {Name: "monitor", Interval: "10s", Timeout: "20s"},
+	})
+	addSet(address, "meta_attributes", name+"-meta", name, values{"migration-threshold": "5", "failure-timeout": addressFailureTimeout})
+	addElement(constraints, "rsc_colocation", "id", name+"-with-primary",
+		"score", "INFINITY", "rsc", name, "with-rsc", r.Clone(), "with-rsc-role", c.roleName(RolePromoted))
+	addOrder := func(id, kind, first, then string) {
+		addElement(constraints, "rsc_order", "id", id, "kind", kind, "symmetrical", "false", "first", r.Clone(), "first-action", first, "then", name, "then-action", then)
+	}
+	addOrder(name+"-after-promote", "Mandatory", "promote", "start")
+	addOrder(stopOrderID(name), "Optional", "demote", "stop")
+	addLinkRule(constraints, name)
+}
+
+// addLinkRule bans an address from the nodes without a link. The colocation lowers their promotion scores to 1, and no further, so
+// the primary moves to a node with a link, and stays if there is none. A node that publishes nothing is not banned.
+func addLinkRule(constraints *etree.Element, address string) {
+	id := address + "-needs-link"
+	rule := addElement(addElement(constraints, "rsc_location", "id", id, "rsc", address), "rule", "id", id+"-rule", "score", "-INFINITY")
+	addElement(rule, "expression", "id", id+"-down", "attribute", LinkAttribute(address), "operation", "eq", "value", linkDown)
+}
+
+// AddressUpdate is what the virtual IP of an earlier `pgsqlms init` lacks.
+type AddressUpdate struct {
+	Address string
+	Lacks   []string // for people; empty if there is nothing to change
+	Change  Change   // restarts no resource
+}
+
+// AddressUpdate returns the update of the virtual IP that `pgsqlms init` has made for a resource. It keeps an administrator's
+// failure-timeout, also a default one, an order that has been replaced, and any rule about the link.
+func (c CIB) AddressUpdate(r Resource) AddressUpdate {
+	name := addressName(r.Name)
+	u := AddressUpdate{Address: name}
+	if !c.NeedsJoin(r) || !c.HasID(name+"-with-primary") || !slices.Contains(c.MandatoryFollowers(r), name) {
+		return u
+	}
+	configuration := etree.NewElement("configuration")
+	resources, constraints := configuration.CreateElement("resources"), configuration.CreateElement("constraints")
+	c.withPrimitive(name, func(e, template *etree.Element) {
+		if _, set := c.reader("").resource(e, template).Meta["failure-timeout"]; !set && e.Parent().Tag == "resources" {
+			addSet(addElement(resources, "primitive", "id", name), "meta_attributes", name+"-meta", name, values{"failure-timeout": addressFailureTimeout})
+			u.Lacks = append(u.Lacks, "failure-timeout="+addressFailureTimeout)
+		}
+	})
+	if !c.UsesAttribute(LinkAttribute(name)) {
+		addLinkRule(constraints, name)
+		u.Lacks = append(u.Lacks, "a rule that keeps it off nodes without a link")
+	}
+	if slices.ContainsFunc(c.Orders, func(o Order) bool { return o.ID == stopOrderID(name) && o.Mandatory }) {
+		addElement(constraints, "rsc_order", "id", stopOrderID(name), "kind", "Optional")
+		u.Lacks = append(u.Lacks, "kind=Optional in "+stopOrderID(name))
+	}
+	u.Change = changeOf(configuration, "--modify", "--scope", "configuration")
+	return u
+}
