@@ -15,11 +15,12 @@ import (
 	"strings"
 )
 
-// The commits of 0.1.0, 0.2.0 and 0.3.0, which have no tags.
+// The commits of 0.1.0, 0.2.0, 0.3.0 and 0.4.0, which have no tags.
 const (
 	First  = "43b5798dc996a1eb1fa5f8ace97919159675fae2"
 	Second = "54b205ea61840d5cfb6bb7b864a8bc32a5d3cb91"
 	Third  = "ec39e7f828d017a4625e16d1366a1a5348abe0d1"
+	Fourth = "884ef9bc3d632a186b0c497e38743bf6901f4b3a"
 )
 
 // ErrNoHistory is that of a checkout which lacks the commits of releases.
@@ -31,7 +32,7 @@ func Versions(ctx context.Context) ([]string, error) {
 		return nil, fmt.Errorf("%w (%w)", ErrNoHistory, err)
 	}
 	tags, err := git(ctx, "tag", "--list", "v[0-9]*", "--no-contains", "HEAD", "--merged", "HEAD", "--sort", "version:refname")
-	versions := []string{First, Second, Third}
+	versions := []string{First, Second, Third, Fourth}
 	for _, tag := range strings.Fields(string(tags)) {
 		if !strings.Contains(tag, "-") {
 			versions = append(versions, tag)
