@@ -16,6 +16,8 @@ var warnings = []Warning{
 		"PostgreSQL goes on with its earlier values, and each monitor tries again. Repair the cause, or [take the setting back](configuration.md)"},
 	{[]string{"the rows of unlogged tables, if there are any, are not kept"},
 		"PostgreSQL is started all the same, and [empties those tables](operations.md#unlogged-tables). Repair the cause before the next stop"},
+	{[]string{"the hosts in primary_conninfo are not changed to ..."},
+		"[The list of nodes](setup.md#the-list-of-nodes) may lack the primary, or still be the virtual IP. Repair the cause; monitors try again every 20 s"},
 	{[]string{"primary_conninfo cannot be changed for a change of sites"},
 		"The standby streams from the wrong site, or from none. Repair the cause; each monitor tries again. See [what both sites need](second-site.md#what-both-sites-need)"},
 	{[]string{"... was changed outside the agent on this node"},

@@ -119,10 +119,18 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		if !a.Storage.IsStalled() {
 			a.Records.NoteHeld(ctx, status)
 			a.Settings.Monitor(ctx)
+			a.keepHosts(ctx, status)
 			a.KeptRows.DiscardOutdated(ctx, status)
 		}
 	}
 	return code, err
+}
+
+// keepHosts leaves primary_conninfo alone during a vote: replay would stop until the halted WAL receiver has exited.
+func (a *agent) keepHosts(ctx context.Context, status query.Status) {
+	if a.Receiver.State() == hold.Streaming {
+		a.Hosts.Monitor(ctx, status)
+	}
 }
 
 // monitorRole does the work of the role that PostgreSQL has reported.

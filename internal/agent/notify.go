@@ -82,6 +82,7 @@ func (a *agent) afterPromote(ctx context.Context) error {
 	if syncrep.PromotesWithoutStandby(a.Req.Request) {
 		return a.List.AfterPromote(ctx)
 	}
+	a.Hosts.AfterSwitchover(ctx)
 	if a.Demoted.Deferral() == server.UntilPromotion {
 		a.Demoted.StartIfDeferred(ctx)
 	}

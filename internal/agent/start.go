@@ -53,6 +53,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	a.Receiver.Drop()
 	a.Upstream.Leave(ctx, "this standby is started")
 	a.Site.BeforeStart(ctx)
+	a.Hosts.BeforeStart(ctx)
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)

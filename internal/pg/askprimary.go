@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"pgsqlms/internal/libpq"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
@@ -14,10 +16,14 @@ import (
 // AwaitPrimary waits until a server named in primary_conninfo is a new primary: see Upstream.IsNewPrimaryFor.
 // found is false if ctx ended first. If several servers are named,
 // others may be listening all along. It also works for a standby that accepts no connections.
-func (i *Instance) AwaitPrimary(ctx context.Context) (u remote.Upstream, found bool, err error) {
+// A host other than "" is asked in place of those in primary_conninfo.
+func (i *Instance) AwaitPrimary(ctx context.Context, host string) (u remote.Upstream, found bool, err error) {
 	self, err := i.standbyStateOrOffline(ctx)
 	if err != nil {
 		return u, false, err
+	}
+	if host != "" {
+		self.Conninfo = conninfo.WithoutRoute(self.Conninfo) + " " + libpq.Pair("host", host)
 	}
 	return i.AwaitPrimaryAs(ctx, self)
 }

@@ -67,7 +67,7 @@ func TestRealAwaitPrimary(t *testing.T) {
 	there := func(wait time.Duration) bool {
 		ctx, cancel := context.WithTimeout(t.Context(), wait)
 		defer cancel()
-		_, found, err := standby.AwaitPrimary(ctx)
+		_, found, err := standby.AwaitPrimary(ctx, "")
 		require.NoError(t, err)
 		return found
 	}
@@ -104,7 +104,7 @@ func TestRealAwaitPrimaryFindsOneThatLacksTheSlot(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
 	defer cancel()
-	up, found, err := standby.AwaitPrimary(ctx)
+	up, found, err := standby.AwaitPrimary(ctx, "")
 	require.NoError(t, err)
 	require.True(t, found)
 	require.True(t, up.LacksSlot(), up.Refusal)

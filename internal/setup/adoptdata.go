@@ -182,7 +182,7 @@ func (p *adoptPlanner) addTargetRemoval() {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
 	}
 	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
-	if len(names) > 0 || fetchesPartialWAL(valueIn(strings.Split(text, "\n"), "restore_command")) {
+	if len(names) > 0 || fetchesPartialWAL(conftext.ValueIn(strings.Split(text, "\n"), "restore_command")) {
 		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
 	}
 }
@@ -192,7 +192,7 @@ func (p *adoptPlanner) addTargetRemoval() {
 func (p *adoptPlanner) addSlotRemoval() {
 	reset := p.resetEdit(diagnosis.SlotSetting)
 	text, _ := p.Read(reset) // the validation reports that error
-	if slot := valueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
+	if slot := conftext.ValueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
 		p.AddEdit(reset)
 	}
 }
@@ -208,7 +208,7 @@ func fetchesPartialWAL(restoreCommand string) bool {
 func (p *adoptPlanner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)
-	old, wanted := valueIn(found.Lines, "log_filename"), debianLogName(major, name)
+	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), debianLogName(major, name)
 	if isInits, _ := filepath.Match(debianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
 		p.AddEdit(p.settingsEdit([]conftext.Setting{{Name: "log_filename", Value: wanted}}))
 	}

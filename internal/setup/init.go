@@ -215,8 +215,14 @@ func (p *initPlanner) finish(ctx context.Context) error {
 	if u := p.cib.AddressUpdate(p.resource); len(u.Lacks) > 0 {
 		p.AddChange("give "+u.Address+", which keeps running, "+strings.Join(u.Lacks, "; "), u.Change)
 	}
+	if err := p.streamByName(ctx, followers); err != nil {
+		return err
+	}
 	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.cib.AwaitsJoin(p.resource, node) }))
 	primary := p.primary()
+	if primary == "" && p.resource.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node
+		return nil
+	}
 	if primary == "" || slices.ContainsFunc(followers, func(name string) bool { _, runs := p.state.On(name, primary); return !runs }) {
 		p.addCleanup(append([]string{p.Resource}, followers...)...)
 		p.addFirstScore()

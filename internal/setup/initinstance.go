@@ -177,11 +177,7 @@ func (p *initPlanner) settings() ([]conftext.Setting, error) {
 		return nil, err
 	}
 	n.scram = len(p.o.Clients) > 0
-	address := ""
-	if p.o.VirtualIP.IsValid() {
-		address = p.o.VirtualIP.String()
-	}
-	settings := append(missingSettings(p.have, n), p.conninfo(address, pg.Conninfo{}))
+	settings := append(missingSettings(p.have, n), p.conninfo("", pg.Conninfo{}))
 	if p.isNew() && !p.IsDebian() { // the default depends on the build
 		settings = append(settings, conftext.Setting{Name: "unix_socket_directories", Value: strings.Join(slices.Compact([]string{p.Layout.Host, "/tmp"}), ", ")})
 	}

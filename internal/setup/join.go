@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/hba"
@@ -246,7 +247,10 @@ func (p *joinPlanner) adviseOthers() {
 	switch listed := p.source.address != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
 	case !p.cib.NeedsJoin(p.resource) && !listed:
 		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
-	case p.cib.NeedsJoin(p.resource) && (!listed || !slices.Contains(p.network.NodeAddresses(), "samenet")):
+	case !listed && p.Layout.Major < pg.ReloadsConninfoMajor:
+		p.Next = append(p.Next, restartForHosts)
+	}
+	if p.cib.NeedsJoin(p.resource) && !slices.Contains(p.network.NodeAddresses(), "samenet") {
 		p.Next = append(p.Next, "pgsqlms join, again on "+strings.Join(joined, " and ")+", so that their files name "+p.Node)
 	}
 	if len(waiting) > 0 {

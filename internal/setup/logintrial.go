@@ -19,10 +19,9 @@ const clientDatabase = "template1"
 func (p *initPlanner) addLoginTrial() {
 	l := p.Layout
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "log in over TCP with the address, role and password that the standbys use", Timeout: 2 * connectWait,
-		ByHand: "# with the host in " + conninfoSetting + ", if that is the virtual IP:\n" +
-			shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.PortText(), "-U", query.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
-		Until: func(ctx context.Context) (missing, fatal error) { return p.tryLogins(ctx), nil },
+		Text: "log in over TCP with the role and password that the standbys use", Timeout: 2 * connectWait,
+		ByHand: shell.As(l.User.Name, l.Program("psql"), "-w", "-h", p.Node, "-p", l.PortText(), "-U", query.ReplicationRole, "-d", conninfo.Database, "-c", "SELECT"),
+		Until:  func(ctx context.Context) (missing, fatal error) { return p.tryLogins(ctx), nil },
 	})
 }
 
@@ -35,17 +34,14 @@ func (p *initPlanner) tryLogins(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	host, role := cmp.Or(p.addressIn(ctx, own), p.Node), cmp.Or(own.Value("user"), p.Layout.User.Name)
+	role := cmp.Or(own.Value("user"), p.Layout.User.Name)
 	rules, err := p.hba().RulesIn(p.Disk())
 	if err != nil {
 		return err
 	}
-	from := p.network.SourcesFor(ctx, host)
-	standby, client := own.At(host), p.withStoredPassword(own).At(host)
-	if host == p.Node {
-		standby = client
-	}
-	err = p.logIn(ctx, standby, conninfo.Database)
+	from := p.network.SourcesFor(ctx, p.Node)
+	at := p.withStoredPassword(own).At(p.Node)
+	err = p.logIn(ctx, at, conninfo.Database)
 	switch {
 	case query.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
@@ -54,7 +50,7 @@ func (p *initPlanner) tryLogins(ctx context.Context) error {
 	case !p.hba().Admits(rules, from, clientDatabase, role):
 		return nil
 	}
-	if err := p.logIn(ctx, client, clientDatabase); query.IsAuth(err) { // other errors concern the database
+	if err := p.logIn(ctx, at, clientDatabase); query.IsAuth(err) { // other errors concern the database
 		return fmt.Errorf("%w; expected the rule for the clients in %s to be in effect: PostgreSQL's log says why it is not", err, p.Layout.HBAFile)
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/setup/plan"
 )
 
@@ -50,7 +51,7 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 		return pg.Conninfo{}, err
 	}
 	own, err := p.db.ConfiguredConninfo(ctx)
-	if text := valueIn(restored, conninfoSetting); text != "" {
+	if text := conftext.ValueIn(restored, conninfoSetting); text != "" {
 		own, err = p.db.UsableConninfo(ctx, text)
 	}
 	if err != nil {

@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -36,8 +35,8 @@ func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string,
 	if err := errors.Join(err, loadErr); err != nil {
 		return nil, err
 	}
-	lines := conftext.Merge(last, slices.DeleteFunc(needed, func(s conftext.Setting) bool { return valueIn(last, s.Name) != "" }))
-	if p.replaces(outside.Settings[conninfoSetting].Value, valueIn(last, conninfoSetting)) {
+	lines := conftext.Merge(last, slices.DeleteFunc(needed, func(s conftext.Setting) bool { return conftext.ValueIn(last, s.Name) != "" }))
+	if p.replaces(outside.Settings[conninfoSetting].Value, conftext.ValueIn(last, conninfoSetting)) {
 		return slices.DeleteFunc(lines, func(line string) bool {
 			name, _ := conftext.Split(line)
 			_, isSet := outside.Settings[name]
@@ -64,15 +63,11 @@ func (p *planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.
 	have, err := p.currentValues(ctx)
 	control, controlErr := p.db.Control(ctx)
 	n, needsErr := p.needs(p.resource.Params, control.Checksums)
-	address := ""
-	if followers := p.cib.MandatoryFollowers(p.resource); len(followers) > 0 {
-		address = cmp.Or(p.cib.Addresses(followers)...)
-	}
 	missing := missingSettings
 	if hasCopy {
 		missing, n.again = requiredSettings, true
 	}
-	return append(missing(have, n), p.conninfo(address, pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
+	return append(missing(have, n), p.conninfo("", pg.Conninfo{})), errors.Join(err, controlErr, needsErr)
 }
 
 // replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that is known.
@@ -90,11 +85,11 @@ func (p *planner) tightenedSince(ctx context.Context, lines []string) (changed [
 		running, err = conn.SettingsOfMainFile(ctx)
 		return err
 	})
-	if !p.replaces(running[conninfoSetting], valueIn(lines, conninfoSetting)) {
+	if !p.replaces(running[conninfoSetting], conftext.ValueIn(lines, conninfoSetting)) {
 		return nil
 	}
 	for _, name := range []string{"listen_addresses", conninfoSetting} {
-		if value, last := running[name], valueIn(lines, name); value != "" && last != "" && value != last {
+		if value, last := running[name], conftext.ValueIn(lines, name); value != "" && last != "" && value != last {
 			changed = append(changed, conftext.Setting{Name: name, Value: value})
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/plan"
@@ -144,57 +145,44 @@ func logSettings(file string) []conftext.Setting {
 // slotLimit returns a quarter of the free space, in whole gigabytes and between 1 and 64 of them.
 func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 
-// conninfo returns this node's primary_conninfo. address leads to the primary; without one, the standby tries the other nodes. All
-// else that an earlier one demands of a connection is kept.
+// conninfo returns this node's primary_conninfo. address is the one by which the other nodes reach the primary; without one, the
+// standby tries the other nodes. All else that an earlier one demands of a connection is kept.
 func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
-	more := earlier.Shared()
+	all := libpq.Values{"host": address, "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
+	maps.Copy(all, earlier.Shared())
 	if p.requireTLS {
-		more["sslmode"] = "require"
+		all["sslmode"] = "require"
 	}
-	return p.conninfoWith(address, more)
+	if address == "" {
+		all = hostlist.With(all, hostlist.OfNodes(p.cib.NodeNames, p.Node))
+	}
+	return hostlist.Setting(all)
 }
 
-// conninfoWith returns this node's primary_conninfo with more values, which override the usual ones.
-func (p *planner) conninfoWith(address string, more libpq.Values) conftext.Setting {
-	all := libpq.Values{"host": p.hostsFor(address), "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
-	if address == "" { // a WAL receiver does not heed connect_timeout
-		all["target_session_attrs"], all["tcp_user_timeout"] = "read-write", "3000"
-	}
-	maps.Copy(all, more)
-	var words []string
-	first := []string{"host", "port", "user", "application_name", "keepalives_idle", "target_session_attrs", "tcp_user_timeout"}
-	for _, keyword := range append(first, slices.Sorted(maps.Keys(all))...) {
-		if value, set := all[keyword]; set {
-			words = append(words, libpq.Pair(keyword, value))
-			delete(all, keyword)
-		}
-	}
-	return conftext.Setting{Name: conninfoSetting, Value: strings.Join(words, " ")}
-}
-
-// hostsFor returns the value of host: the address, or else the other nodes.
-func (p *planner) hostsFor(address string) string {
-	return cmp.Or(address, strings.Join(p.others(), ","), p.Node)
+// blockConninfo returns the value of primary_conninfo in the block; empty if it has none.
+func (p *planner) blockConninfo() string {
+	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
+	found, _ := conftext.Cluster.Find(text)
+	return conftext.ValueIn(found.Lines, conninfoSetting)
 }
 
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
-// All its other keywords stay. So does a line outside the block, which is the administrator's.
+// Its other keywords stay, and the order that the agent has given the list. So does a line outside the block, which is the administrator's.
 // restored are the lines of a block that an earlier step restores.
 func (p *planner) hostsEdit(restored ...string) plan.Edit {
 	var own libpq.Values
-	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // AddEdit reports these errors
-	found, _ := conftext.Cluster.Find(text)
-	if value := valueIn(append(found.Lines, restored...), conninfoSetting); value != "" {
+	if value := cmp.Or(conftext.ValueIn(restored, conninfoSetting), p.blockConninfo()); value != "" {
 		own, _ = libpq.Parse(value)
 	}
-	wanted, address := maps.Clone(own), conninfo.New(own).Host()
+	wanted, nodes := maps.Clone(own), hostlist.OfNodes(p.cib.NodeNames, p.Node)
 	if own != nil {
 		wanted["application_name"] = p.Node
 	}
-	if slices.ContainsFunc(strings.Split(address, ","), func(host string) bool { return slices.Contains(p.cib.NodeNames, host) }) {
-		wanted["host"], address = p.hostsFor(""), ""
+	list := hostlist.List{Hosts: strings.Split(conninfo.New(own).Host(), ",")}
+	if !list.Has(nodes) && slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(p.cib.NodeNames, host) }) {
+		wanted = hostlist.With(wanted, nodes)
 	}
-	settings := []conftext.Setting{p.conninfoWith(address, wanted)}
+	settings := []conftext.Setting{hostlist.Setting(wanted)}
 	e := p.settingsEdit(settings)
 	e.Change = func(old string) (string, error) {
 		found, err := conftext.Cluster.Find(old)
@@ -204,16 +192,6 @@ func (p *planner) hostsEdit(restored ...string) plan.Edit {
 		return found.Replace(conftext.Merge(found.Lines, settings), conftext.Bottom), err
 	}
 	return e
-}
-
-// valueIn returns the value that lines of postgresql.conf give to a setting; empty if none.
-func valueIn(lines []string, setting string) (last string) {
-	for _, line := range lines {
-		if name, value := conftext.Split(line); name == setting {
-			last = value
-		}
-	}
-	return last
 }
 
 // addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any spelling.

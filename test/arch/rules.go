@@ -28,7 +28,8 @@ var mayImport = map[string][]string{
 	},
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
-		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/rejoin", "internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
+		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/rejoin",
+		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
 	},
@@ -76,6 +77,9 @@ var mayImport = map[string][]string{
 	"internal/pg/rejoin": {
 		"internal/pg", "internal/pg/conninfo", "internal/pg/safefile", "internal/pg/serverlog", "internal/pg/shellwords",
 		"internal/command", "internal/pattern", "internal/pg/volumes", "internal/pg/walfile", "internal/shell", "internal/wal",
+	},
+	"internal/pg/hostlist": {
+		"internal/command", "internal/libpq", "internal/pg", "internal/pg/conftext", "internal/pg/route", "internal/pg/safefile", "internal/secret",
 	},
 	"internal/pg/route":    {"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/settings", "internal/wal"},
 	"internal/pg/restored": {"internal/pg", "internal/pg/hook", "internal/pg/safefile", "internal/pg/walfile", "internal/command", "internal/wal"},

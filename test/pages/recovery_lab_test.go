@@ -257,7 +257,7 @@ func (c *clients) followsOutsidePrimary() {
 	c.losesNoMore(outsidePrimary.heading, func() {
 		r.as("n1", "crm_resource --meta -r pgsqld-clone -p target-role -v Unpromoted; crm_resource --wait")
 		r.sqlOn("n4", "select pg_promote()")
-		require.NoError(r.t, r.onAll(`su - postgres -c "sed -i '/^primary_conninfo/s/host=192.0.2.10/host=`+outside+`/' /etc/postgresql/15/main/postgresql.conf &&
+		require.NoError(r.t, r.onAll(`su - postgres -c "sed -i '/^primary_conninfo/s/host=[^ ]*/host=`+outside+`/' /etc/postgresql/15/main/postgresql.conf &&
 			psql -c 'select pg_reload_conf()'"`))
 		r.awaitSuccess("n1", "grep 'follows the server at "+outside+"' /var/log/pacemaker/pacemaker.log")
 		r.perform(outsidePrimary)

@@ -27,6 +27,7 @@ func TestTopologiesOnHosts(t *testing.T) {
 	r, h := newTopology(t, lab.HostsEquipped, 1)
 	r.part("read-only IP", h.readOnlyIP)
 	r.part("IPv6", h.readOnlyIPv6)
+	r.part("by name", h.streamByName)
 	r.part("change the IP", h.changeIP)
 	r.part("template", h.template)
 
@@ -35,6 +36,8 @@ func TestTopologiesOnHosts(t *testing.T) {
 		r.prepareSpare("n4")
 		h.apply(addNode)
 		r.asked("n4", 0, "all is well", "pgsqlms status")
+		r.giveRole("n4") // the older standbys follow, although nobody has edited their files
+		r.giveRole("n1")
 	})
 	r.part("reporting", h.reporting)
 	r.part("attributes", func() {
@@ -47,6 +50,7 @@ func TestTopologiesOnHosts(t *testing.T) {
 	r.part("remove the fourth", func() {
 		h.revert(addNode)
 		r.asked("n1", 0, "3 nodes configured", "pgsqlms status; crm_mon -1")
+		h.answers("n2", "select current_setting('primary_conninfo') ~ 'n4'", "f")
 		r.expect(step{words: []string{"n4"}, script: "pgsqlms leave", answers: []answer{{"yes or no:", "yes"}}}, "done in")
 		assert.Empty(r.t, r.output("n4", "apt-mark showhold; sed -n /pgsqlms/p ~postgres/.pgpass"))
 	})
@@ -147,9 +151,7 @@ func (h inUse) changeIP() {
 	move := slices.IndexFunc(steps, func(s step) bool { return strings.HasPrefix(s.script, "pcs resource update") })
 	h.unnoticedSteps(changeVirtualIP, steps[:move])
 	h.awaitWhole()
-	undo := h.rename(first, second, second, first)
-	h.unnoticedSteps(changeVirtualIP, slices.Concat(steps[2:move], back))
-	undo()
+	h.unnoticedSteps(changeVirtualIP, back)
 	assert.NotContains(h.t, h.output("n1", "ip -brief address"), second)
 
 	for _, address := range []string{second, first} {
@@ -159,11 +161,19 @@ func (h inUse) changeIP() {
 		assert.Less(h.t, h.c.keepsRows(changeVirtualIP, steps[move:]), briefGap)
 		assert.NotContains(h.t, h.output("n1", "ip -brief address"), h.here.Replace(first))
 		assert.NotContains(h.t, h.output("n1", "crm_mon -1 --inactive --failcounts"), "new-ip")
-		assert.Equal(h.t, address, h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
-		assert.Contains(h.t, h.output("n2", "cat /var/lib/pgsqlms/pgsqld.blocks"), address)
+		assert.Equal(h.t, "n1", h.sqlOn("n2", "select sender_host from pg_stat_wal_receiver"))
 		h.asked("n2", 0, "all is well", "pgsqlms status")
 		h.rename(first, second, second, first)
 	}
+}
+
+// streamByName begins with the line that an earlier init has written.
+func (h inUse) streamByName() {
+	require.NoError(h.t, h.onAll(`su - postgres -c "sed -i -E '/^primary_conninfo/ { s/host=[^ ]*/host=192.0.2.10/; s/ target_session_attrs.*3000// }' `+
+		h.PGConf()+`/postgresql.conf && psql -c 'select pg_reload_conf()'"`))
+	h.answers("n2", "select sender_host from pg_stat_wal_receiver", h.VIP())
+	h.apply(task{"setup.md", "Stream from the nodes' names"})
+	h.answers("n2", "select sender_host from pg_stat_wal_receiver", "n1")
 }
 
 func (h inUse) template() {

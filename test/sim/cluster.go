@@ -132,7 +132,7 @@ func (c *cluster) postgresConfig() postgres.Config {
 	s := c.plan.Setup
 	config := postgres.Config{SynchronousStandbyNames: func(*machine.Node) string { return s.List }, Archive: s.Archive, Outsider: s.Outsider}
 	config.LongTransactions, config.BusyRewinds, config.ArchiveRefusesCopies = s.LongTransactions, s.BusyRewinds, s.ArchiveRefuses
-	if !s.HostList {
+	if config.KeptHosts = s.KeptHosts; s.streamsThroughAddress() {
 		config.VIP = c.addressFrom
 	}
 	return config

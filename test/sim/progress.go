@@ -401,7 +401,7 @@ func (c *cluster) checkLaunch(n *node) {
 	}
 	since := primary.reachableSince[n.Index]
 	reached := since != never && since < n.startBegan &&
-		(c.plan.Setup.HostList || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
+		(!c.plan.Setup.streamsThroughAddress() || c.addressFrom(n.Node) == primary.Node && primary.addressSince < n.startBegan)
 	if reached && c.onlyFaults(n.startBegan, SlowCIB, AttrdSlow, SlowReplay, BulkWrite, StandbyMode, PowerLoss) {
 		c.violate(DivergedStarted, "%s, whose WAL ends at %s: %s", n.Name, c.postgres.End(n.Node), c.describe())
 	}

@@ -20,6 +20,8 @@ type Setup struct {
 	Sync, SyncStandbys, SyncGuard, AfterCrash, Repair string
 	// HostList says that primary_conninfo names all nodes instead of the virtual IP.
 	HostList bool
+	// KeptHosts says that it names them also beside a virtual IP, and that the agent keeps that list, as after init.
+	KeptHosts bool `json:",omitempty"`
 	// Upstreams has the node attribute upstream for each node, if any has one.
 	Upstreams []string `json:",omitempty"`
 	// Archive says that archive_mode is on.
@@ -154,6 +156,10 @@ func (s Setup) String() string {
 	address := "virtual IP"
 	if s.HostList {
 		address = "host list"
+	} else if s.KeptHosts {
+		address += " and host list"
 	}
 	return strings.Join(append(parts, address, fmt.Sprintf("monitors every %s and %s", s.PrimaryMonitor, s.StandbyMonitor)), "; ")
 }
+
+func (s Setup) streamsThroughAddress() bool { return !s.HostList && !s.KeptHosts }

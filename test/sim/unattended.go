@@ -42,6 +42,7 @@ var (
 // asInitMakesIt returns the setup with the parameters, operations and address of pgsqlms init.
 func (s Setup) asInitMakesIt(r *machine.Rand) Setup {
 	made := DefaultSetup()
+	made.KeptHosts = true
 	made.Init, made.Nodes, made.List = true, machine.Pick(r, 2, 3, 3, 3, 3, 3, 4, 5), ""
 	made.Sync, made.Repair = metadata.SyncPrefer, metadata.RepairRewind
 	made.CommitEvery = s.CommitEvery

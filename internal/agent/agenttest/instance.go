@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/pg/unlogged"
 	"pgsqlms/internal/wal"
@@ -34,6 +35,8 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 func (f *FakeInstance) IsRejoined() bool { return false }
 
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
+
+func (f *FakeInstance) Hosts(context.Context) (hostlist.List, error) { return hostlist.List{}, nil }
 
 func (f *FakeInstance) Control(context.Context) (datadir.ControlData, error) {
 	return datadir.ControlData{}, nil

@@ -77,6 +77,7 @@ type Parts struct {
 	Consumers  *slots.ConsumerKeeper
 	List       *syncrep.Keeper
 	Upstream   *upstream.Router
+	Hosts      *upstream.HostKeeper
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Receiver   *hold.Holder
@@ -148,6 +149,7 @@ func (a *Parts) wireProtocols() {
 	a.Upstream = &upstream.Router{
 		Env: a.Env, State: section[upstream.State](a), Peers: a.Peers, Nodes: a.Nodes, Scores: a.Scores, Records: a.Records,
 	}
+	a.Hosts = &upstream.HostKeeper{Env: a.Env, State: section[upstream.HostsState](a), Peers: a.Peers, Nodes: a.Nodes}
 	a.Divergence = &diverge.Judge{
 		Env: a.Env, State: section[diverge.State](a), Journal: a.Journal, Launcher: a.Launcher, Peers: a.Peers, Status: a.Status,
 		Server: view, Scores: a.Scores, Records: a.Records,
@@ -158,7 +160,7 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Receiver = &hold.Holder{
 		Env: a.Env, Launcher: a.Launcher, Dir: a.Dir, Replay: view.Replay, Records: a.Records, Divergence: a.Divergence,
-		Ballots: a.Ballots, Upstream: a.Upstream, Slots: a.Slots,
+		Ballots: a.Ballots, Upstream: a.Upstream, Hosts: a.Hosts, Slots: a.Slots,
 	}
 	a.CatchUp = &vote.CatchUpRunner{
 		Env: a.Env, State: section[vote.CatchUpState](a), Server: a.Server, Ballots: a.Ballots, Receiver: a.Receiver,

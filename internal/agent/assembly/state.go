@@ -48,6 +48,7 @@ type ActionState struct {
 	SlotsState
 	slots.ConsumersState
 	UpstreamState
+	upstream.HostsState
 	OutsiderState
 	server.SettingsState
 	peers.TopologyState
@@ -97,6 +98,7 @@ func (m ActionState) keptByStart() ActionState {
 		SlotsState:      m.SlotsState.KeptByStart(),
 		SettingsState:   m.SettingsState,
 		TopologyState:   m.TopologyState,
+		HostsState:      m.HostsState,
 		DelayState:      m.DelayState,
 		SelfTestState:   m.SelfTestState,
 		LinkState:       m.LinkState,

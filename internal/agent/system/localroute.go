@@ -2,9 +2,11 @@ package system
 
 import (
 	"context"
+	"time"
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/pg/route"
 	"pgsqlms/internal/wal"
@@ -21,4 +23,19 @@ func (l localPostgres) SetRoute(ctx context.Context, r pg.Route) error {
 
 func (l localPostgres) AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error) {
 	return command.Within(ctx, 0, func() (remote.Source, error) { return route.Ask(ctx, l.Instance, r, end) })
+}
+
+func (l localPostgres) Hosts(ctx context.Context) (hostlist.List, error) {
+	return command.Within(ctx, 0, func() (hostlist.List, error) { return hostlist.Read(l.Instance) })
+}
+
+func (l localPostgres) SetHosts(ctx context.Context, hosts []string) error {
+	_, err := command.Within(ctx, 0, func() (struct{}, error) { return struct{}{}, hostlist.Set(ctx, l.Instance, hosts) })
+	return err
+}
+
+func (l localPostgres) TryHosts(ctx context.Context, hosts, needed []string) error {
+	const grace = 100 * time.Millisecond // a node that is down is found to be so only when ctx ends
+	_, err := command.Within(ctx, grace, func() (struct{}, error) { return struct{}{}, hostlist.Try(ctx, l.Instance, hosts, needed) })
+	return err
 }

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/logical"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
@@ -52,6 +53,7 @@ type Installation interface {
 	CheckBinaries() error
 	CheckVersion(ctx context.Context) error
 	ConfiguredStatus(ctx context.Context) (query.Status, error)
+	Conninfo(ctx context.Context) (pg.Conninfo, error)
 	ConfiguredConninfo(ctx context.Context) (pg.Conninfo, error)
 	InstalledVersion(ctx context.Context) (string, error)
 	ReadConninfo(ctx context.Context, text string) (pg.Conninfo, error)
@@ -141,7 +143,7 @@ type Upstream interface {
 	AskPrimaryClosed(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
 	AskPrimaryOrUseFiles(ctx context.Context) (remote.Upstream, error)
 	AskPrimaryOffline(ctx context.Context, held datadir.WALPosition) (remote.Upstream, error)
-	AwaitPrimary(ctx context.Context) (u remote.Upstream, found bool, err error)
+	AwaitPrimary(ctx context.Context, host string) (u remote.Upstream, found bool, err error)
 	FetchWAL(ctx context.Context, from pg.Conninfo, until wal.Position) error // see walcopy.FromStandby
 	FirstServer(ctx context.Context) (remote.Server, error)
 	FlushedAt(ctx context.Context, c pg.Conninfo, system string) (wal.Position, error)
@@ -154,6 +156,11 @@ type Upstream interface {
 	Route(ctx context.Context) (pg.Route, error)
 	SetRoute(ctx context.Context, r pg.Route) error
 	AskUpstream(ctx context.Context, r pg.Route, end wal.Position) (remote.Source, error)
+
+	// These are hostlist.Read, hostlist.Set and hostlist.Try, and return as soon.
+	Hosts(ctx context.Context) (hostlist.List, error)
+	SetHosts(ctx context.Context, hosts []string) error
+	TryHosts(ctx context.Context, hosts, needed []string) error
 }
 
 // WALArchive covers the archiver and the files in archive_status.

@@ -5,5 +5,5 @@
 // So what keeps a standby from a replaced primary, or from one that it has diverged from, holds for a cascading one, too. Only a
 // monitor leads it to its upstream, after it has compared the three servers.
 //
-// SiteFollower leads a standby to the primary of another site.
+// SiteFollower leads a standby to the primary of another site. HostKeeper keeps the list of nodes in primary_conninfo.
 package upstream

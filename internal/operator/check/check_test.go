@@ -320,6 +320,29 @@ func TestCheckFindsEach(t *testing.T) {
 	}
 }
 
+// A manual setup may stream through its address, and has no init to run; see wellSetUp.
+func TestAClusterOfInitIsToldToStreamByName(t *testing.T) {
+	var joined string
+	for _, node := range []string{"n1", "n2", "n3"} {
+		joined += crm.Join("pgsqld-clone", node).XML
+	}
+	f := wellSetUp(t)
+	f.CIB = operatortest.CIBWith(t, "healthy", "<constraints>", "<constraints>"+joined)
+	advice := func() (all string) {
+		for _, one := range ViewOf(f).Findings {
+			if one.Check == "primary_conninfo" {
+				all += one.ToDo
+			}
+		}
+		return all
+	}
+	require.Contains(t, advice(), "pgsqlms init")
+	f.Resource.Meta[crm.ReplacedHost] = f.Hosts
+	require.Contains(t, advice(), "its agent has not changed that")
+	f.Hosts, f.Sessions = "n3,n1", "read-write"
+	require.Empty(t, advice())
+}
+
 // Checks that apply to two nodes, and not to three.
 func TestCheckOfTwoNodes(t *testing.T) {
 	flags := func(all ...string) Facts {

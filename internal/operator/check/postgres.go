@@ -128,6 +128,12 @@ func (j *checker) conninfoHosts() {
 			"target_session_attrs=read-write in primary_conninfo, on "+j.Node)
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
 		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
+	case j.CIB.NeedsJoin(j.Resource) && slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts):
+		todo := "pgsqlms init, on one node"
+		if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
+			todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
+		}
+		j.Warn("conninfo-through-virtual-ip", check, j.Node, "host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
 	}
 }
 

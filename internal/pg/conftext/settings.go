@@ -34,6 +34,16 @@ func Merge(lines []string, settings []Setting) []string {
 	return lines
 }
 
+// ValueIn returns the value that lines of postgresql.conf give to a setting; empty if none.
+func ValueIn(lines []string, setting string) (last string) {
+	for _, line := range lines {
+		if name, value := Split(line); name == setting {
+			last = value
+		}
+	}
+	return last
+}
+
 // Without returns a text without the lines that set one of the names.
 func Without(text string, names ...string) string {
 	var b strings.Builder

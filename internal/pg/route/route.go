@@ -72,6 +72,22 @@ func Set(ctx context.Context, i *pg.Instance, r pg.Route) error {
 	if err != nil {
 		return err
 	}
+	return putInEffect(ctx, i, r, changed)
+}
+
+// Renew has a running server take up a change of the administrator's primary_conninfo, of which a route holds a copy.
+func Renew(ctx context.Context, i *pg.Instance) error {
+	r, err := Read(i)
+	if err == nil {
+		_, err = Write(ctx, i, r)
+	}
+	if err != nil {
+		return err
+	}
+	return putInEffect(ctx, i, r, true)
+}
+
+func putInEffect(ctx context.Context, i *pg.Instance, r pg.Route, changed bool) error {
 	if found, err := i.Processes(); err != nil || found.Postmaster == 0 {
 		return err
 	}

@@ -2,11 +2,14 @@ package postgres
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
 	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
@@ -73,6 +76,30 @@ func (i *instance) AskUpstream(ctx context.Context, r pg.Route, end wal.Position
 		return remote.Source{}, err
 	}
 	return i.describe(s, values[slotName], end, end), nil
+}
+
+func (i *instance) Conninfo(ctx context.Context) (pg.Conninfo, error) {
+	return i.ReadConninfo(ctx, "host="+strings.Join(i.node.primaryHosts(), ","))
+}
+
+func (i *instance) Hosts(context.Context) (hostlist.List, error) {
+	if !i.node.cluster.config.KeptHosts {
+		return hostlist.List{}, nil
+	}
+	return look(i, "Hosts", func() hostlist.List { return hostlist.List{Hosts: slices.Clone(i.node.hosts)} })
+}
+
+func (i *instance) SetHosts(ctx context.Context, hosts []string) error {
+	if err := i.caller.Call(ctx, machine.DataIO, "WriteHosts", strings.Join(hosts, ",")); err != nil {
+		return err
+	}
+	i.node.hosts = hosts
+	i.data.conf[primaryConninfo] = i.node.conninfo()
+	return i.SetRoute(ctx, conninfo.RouteOf(i.data.autoConf[primaryConninfo]))
+}
+
+func (i *instance) TryHosts(context.Context, []string, []string) error {
+	return errors.New("the virtual IP is never replaced in a simulation")
 }
 
 // describe is remote.Client.AskSource for a server that has answered.

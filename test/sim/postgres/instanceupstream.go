@@ -60,9 +60,8 @@ func (i *instance) dialShare(ctx context.Context, name, host string, left int) (
 }
 
 // dialPrimary connects to the first server that primary_conninfo accepts.
-func (i *instance) dialPrimary(ctx context.Context, name string) (s *server, address string, err error) {
+func (i *instance) dialPrimary(ctx context.Context, name string, hosts []string) (s *server, address string, err error) {
 	var errs []error
-	hosts := i.node.primaryHosts()
 	for n, host := range hosts {
 		s, err := i.dialShare(ctx, name, host, len(hosts)-n)
 		if err == nil && i.node.rejectsItself(host) {
@@ -87,7 +86,7 @@ func (i *instance) FirstServer(ctx context.Context) (remote.Server, error) {
 	if _, err := i.Settings(ctx, "primary_conninfo"); err != nil {
 		return remote.Server{}, fmt.Errorf("%w: %s", pg.ErrConninfo, err.Error())
 	}
-	s, address, err := i.dialPrimary(ctx, "FirstServer")
+	s, address, err := i.dialPrimary(ctx, "FirstServer", i.node.primaryHosts())
 	if err != nil {
 		return remote.Server{Address: address}, err
 	}
@@ -149,6 +148,7 @@ type follower struct {
 	slot    string
 	needs   wal.Position // where it requests WAL, if not at Replayed
 	started time.Time    // zero for one that is known by its files only
+	host    string       // that is asked in place of those in primary_conninfo
 	hurried bool
 	delayed bool
 }
@@ -202,17 +202,17 @@ func (i *instance) AskPrimaryOffline(ctx context.Context, held datadir.WALPositi
 	return i.ask(ctx, offline(held))
 }
 
-func (i *instance) AwaitPrimary(ctx context.Context) (remote.Upstream, bool, error) {
+func (i *instance) AwaitPrimary(ctx context.Context, host string) (remote.Upstream, bool, error) {
 	const dialEvery, askEvery = 50 * time.Millisecond, 100 * time.Millisecond
 	f, err := i.followerAnyway(ctx)
 	if err != nil {
 		return remote.Upstream{}, false, err
 	}
-	f.hurried = true
+	f.hurried, f.host = true, host
 	var timeout remote.PrimaryTimeout
 	for {
 		pause := dialEvery
-		if i.anyListens() {
+		if i.anyListens(i.hostsAskedBy(f)) {
 			u, err := timeout.Ask(ctx, func(ctx context.Context) (remote.Upstream, error) { return i.ask(ctx, f) })
 			if err == nil && u.IsNewPrimaryFor(f.End.Timeline) {
 				return u, true, nil
@@ -225,8 +225,15 @@ func (i *instance) AwaitPrimary(ctx context.Context) (remote.Upstream, bool, err
 	}
 }
 
-func (i *instance) anyListens() bool {
-	for _, host := range i.node.primaryHosts() {
+func (i *instance) hostsAskedBy(f follower) []string {
+	if f.host != "" {
+		return []string{f.host}
+	}
+	return i.node.primaryHosts()
+}
+
+func (i *instance) anyListens(hosts []string) bool {
+	for _, host := range hosts {
 		if other := i.node.reach(host); other != nil && other.postmaster.listens() {
 			return true
 		}
@@ -236,7 +243,7 @@ func (i *instance) anyListens() bool {
 
 // ask puts a WAL receiver's questions to the primary.
 func (i *instance) ask(ctx context.Context, f follower) (remote.Upstream, error) {
-	s, address, err := i.dialPrimary(ctx, "AskPrimary")
+	s, address, err := i.dialPrimary(ctx, "AskPrimary", i.hostsAskedBy(f))
 	if errors.Is(err, errRejected) {
 		return remote.Upstream{Address: address, Refusal: err.Error()}, nil
 	}

@@ -27,6 +27,8 @@ type Config struct {
 	SynchronousStandbyNames func(*machine.Node) string
 	// VIP returns the node that another one reaches at the virtual IP, or nil. Without it primary_conninfo lists all other nodes.
 	VIP func(from *machine.Node) *machine.Node
+	// KeptHosts means that this list is in the block of init, where the agent keeps it.
+	KeptHosts bool
 
 	Outsider bool // a receiver outside the cluster streams, too
 
@@ -133,13 +135,17 @@ func (c *Cluster) hostsFor(m *machine.Node) (hosts []string) {
 // usesHostList reports whether primary_conninfo has target_session_attrs=read-write and tcp_user_timeout.
 func (c *Cluster) usesHostList() bool { return c.config.VIP == nil }
 
-func (n *node) initialSettings() settings {
+func (n *node) conninfo() string {
 	conninfo := "host=" + strings.Join(n.hosts, ",") + " application_name=" + n.Name
 	if n.cluster.usesHostList() {
 		conninfo += " target_session_attrs=read-write tcp_user_timeout=3000"
 	}
+	return conninfo
+}
+
+func (n *node) initialSettings() settings {
 	s := settings{
-		"primary_conninfo": conninfo, targetTimeline: "latest", "hot_standby": "on", "wal_level": "replica",
+		"primary_conninfo": n.conninfo(), targetTimeline: "latest", "hot_standby": "on", "wal_level": "replica",
 		maxConnections: "100",
 	}
 	if s["archive_mode"] = "off"; n.cluster.config.Archive {

@@ -1,6 +1,10 @@
 package hold
 
-import "context"
+import (
+	"context"
+
+	"pgsqlms/internal/pg/remote"
+)
 
 const (
 	MaxRenewals          = maxRenewals
@@ -11,4 +15,4 @@ func (h *Holder) Expire(own Marker) { h.expire(own) }
 
 func (h *Holder) IsCurrent(own Marker) bool { return h.isCurrent(own) }
 
-func (h *Holder) AwaitPrimary(ctx context.Context) { h.awaitPrimary(ctx) }
+func (h *Holder) AwaitPrimary(ctx context.Context) <-chan remote.Upstream { return h.awaitPrimary(ctx) }

@@ -82,24 +82,37 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 //
 // The questions end with the hold, but do not see its deadline. The hosts of a list share the time that is left, so the last question
 // would skip an old primary that the WAL receiver then reaches.
+//
+// If the agent keeps that list, only the candidate is asked, and then put first: the lost node would delay each question, and then the
+// WAL receiver. If the order cannot be changed, the answer does not tell where the receiver connects, and all hosts are asked.
 func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(hold))
 	context.AfterFunc(hold, cancel)
-	appeared, replaced := make(chan remote.Upstream, 1), h.replacedTimeline()
-	go func() {
-		up, found, err := h.DB.AwaitPrimary(ctx)
+	appeared := make(chan remote.Upstream, 1)
+	replaced, candidate := h.replacedTimeline(), h.Req.Transition().Candidate
+	await := func(host string) (remote.Upstream, bool, error) {
+		up, found, err := h.DB.AwaitPrimary(ctx, host)
 		for found && (up.Timeline <= replaced || up.LacksSlot()) {
 			if up.Timeline > replaced {
 				h.Slots.LeaveSlot(hold, up.Cause)
 			}
 			if command.Pause(ctx, followDelay) != nil {
+				return up, false, nil
+			}
+			up, found, err = h.DB.AwaitPrimary(ctx, host)
+		}
+		return up, found, err
+	}
+	go func() {
+		if candidate != "" && candidate != h.Req.Node() && h.Hosts.CanLead(ctx) {
+			if up, found, _ := await(candidate); found && (up.Divergence != nil || h.Hosts.Lead(ctx, candidate)) {
+				appeared <- up
 				return
 			}
-			up, found, err = h.DB.AwaitPrimary(ctx)
 		}
-		if found {
+		if up, found, err := await(""); found {
 			appeared <- up
-		} else if err != nil {
+		} else if err != nil && ctx.Err() == nil {
 			h.Log.Infof("the new primary cannot be waited for: %v", err)
 		}
 	}()

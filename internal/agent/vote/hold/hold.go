@@ -27,6 +27,7 @@ type Holder struct {
 	Divergence *diverge.Judge
 	Ballots    *ballot.Box
 	Upstream   *upstream.Router
+	Hosts      *upstream.HostKeeper
 	Slots      *slots.Manager
 }
 

@@ -2,8 +2,10 @@ package hold_test
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,9 +17,14 @@ import (
 	"pgsqlms/internal/agent/vote/hold"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/hostlist"
 	"pgsqlms/internal/pg/remote"
+	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
 )
 
@@ -181,9 +188,55 @@ type asked struct {
 	with chan context.Context
 }
 
-func (a asked) AwaitPrimary(ctx context.Context) (remote.Upstream, bool, error) {
+func (a asked) AwaitPrimary(ctx context.Context, _ string) (remote.Upstream, bool, error) {
 	a.with <- ctx
 	return remote.Upstream{}, false, nil
+}
+
+// listing is an instance whose list of hosts begins with the lost primary.
+type listing struct {
+	system.Postgres
+	unwritable error
+	asked      []string
+	hosts      []string
+}
+
+func (l *listing) Hosts(context.Context) (hostlist.List, error) {
+	return hostlist.List{Hosts: l.hosts}, nil
+}
+
+func (l *listing) Conninfo(context.Context) (pg.Conninfo, error) {
+	return conninfo.New(libpq.Values{"host": strings.Join(l.hosts, ",")}), nil
+}
+
+func (l *listing) SetHosts(_ context.Context, hosts []string) error {
+	if l.unwritable == nil {
+		l.hosts = hosts
+	}
+	return l.unwritable
+}
+
+func (l *listing) AwaitPrimary(_ context.Context, host string) (remote.Upstream, bool, error) {
+	l.asked = append(l.asked, host)
+	return remote.Upstream{Timeline: 9}, true, nil
+}
+
+func TestTheFollowerPassesOverTheLostNodeOnlyIfTheReceiverWill(t *testing.T) {
+	follow := func(unwritable error) *listing {
+		a, _ := agenttest.New(nil)
+		instance := &listing{Postgres: a.DB, unwritable: unwritable, hosts: []string{"lost", "next"}}
+		a.DB, a.Req.Notify = instance, ocf.Notification{Promote: []string{"next"}}
+		a.Wire()
+		a.Remember(func(m *assembly.ActionState) {
+			m.Topology = topology.Topology{{Name: "lost"}, {Name: "next"}, {Name: a.Req.Node()}}
+		})
+		<-a.Receiver.AwaitPrimary(t.Context())
+		return instance
+	}
+	led := follow(nil)
+	require.Equal(t, []string{"next"}, led.asked)
+	require.Equal(t, []string{"next", "lost"}, led.hosts)
+	require.Equal(t, []string{"next", ""}, follow(errors.New("no space left")).asked)
 }
 
 func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {

@@ -1,0 +1,175 @@
+package upstream
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/peers"
+	"pgsqlms/internal/agent/state"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/pg/hostlist"
+	"pgsqlms/internal/pg/query"
+)
+
+// HostKeeper keeps the list of hosts that init or join has written: it names the cluster's other nodes.
+//
+// A WAL receiver tries them in turn. It loses 3 s at a dead node, and waits for ever at a server that hangs. So the primary is put
+// first whenever the standby has to connect anyway; a new order would end a working connection. No failure here fails an action.
+type HostKeeper struct {
+	action.Env
+	State state.Section[HostsState]
+	Peers *peers.View
+	Nodes *peers.TopologyReader
+}
+
+// HostsState is the HostKeeper's part of the state file. It survives a start and a change of role.
+type HostsState struct {
+	// ListedNodes were in the list at the last look. They tell it from an administrator's after its only node has left the cluster.
+	ListedNodes []string `json:"listedNodes,omitempty"`
+
+	// HostsFailedAt is when a monitor has last failed to change the list.
+	HostsFailedAt time.Time `json:"hostsFailed,omitzero"`
+}
+
+// hostsPause is how long monitors wait after such a failure. A trial takes all its time if a node is down.
+const hostsPause = 20 * time.Second
+
+// BeforeStart corrects the list of a stopped instance.
+func (k *HostKeeper) BeforeStart(ctx context.Context) {
+	if list := k.read(ctx); len(list.Hosts) > 0 {
+		k.readNodes(ctx)
+		if hosts, ours := k.wanted(list); ours {
+			k.set(ctx, list, withFirst(hosts, k.Req.StayingPrimaries()...))
+		}
+	}
+}
+
+// Monitor corrects the list of a running instance. Its WAL receiver must not be halted.
+func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
+	list := k.read(ctx)
+	if len(list.Hosts) == 0 || system.Within(k.Host, k.State.Get().HostsFailedAt, hostsPause) {
+		return
+	}
+	connects := status.InRecovery && !status.Streams()
+	if connects { // any other monitor has done that
+		k.readNodes(ctx)
+	}
+	hosts, ours := k.wanted(list)
+	replaces := !ours && slices.Equal(list.Hosts, []string{k.Nodes.ReplacedHost()})
+	if len(hosts) == 0 || !ours && !replaces {
+		return
+	}
+	var promoted []string
+	if status.InRecovery && k.Conf.RemotePrimary == "" && (!list.Has(hosts) || connects && len(hosts) > 1 && !list.NeedsRestart) {
+		if promoted, _ = k.Peers.Promoted(ctx, timing.StandbyQueryTimeout); replaces && len(promoted) == 0 {
+			return
+		}
+	}
+	if replaces && !k.answerByName(ctx, hosts, promoted) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
+		k.State.Update(func(st *HostsState) { st.HostsFailedAt = k.Host.Now() })
+	}
+}
+
+// AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this notification.
+func (k *HostKeeper) AfterSwitchover(ctx context.Context) {
+	t, list := k.Req.Transition(), k.read(ctx)
+	before := slices.Index(list.Hosts, t.Candidate)
+	if before < 0 || len(action.Without(list.Hosts[:before], t.Voters...)) > 0 {
+		k.Lead(ctx, t.Candidate)
+	}
+}
+
+// CanLead reports whether Lead would change where the WAL receiver connects: the list is in effect, and no later line overrides it.
+func (k *HostKeeper) CanLead(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	list := k.read(ctx)
+	if _, ours := k.wanted(list); !ours || list.NeedsRestart {
+		return false
+	}
+	c, err := k.DB.Conninfo(ctx)
+	return err == nil && c.Host() == strings.Join(list.Hosts, ",")
+}
+
+// Lead puts a new primary first, and reports whether it is.
+func (k *HostKeeper) Lead(ctx context.Context, primary string) bool {
+	list := k.read(ctx)
+	hosts, ours := k.wanted(list)
+	return ours && !list.NeedsRestart && k.set(ctx, list, append([]string{primary}, action.Without(hosts, primary)...))
+}
+
+func (k *HostKeeper) read(ctx context.Context) hostlist.List {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	list, err := k.DB.Hosts(ctx)
+	if err != nil {
+		k.Log.Debugf("the hosts in primary_conninfo are not known: %v", err)
+	}
+	return list
+}
+
+func (k *HostKeeper) readNodes(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	_, _ = k.Nodes.Recent(ctx) // without an answer the last one holds
+}
+
+// wanted returns the other nodes, in the list's order as far as it has them. ours is false for a list of other hosts than nodes, such
+// as their names in another network.
+func (k *HostKeeper) wanted(list hostlist.List) (hosts []string, ours bool) {
+	var nodes []string
+	for _, n := range k.Nodes.Last() {
+		nodes = append(nodes, n.Name)
+	}
+	if len(list.Hosts) == 0 || !slices.Contains(nodes, k.Req.Node()) {
+		return nil, false
+	}
+	known := slices.Concat(nodes, k.State.Get().ListedNodes)
+	ours = slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(known, host) })
+	return withFirst(hostlist.OfNodes(nodes, k.Req.Node()), list.Hosts...), ours
+}
+
+// withFirst returns hosts in another order: those that are among first begin it.
+func withFirst(hosts []string, first ...string) (ordered []string) {
+	for _, host := range slices.Concat(first, hosts) {
+		if slices.Contains(hosts, host) && !slices.Contains(ordered, host) {
+			ordered = append(ordered, host)
+		}
+	}
+	return ordered
+}
+
+// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be for that alone.
+func (k *HostKeeper) answerByName(ctx context.Context, hosts, primaries []string) bool {
+	if slices.Contains(hosts, k.Req.Node()) { // there is no other node
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+	defer cancel()
+	err := k.DB.TryHosts(ctx, hosts, primaries)
+	if err != nil {
+		k.Log.Warnf("the hosts in primary_conninfo are not changed to %s: %v", strings.Join(hosts, ","), err)
+	}
+	return err == nil
+}
+
+// set makes hosts the list, and reports whether they are.
+func (k *HostKeeper) set(ctx context.Context, list hostlist.List, hosts []string) bool {
+	if !slices.Equal(hosts, list.Hosts) {
+		ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
+		defer cancel()
+		if err := k.DB.SetHosts(ctx, hosts); err != nil {
+			k.Log.Warnf("the hosts in primary_conninfo are not changed to %s: %v", strings.Join(hosts, ","), err)
+			return false
+		}
+		if !list.Has(hosts) { // clients may wait for a new order, and logging starts a program
+			k.Log.Infof("the hosts in primary_conninfo are now %s, instead of %s", strings.Join(hosts, ","), strings.Join(list.Hosts, ","))
+		}
+	}
+	k.State.Update(func(st *HostsState) { st.ListedNodes = slices.Sorted(slices.Values(hosts)) })
+	return true
+}
