@@ -100,6 +100,8 @@ func (p *Play) restore(ctx context.Context, primary string) *Restored {
 
 // archiveAll ends the primary's segment, and waits until the archive has it.
 func (p *Play) archiveAll(ctx context.Context, primary string) error {
+	ctx, cancel := context.WithTimeout(ctx, archiveBound)
+	defer cancel()
 	if err := releaseArchive(p.Lab); err != nil {
 		return err
 	}

@@ -204,7 +204,7 @@ func (r *Runner) course(whole context.Context, f Fault, p *Play, run *Run) {
 	evidence.Whole = took
 	if evidence.Stored != nil && whole.Err() == nil {
 		primary := evidence.After
-		if p.Allow.Retired {
+		if p.Lab.Config().OtherSite {
 			primary = lab.OtherSite
 		}
 		evidence.Restored = p.restore(whole, primary)

@@ -44,7 +44,7 @@ func secondSite() Fault {
 			if n := p.refusedPromotions(); n > 1 {
 				return breach(I7, "%d promotions were tried and refused, expected one at most", n)
 			}
-			return nil
+			return p.Lab.Unblock(ctx, lab.OtherSite) // whose primary is to archive its last WAL
 		},
 	}
 }
