@@ -120,9 +120,12 @@ func TestRealAdoptContinues(t *testing.T) {
 }
 
 func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
-	i := withTable(t)
-	i.cib = adopting(t, crm.Join("db", "a").XML).cib
-	steps := i.adoption(nil).Steps
+	i, p := newInstance(t), adopting(t, crm.Join("db", "a").XML)
+	p.db, p.resource.Params = i.db, map[string]string{"repair": "rewind"}
+	p.cib.NodeNames, p.state.Nodes = []string{"a", "b"}, []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}}
+	p.cib.Locations = append(p.cib.Locations, adopting(t, crm.Join("db", "b").XML).cib.Locations...)
+	require.NoError(t, p.handOver(t.Context()))
+	steps := p.Steps
 	index := func(text string) int {
 		return slices.IndexFunc(steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, text) })
 	}

@@ -3,6 +3,7 @@
 package setup
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -10,8 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/metadata"
@@ -119,7 +120,11 @@ func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 	i.ctl("start")
 	running, err := i.db.Processes()
 	require.NoError(t, err)
-	require.NoError(t, unix.Prlimit(running.Postmaster, unix.RLIMIT_DATA, &unix.Rlimit{Cur: 128 << 20, Max: 128 << 20}, nil))
+	limited, err := command.Run(t.Context(), command.Cmd{
+		Path: "/usr/bin/prlimit", Args: []string{fmt.Sprint("--pid=", running.Postmaster), fmt.Sprint("--data=", 128<<20)}, User: &here.User,
+	})
+	require.NoError(t, err)
+	require.Zero(t, limited.Code, limited.Stderr)
 	read := func() {
 		i.askAs(&i.joinPlanner)
 		require.Len(t, i.source.config.files, 4)
