@@ -93,7 +93,8 @@ func (l *Lab) appendTo(ctx context.Context, node, file, text string) error {
 func (l *Lab) runInit(ctx context.Context) error {
 	c, first := l.plan.Config, l.Nodes()[0].Name
 	err := l.eachNode(func(n Node) error {
-		return l.WriteFile(n.Name, "/etc/corosync/authkey", []byte("the key of the lab "+c.Name), 0o400, "")
+		key := []byte("the key of the lab " + c.Name)
+		return errors.Join(l.WriteFile(n.Name, "/etc/corosync/authkey", key, 0o400, ""), l.registerOtherPostgres(ctx, n.Name))
 	})
 	if err != nil {
 		return err

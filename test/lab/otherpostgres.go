@@ -51,3 +51,14 @@ func (p plan) otherPostgresBinds(labDir string) []Bind {
 	}
 	return []Bind{{Host: filepath.Dir(p.Config.BinDir)}, {Host: otherPostgresDir(labDir), Inside: "/usr/lib/postgresql"}}
 }
+
+// registerOtherPostgres tells dpkg on a node that those binaries are Debian's package, which init and join hold.
+func (l *Lab) registerOtherPostgres(ctx context.Context, node string) error {
+	if l.plan.Config.BinDir == "" {
+		return nil
+	}
+	const script = `printf '%s\n' "Package: $1" 'Status: install ok installed' 'Architecture: all' 'Version: 0' 'Maintainer: lab' 'Description: lab' '' >>/var/lib/dpkg/status
+		touch "/var/lib/dpkg/info/$1.list"`
+	_, err := l.Run(ctx, node, "sh", "-ec", script, "sh", "postgresql-"+strconv.Itoa(l.PGVersion()))
+	return err
+}
