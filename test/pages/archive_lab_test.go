@@ -26,7 +26,7 @@ type archiveTool struct {
 	set     string // on each node, and on the machine with the archive at last
 	command string // archive_command
 	backup  string // there
-	restore string // there: makes $new from the backup, to be recovered up to $target
+	restore string // there: makes $new from the backup, to be recovered up to $target, or to the end if that is empty
 	after   string // there: before a restore
 	cron    string // there: again and again
 	refuses bool   // a file that it has
@@ -35,7 +35,7 @@ type archiveTool struct {
 // With Postgres' own settings a restored server needs where its WAL is, and where to stop.
 const recovered = `cat >> $new/postgresql.conf <<END
 restore_command = 'cp /var/lib/postgresql/archive/%f %p'
-recovery_target_time = '$target'
+${target:+recovery_target_time = '$target'}
 recovery_target_action = promote
 END
 touch $new/recovery.signal`
@@ -75,7 +75,7 @@ repo1-path=/var/lib/pgbackrest
 [main]
 pg1-path=$new
 END
-su postgres -c "mkdir $new; pgbackrest --config=/tmp/restore.conf --stanza=main --type=time --target='$target' --target-action=promote restore"`,
+su postgres -c "mkdir $new; pgbackrest --config=/tmp/restore.conf --stanza=main ${target:+--type=time --target='$target' --target-action=promote} restore"`,
 	},
 	{
 		name: "Barman",
@@ -105,11 +105,12 @@ backup_method = postgres
 streaming_archiver = on
 slot_name = barman
 create_slot = auto
+archiver = on
 END`,
-		command: "true",
+		command: `case %f in *.history) barman-wal-archive -U barman ` + store + ` main %p;; esac`,
 		// Its receiver is ended then, and misses all that follows until the failover is over.
 		backup:  barmanStreams + `su barman -c 'rm -f ~/streamed/incoming/*; barman backup --wait main; barman receive-wal --stop main'`,
-		after:   barmanStreams,
+		after:   barmanStreams + `su barman -c 'barman archive-wal main'`,
 		restore: barmanRecover,
 	},
 }
@@ -118,11 +119,12 @@ END`,
 const barmanStreams = `su barman -c 'for try in 1 2 3 4; do barman cron; barman switch-wal --force --archive --archive-timeout 15 main && exit; done; exit 1'
 `
 
-const barmanRecover = `su barman -c "barman recover --get-wal --target-tli latest --target-time '$target' --target-action promote main latest /var/lib/barman/new"
+const barmanRecover = `su barman -c "barman recover --get-wal ${target:+--target-time '$target' --target-action promote} main latest /var/lib/barman/new"
 mv /var/lib/barman/new $new; sed -i 's,sudo -u barman,ssh barman@` + store + `,' $new/postgresql.auto.conf`
 
 // The archiver is held up, the primary writes, and its node is lost. What had not been archived by then is in the archive after the
-// failover: a restore from there reaches a moment before and one after it.
+// failover: a restore from there reaches a moment before and one after it. It also gets past the timeline numbers that are skipped after a
+// power loss, without being told a timeline.
 func TestArchiveHasNoHole(t *testing.T) {
 	r := newReader(t, "ar", lab.Config{
 		Sync: true, PGConf: map[string]string{"archive_mode": "on", "archive_command": "false"},
@@ -300,6 +302,42 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3", r.restored(tool, before))
 	require.Equal(t, "archived,held up 0,held up 1,held up 2,held up 3,after the first moment,after the failover", r.restored(tool, after))
 	require.NoError(t, r.WaitWhole(r.ctx))
+
+	r.restartAllBut(now, old)
+	write("after the power loss")
+	last := moment()
+	write("at the end")
+	r.archived(tool, old)
+	r.as(store, tool.after)
+	require.Regexp(t, "after the last moment,after the power loss$", r.restored(tool, last))
+	require.Regexp(t, "after the last moment,after the power loss,at the end$", r.restored(tool, ""))
+	r.as(store, "! barman list-backups main 2>/dev/null | grep -q . || su barman -c 'barman show-backup main latest'") // it parses the history files
+	require.NoError(t, r.Boot(r.ctx, now))
+	require.NoError(t, r.WaitWhole(r.ctx))
+}
+
+// restartAllBut takes the power from all nodes, and leaves the primary's off. It returns when the next primary has skipped timeline
+// numbers, and has seen to their history files.
+func (r *reader) restartAllBut(primary, next string) {
+	r.t.Helper()
+	require.NoError(r.t, r.SetFencing(r.ctx, lab.FencingMode{Reboot: -1}))
+	for _, node := range []string{store, next, primary} {
+		require.NoError(r.t, r.KillNode(r.ctx, node))
+	}
+	for _, node := range []string{store, next} {
+		require.NoError(r.t, r.Boot(r.ctx, node))
+		r.as(node, "mkdir -p /run/sshd; /usr/sbin/sshd; rm -f /tmp/hold")
+	}
+	require.NoError(r.t, r.await([]string{"primary " + next}))
+	require.NoError(r.t, r.SetFencing(r.ctx, lab.FencingMode{Reboot: reboot}))
+	const lastSkipped = `select upper(lpad(to_hex(('x' || left(pg_walfile_name(pg_current_wal_lsn()), 8))::bit(32)::int - 1), 8, '0'))`
+	skipped, err := r.SQL(r.ctx, next, lastSkipped)
+	require.NoError(r.t, err)
+	r.as(next, "grep -q skipped "+r.PGData()+"/pg_wal/"+skipped+".history")
+	require.NoError(r.t, lab.Await(r.ctx, stateBound, time.Second, func(ctx context.Context) error {
+		_, err := r.Run(ctx, next, "sh", "-ec", "cd "+r.PGData()+"/pg_wal; for f in $(grep -l skipped *.history); do test -e archive_status/$f.pgsqlms; done")
+		return err
+	}))
 }
 
 func (r *reader) words(script string) string {
