@@ -10,6 +10,17 @@ import (
 // primary at the very same LSN. With the same number, too, nothing would tell the two timelines apart.
 const takeoverSkip wal.Timeline = 10
 
+// IsTakenOverBy reports whether h continues the record's timeline with the promotion of another site, which the number shows: no
+// promotion within the cluster leaves the record without a trace, and also skips just that many.
+func (r *Record) IsTakenOverBy(h wal.History) bool {
+	if r == nil {
+		return false
+	}
+	next := r.History.Timeline + takeoverSkip + 1
+	own, found := h.Until(next)
+	return found && next > r.Reserved && own.Parent().Timeline == r.History.Timeline
+}
+
 // Numbering holds the facts from which a promotion chooses its term and its timeline.
 type Numbering struct {
 	Candidate  Vote

@@ -8,6 +8,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
 )
 
 // A cluster becomes a standby site, and the active one again. It loses no commit, also if a node boots meanwhile, and a later
@@ -33,6 +35,24 @@ func TestAStandbySiteTakesOver(t *testing.T) {
 			assert.Equal(t, 1, r.Takeovers)
 			assert.Contains(t, report, "acknowledges commits on timeline 13")
 			assert.NotRegexp(t, `(?s)is a standby site.*(votes:|no node is promoted).*COMMAND pgsqlms site promote`, report)
+		})
+	}
+}
+
+// The sites share an archive, and this one boots again after its loss. Any other unknown timeline is that of a lost node.
+func TestALostSiteThatKnowsOfTheTakeoverPromotesNoNode(t *testing.T) {
+	for skipped, promotes := range map[wal.Timeline]bool{10: false, 9: true} {
+		sabotage(t, DefaultSetup(), func(c *cluster) {
+			old := c.primary()
+			own, end := c.postgres.History(old.Node), c.postgres.End(old.Node)
+			for _, n := range c.nodes {
+				n.PowerOff()
+				c.postgres.DeliverHistory(n.Node, own.After(own.Timeline+skipped+1, end.LSN))
+			}
+			for _, n := range c.nodes {
+				n.boot()
+			}
+			assert.Equal(t, promotes, c.pollUntil(10*time.Minute, func() bool { return c.primary() != nil }), "%d skipped: %s", skipped, c.describe())
 		})
 	}
 }

@@ -34,6 +34,8 @@ func (f *FakeInstance) KeptUnlogged(context.Context) (unlogged.Kept, error) {
 
 func (f *FakeInstance) IsRejoined() bool { return false }
 
+func (f *FakeInstance) NewestTimeline() (wal.Timeline, error) { return 1, nil }
+
 func (f *FakeInstance) Route(context.Context) (pg.Route, error) { return pg.Route{}, nil }
 
 func (f *FakeInstance) Hosts(context.Context) (hostlist.List, error) { return hostlist.List{}, nil }

@@ -53,6 +53,9 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	if err := v.refuseLivePrimary(ctx, a.me, a.votes, record, status); err != nil {
 		return err
 	}
+	if err := v.refuseAfterTakeover(ctx, record); err != nil {
+		return err
+	}
 
 	// 4. Check that a later election can know whom commits wait for, and cannot overlook this promotion.
 	rule, err := v.ownRule(ctx, a.me.Node, status)

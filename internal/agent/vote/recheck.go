@@ -74,6 +74,22 @@ func (v *Voter) refuseLivePrimary(
 	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
 }
 
+// refuseAfterTakeover refuses the promotion if this node has the history file of another site's takeover, which restore_command
+// delivers if the sites share an archive. Example: the site is lost on timeline 1, the other one begins 12, and this one boots again.
+// PostgreSQL would begin 13, and every restore would take that for the latest timeline. So would the other site's standbys, at their
+// next start.
+func (v *Voter) refuseAfterTakeover(ctx context.Context, last *election.Record) error {
+	newest, err := v.DB.NewestTimeline()
+	if err != nil || !record.IsUnrecorded(last, newest) { // the promotion itself reports an error
+		return nil //nolint:nilerr // see above
+	}
+	if h, err := v.Server.History(newest); err != nil || !last.IsTakenOverBy(h) {
+		return nil //nolint:nilerr // PostgreSQL cannot follow a file that is unreadable
+	}
+	_, err = v.Records.Store(ctx, record.FollowingOutside)
+	return v.abandonPromotion(ctx, reason.FollowsOutside.Because(err, "another site has taken over, and is on timeline "+newest.String()))
+}
+
 // isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
 // that has outlived its fencing. The record names that one, or it is behind this node, which therefore cannot have followed it.
 func isClusterNode(server remote.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"time"
 
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -73,3 +75,8 @@ func (c *Cluster) Deny(m *machine.Node, denial Denial) {
 
 // SetArchiveDown makes archive_command fail, or work again.
 func (c *Cluster) SetArchiveDown(down bool) { c.archiveDown = down }
+
+// DeliverHistory gives a node a history file, as its restore_command does.
+func (c *Cluster) DeliverHistory(m *machine.Node, h wal.History) {
+	c.on(m).data.writeHistory(h, m.Now(), datadir.ArchiveDone)
+}
