@@ -1,6 +1,8 @@
 package server
 
 import (
+	"slices"
+
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/system"
@@ -14,7 +16,7 @@ type Server struct {
 	Claim    *claim.Claim
 	Settings *SettingsKeeper
 
-	override *setting // what this copy's starts set in place of the configuration, if anything
+	overrides []setting // what this copy's starts set in place of the configuration
 }
 
 type setting struct{ name, value string }
@@ -30,7 +32,7 @@ func (s *Server) withInstance(db system.Postgres) *Server {
 // withSetting returns a copy of the Server whose starts override one setting.
 func (s *Server) withSetting(name, value string) *Server {
 	other := s.withInstance(s.DB.WithSetting(name, value))
-	other.override = &setting{name, value}
+	other.overrides = append(slices.Clip(s.overrides), setting{name, value})
 	return other
 }
 
@@ -38,8 +40,8 @@ func (s *Server) withSetting(name, value string) *Server {
 func (s *Server) withConfig(conf action.Config) *Server {
 	other := s.withInstance(s.Open(conf.Instance()))
 	other.Conf = &conf
-	if o := s.override; o != nil {
-		return other.withSetting(o.name, o.value)
+	for _, o := range s.overrides {
+		other.DB = other.DB.WithSetting(o.name, o.value)
 	}
 	return other
 }
