@@ -54,7 +54,9 @@ func (c CIB) LinkedAddresses(resource, node string) (found []LinkedAddress) {
 }
 
 // NeedsLink reports whether the constraint is the rule that keeps a virtual IP off the nodes without a link.
-func (l Location) NeedsLink() bool { return l.While == LinkAttribute(l.Resource)+comparisons["eq"]+linkDown }
+func (l Location) NeedsLink() bool {
+	return l.While == LinkAttribute(l.Resource)+comparisons["eq"]+linkDown
+}
 
 // addressFailureTimeout lets clients write within a minute after the cause of a failure has ended. Since 2.0.3 Pacemaker wakes up for
 // it, whatever cluster-recheck-interval is.

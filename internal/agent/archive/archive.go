@@ -33,7 +33,7 @@ const (
 	fileTimeout  = 5 * time.Minute
 	pollInterval = 200 * time.Millisecond
 
-	// restoreTimeout is how long restore_command gets for one history file.
+	// restoreTimeout is how long restore_command gets to tell whether the archive has a history file.
 	restoreTimeout = time.Minute
 )
 

@@ -104,11 +104,11 @@ func (bf *backfill) run(ctx context.Context) (err error) {
 		return err
 	}
 	// The placeholders come first: without them no restore gets to the new timeline's WAL, which is being archived already.
-	err = bf.archivePlaceholders(ctx, h)
-	if bf.onlyAsPrimary {
-		err = errors.Join(err, bf.archivePending(ctx, h))
+	bf.archivePlaceholders(ctx, h)
+	if !bf.onlyAsPrimary {
+		return nil
 	}
-	return err
+	return bf.archivePending(ctx, h)
 }
 
 // prepare waits for the end of the promotion, and returns the new timeline. Afterwards the archive can lack only files that are

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/restored"
 	"pgsqlms/internal/wal"
 )
 
@@ -17,7 +18,7 @@ import (
 // It archives 4, then 3, then 2. The search then ends at 1 or at 4, and never at a placeholder, with which no standby starts.
 
 // archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the archive.
-func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) error {
+func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) {
 	numbers, err := bf.prepareHistories(h)
 	archives := false
 	if err == nil && len(numbers) > 0 {
@@ -26,16 +27,18 @@ func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) erro
 	if err == nil && archives {
 		err = bf.offerHistories(ctx, h, numbers)
 	}
-	if err == nil {
-		bf.ar.State.Save(func(st *State) { st.PlaceholdersFor = h.Timeline })
+	if err != nil {
+		bf.ar.Log.Warnf("a restore from a backup before timeline %d may end at a skipped timeline number, until a later attempt has "+
+			"archived its history file: %v", h.Timeline, err)
+		return
 	}
-	return err
+	bf.ar.State.Save(func(st *State) { st.PlaceholdersFor = h.Timeline })
 }
 
 // prepareHistories writes the placeholders that the archive may lack. It returns their numbers from the highest down, along with the
 // ancestors between them whose real files the archive may lack.
 //
-// It takes these files from the archiver, and all others that archivePending sees to. An interrupted backfill may have left one ready that
+// It removes the ready marks of these files, and of all other files of earlier timelines. An interrupted backfill may have left one ready that
 // the archive refuses, and the archiver would get to no file behind it.
 func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err error) {
 	for _, t := range h.Skipped() {
@@ -64,7 +67,7 @@ func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err
 }
 
 // awaitOwnHistory waits until the archive has the history file of h's timeline. archives is false if that timeline has begun without
-// archiving, so that no restore gets to it from an earlier one.
+// archiving.
 func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (archives bool, err error) {
 	name := h.Timeline.HistoryFile()
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
@@ -86,10 +89,10 @@ func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (archive
 }
 
 // offerHistories hands the archiver one file at a time, because PostgreSQL would archive the lowest number first.
-func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers []wal.Timeline) (err error) {
-	has := bf.restorable(ctx)
+func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers []wal.Timeline) error {
 	for _, t := range numbers {
-		if !has(t) {
+		has, err := bf.isRestorable(ctx, t, h.Timeline)
+		if err == nil && !has {
 			_, err = bf.refusedHistories(ctx, h, []string{t.HistoryFile()}) // what the archive refuses, it has
 		}
 		if err == nil && !h.IsAncestor(t) {
@@ -103,19 +106,23 @@ func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers [
 	return nil
 }
 
-// restorable returns a function that reports whether restore_command delivers a timeline's history file. Such a file is not offered.
-// It may be that of a timeline which the cluster has given up, and which an administrator may still want to restore. pgBackRest would
-// overwrite it, and Barman would report an error.
-func (bf *backfill) restorable(ctx context.Context) func(wal.Timeline) bool {
+// isRestorable reports whether restore_command delivers the history file of timeline t. Such a file is not offered. It may be that of a
+// timeline which the cluster has given up, and which an administrator may still want to restore. pgBackRest would overwrite it, and
+// Barman would report an error.
+//
+// Commands have different exit codes for a missing file. So a failure means that only if the file of timeline own is delivered after it.
+func (bf *backfill) isRestorable(ctx context.Context, t, own wal.Timeline) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
+	defer cancel()
 	restorer, err := bf.ar.DB.OpenRestorer(ctx)
-	if err != nil {
-		bf.ar.Log.Debugf("it is not known which history files the archive has: %v", err)
-		return func(wal.Timeline) bool { return false }
+	if errors.Is(err, restored.ErrNoCommand) {
+		return false, nil
+	} else if err != nil {
+		return false, err
 	}
-	return func(t wal.Timeline) bool {
-		ctx, cancel := context.WithTimeout(ctx, restoreTimeout)
-		defer cancel()
-		_, err := restorer.History(ctx, t, false)
-		return err == nil
+	if _, err = restorer.History(ctx, t, false); err == nil || errors.Is(err, restored.ErrAbsent) {
+		return err == nil, nil
 	}
+	_, err = restorer.History(ctx, own, false)
+	return false, err
 }

@@ -159,6 +159,38 @@ func TestRealPlaceholderLeavesARealHistoryFile(t *testing.T) {
 	}
 }
 
+// rsync ends with 23 for a missing file, and with other codes if it cannot reach the archive.
+func TestRealPlaceholdersWaitForRestoreCommand(t *testing.T) {
+	s := newSkipping(t, true)
+	s.promote(t)
+	s.Configure(t, "restore_command = 'exit 23'\n")
+	s.backfill(t)
+	require.NoFileExists(t, filepath.Join(s.archive, "00000004.history"))
+	require.Zero(t, s.Remembered().PlaceholdersFor)
+
+	s.Configure(t, "restore_command = 'cp "+s.archive+"/%f %p || exit 23'\n")
+	s.backfill(t)
+	require.Equal(t, wal.Placeholder, s.archived(t, "00000003.history"))
+}
+
+// This node has really begun timeline 3, which the cluster has skipped.
+func TestRealStartToVoteKeepsTheHistoryFile(t *testing.T) {
+	s := newSkipping(t, false)
+	s.promote(t)
+	s.backfill(t)
+	lost := s.backup
+	lost.Configure(t, "archive_mode = off\n")
+	require.NoError(t, lost.Server.StartStandby(t.Context()))
+	lost.Promoted(t)
+	lost.Down(t, pg.Fast)
+	lost.Configure(t, "restore_command = 'cp "+s.archive+"/%f %p'\n")
+	_, err := lost.Server.StartOnTimeline(t.Context(), 3)
+	require.NoError(t, err)
+	h, err := lost.DB.History(3)
+	require.NoError(t, err)
+	require.EqualValues(t, 2, h.Parent().Timeline)
+}
+
 // The archive fails during two promotions. PostgreSQL would archive the lowest history file first when it works again.
 func TestRealPlaceholdersWaitForTheRealHistoryFiles(t *testing.T) {
 	s := newSkipping(t, false)

@@ -39,6 +39,9 @@ const (
 // they cannot reach the archive.
 var ErrAbsent = errors.New("restore_command finds no such file")
 
+// ErrNoCommand means that there is no restore_command to run.
+var ErrNoCommand = errors.New("restore_command is not set")
+
 // Segment is a segment file that restore_command has delivered.
 type Segment struct {
 	Name     string  // under which it was delivered
@@ -73,7 +76,7 @@ func Open(ctx context.Context, i *pg.Instance) (*Archive, error) {
 		return nil, err
 	}
 	if values[setting] == "" {
-		return nil, errors.New("restore_command is not set")
+		return nil, ErrNoCommand
 	}
 	control, err := i.Control(ctx)
 	if err == nil && wal.SegmentSuffix(0, control.Segment) == "" {

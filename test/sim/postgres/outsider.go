@@ -160,7 +160,7 @@ type restorer struct {
 func (i *instance) OpenRestorer(ctx context.Context) (system.Restorer, error) {
 	err := i.caller.Call(ctx, machine.Exec, "OpenRestorer", "")
 	if err == nil && i.node.cluster.outsider == nil {
-		err = errors.New("restore_command is not set")
+		err = restored.ErrNoCommand
 	}
 	return restorer{i, i.node.cluster.outsider}, err
 }
