@@ -411,6 +411,8 @@ var checks = []problem{
 		"Correct [what the node is for](topologies.md)"},
 	{"versions", "The nodes' versions of PostgreSQL or pgsqlms differ, or PostgreSQL is too new for pgsqlms",
 		"[Upgrade](upgrades.md) the older one"},
+	{"virtual IP", "An earlier version's `init` has made the virtual IP, which may then stay away after a fault of the network",
+		"When all nodes are upgraded, run `pgsqlms init` [again](setup.md#when-the-network-fails). It restarts nothing"},
 	{"waits", "It is not known what a shutdown or a promotion would wait for",
 		"`pgsqlms check` on that node"},
 	{"watchdog", "The timeouts of SBD, Corosync and Pacemaker do not fit, or sbd's file is incomplete or not in effect",
