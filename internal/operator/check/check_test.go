@@ -21,8 +21,10 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
+	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
@@ -341,6 +343,14 @@ func TestAClusterOfInitIsToldToStreamByName(t *testing.T) {
 	require.Contains(t, advice(), "its agent has not changed that")
 	f.Hosts, f.Sessions = "n3,n1", "read-write"
 	require.Empty(t, advice())
+}
+
+func TestThePrimarysNodeAsksItselfWhatARepairNeeds(t *testing.T) {
+	s := operatortest.HealthyCluster(t)
+	asks := func(hosts string) string { return toPrimary(&s, conninfo.New(libpq.Values{"host": hosts})).Host() }
+	require.Equal(t, "n1,n3", asks("n1,n3"))
+	s.Local = s.Others["n1"]
+	require.Equal(t, []string{"n2", "n2", "10.77.0.100"}, []string{asks("n1,n3"), asks("n1"), asks("10.77.0.100")})
 }
 
 // Checks that apply to two nodes, and not to three.

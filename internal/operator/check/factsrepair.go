@@ -2,6 +2,8 @@ package check
 
 import (
 	"context"
+	"slices"
+	"strings"
 
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/rejoin"
@@ -27,9 +29,19 @@ func askRepairNeeds(ctx context.Context, s *survey.Survey, conninfo pg.Conninfo)
 	if needs.Allowed, needs.InPlace = p.Repair, p.RepairInPlace; needs.Allowed == metadata.RepairOff {
 		return needs
 	}
+	conninfo = toPrimary(s, conninfo)
 	needs.Layout = probe.Of(survey.Look(ctx, s.Instance, func(of *pg.Instance) (rejoin.Layout, error) { return rejoin.Of(of).Layout() }))
 	if needs.Source, needs.Err = survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskRewindSource, conninfo); needs.Err == nil && !needs.InPlace {
 		needs.Size = probe.Of(survey.QueryAt(ctx, s.Instance, (*pg.Instance).AskSize, conninfo))
 	}
 	return needs
+}
+
+// toPrimary returns settings that reach the primary from its own node, too. A list of the other nodes does not.
+func toPrimary(s *survey.Survey, conninfo pg.Conninfo) pg.Conninfo {
+	hosts := strings.Split(conninfo.Host(), ",")
+	if s.Local.OK() && !s.Local.Report.InRecovery && (len(hosts) > 1 || slices.Contains(s.CIB.NodeNames, hosts[0])) {
+		return conninfo.At(s.Node)
+	}
+	return conninfo
 }
