@@ -31,6 +31,9 @@ type HostsState struct {
 	// ListedNodes were in the list at the last look. They tell it from an administrator's after its only node has left the cluster.
 	ListedNodes []string `json:"listedNodes,omitempty"`
 
+	// HostsUnreached means that the last monitor has found a standby that did not stream.
+	HostsUnreached bool `json:"hostsUnreached,omitempty"`
+
 	// HostsFailedAt is when a monitor has last failed to change the list.
 	HostsFailedAt time.Time `json:"hostsFailed,omitzero"`
 }
@@ -54,8 +57,10 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	if len(list.Hosts) == 0 || system.Within(k.Host, k.State.Get().HostsFailedAt, hostsPause) {
 		return
 	}
-	connects := status.InRecovery && !status.Streams()
-	if connects { // any other monitor has done that
+	apart := status.InRecovery && !status.Streams()
+	stuck := apart && k.State.Get().HostsUnreached // in a switchover, a new order would end the connection that has just been made
+	k.State.Update(func(st *HostsState) { st.HostsUnreached = apart })
+	if stuck { // the monitor of a standby that streams has done that
 		k.readNodes(ctx)
 	}
 	hosts, ours := k.wanted(list)
@@ -64,7 +69,7 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 		return
 	}
 	var promoted []string
-	if status.InRecovery && k.Conf.RemotePrimary == "" && (!list.Has(hosts) || connects && len(hosts) > 1 && !list.NeedsRestart) {
+	if status.InRecovery && k.Conf.RemotePrimary == "" && (!list.Has(hosts) || stuck && len(hosts) > 1 && !list.NeedsRestart) {
 		if promoted, _ = k.Peers.Promoted(ctx, timing.StandbyQueryTimeout); replaces && len(promoted) == 0 {
 			return
 		}

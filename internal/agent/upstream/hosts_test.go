@@ -86,7 +86,9 @@ func TestTheListFollowsTheNodes(t *testing.T) {
 
 func TestThePrimaryComesFirstWhenAStandbyConnects(t *testing.T) {
 	l := newListed(t, "b,a", "a,b,c")
-	l.status.Receiver, l.list.NeedsRestart = nil, true
+	l.status.Receiver = nil
+	require.Equal(t, "b,a", l.monitored(), "it may be about to connect")
+	l.list.NeedsRestart = true
 	require.Equal(t, "b,a", l.monitored(), "it would only leave a restart pending")
 	l.list.NeedsRestart = false
 	require.Equal(t, "a,b", l.monitored())
