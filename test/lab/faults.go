@@ -123,6 +123,15 @@ add rule inet lab input iifname "eth*" numgen random mod 100 < %d drop
 `, percent))
 }
 
+// Throttle lets a node receive so many kilobytes a second from a TCP port of other hosts, and drops the rest.
+func (l *Lab) Throttle(ctx context.Context, node string, port, kilobytes int) error {
+	return l.nft(ctx, node, fmt.Sprintf(`
+add table inet lab
+add chain inet lab input { type filter hook input priority 0; }
+add rule inet lab input iifname "eth0" tcp sport %d limit rate over %d kbytes/second drop
+`, port, kilobytes))
+}
+
 // Separate drops all that passes between a node and some others. With it on each
 // node of one side, the network is split, and clients reach both sides. The
 // filter is gone when the node loses its power, and not before.
@@ -147,7 +156,7 @@ add rule inet apart output ip daddr { %[1]s } drop
 `, strings.Join(addrs, ", ")))
 }
 
-// Unblock removes all filters that BlockPort and Lose made on a node.
+// Unblock removes all filters that BlockPort, Lose and Throttle made on a node.
 func (l *Lab) Unblock(ctx context.Context, node string) error {
 	return l.nft(ctx, node, "add table inet lab\ndelete table inet lab\n")
 }

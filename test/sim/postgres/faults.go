@@ -67,6 +67,11 @@ func (c *Cluster) SetReplayRate(m *machine.Node, bytesPerSecond uint64) {
 // SetLag delays each message that has WAL for a node.
 func (c *Cluster) SetLag(m *machine.Node, lag time.Duration) { c.on(m).lag = lag }
 
+// SetLinkRate sets how many bytes of WAL reach a node in a second; 0 is the usual rate.
+func (c *Cluster) SetLinkRate(m *machine.Node, bytesPerSecond uint64) {
+	c.on(m).linkRate = bytesPerSecond
+}
+
 // Deny keeps the agent out of its node's server. Clients and standbys notice nothing.
 func (c *Cluster) Deny(m *machine.Node, denial Denial) {
 	c.on(m).denial = denial

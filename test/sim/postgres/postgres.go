@@ -88,6 +88,7 @@ type node struct {
 
 	replayRate uint64
 	lag        time.Duration
+	linkRate   uint64
 	denial     Denial
 }
 

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -163,7 +164,7 @@ func (w *sender) sendRecords(records []*record, end wal.LSN) {
 		w.sent = upTo
 		w.socket.send(func() { w.receiver.receive(records, end) })
 	}
-	takes := timeFor(uint64(upTo-w.sent), networkRate) + w.receiver.node.lag
+	takes := timeFor(uint64(upTo-w.sent), cmp.Or(w.receiver.node.linkRate, networkRate)) + w.receiver.node.lag
 	if takes < time.Millisecond {
 		send()
 		return
