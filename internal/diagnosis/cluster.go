@@ -228,7 +228,7 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 	return fmt.Sprintf("%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there", promoted[0], others)
 }
 
-// hangingCommits reports commits that wait for standbys which are not connected.
+// hangingCommits reports commits that wait for standbys which are not connected, or still catch up.
 func (d *Diagnosis) hangingCommits() []Case {
 	if d.NoInstance {
 		return d.hangingByRecord()
@@ -236,9 +236,11 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" {
 		return nil
 	}
-	var connected, gone []string
+	var connected, gone, catchUp []string
 	for _, row := range d.upstream.Standbys {
 		switch {
+		case row.SyncState == "potential" && row.State == "catchup" && !d.IsGone(row.ApplicationName):
+			catchUp = append(catchUp, row.ApplicationName)
 		case row.SyncState != "sync" && row.SyncState != "quorum":
 		case d.IsGone(row.ApplicationName):
 			gone = append(gone, row.ApplicationName)
@@ -250,23 +252,49 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if err != nil || len(connected) >= rule.Need {
 		return nil
 	}
-	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected))
+	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
+	todo := "bring standbys back"
+	if len(catchUp) > 0 {
+		text += ", but " + strings.Join(catchUp, " and ") + " must catch up first"
+	}
+	if len(connected)+len(catchUp) >= rule.Need {
+		todo = waitFor(catchUp)
+	}
 	if len(gone) > 0 {
 		text += "; the connections of " + strings.Join(gone, ", ") + " are dead, and end after wal_sender_timeout"
 	}
-	return Report(text, "", d.hangingRemedy())
+	return Report(text, "", d.hangingRemedy(todo))
 }
 
-// hangingRemedy says how to end the wait of commits for standbys.
-func (d *Diagnosis) hangingRemedy() string {
-	todo := "bring standbys back, or let the primary wait for fewer (synchronous_standby_names, then reload)"
+// waitFor is the remedy where standbys only need time.
+func waitFor(standbys []string) string {
+	return "wait for " + strings.Join(standbys, " and ") + " to catch up"
+}
+
+// aloneRemedy says what ends the time of the record's primary without a synchronous standby.
+func (d *Diagnosis) aloneRemedy(record election.Record) string {
+	if d.Primary == "" {
+		return "bring " + record.Node + " back: a promotion without it would lose those commits"
+	}
+	for _, v := range d.Nodes {
+		replays := v.hasAnswered() && !v.report.ReplayPaused && !v.IsDiverged() && v.ToReplayBytes != nil && *v.ToReplayBytes >= muchToReplay
+		if (v.State == StateStreaming || v.State == StateCatchingUp || replays) && !v.Description.NoSync && v.Description.DelaySeconds == 0 {
+			return waitFor([]string{v.Name})
+		}
+	}
+	return "bring a standby back"
+}
+
+// hangingRemedy says how to end the wait of commits for standbys. first is the way that keeps them synchronous.
+func (d *Diagnosis) hangingRemedy(first string) string {
+	todo := first + ", or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch survey.Parameters(d.Resource).Sync {
 	case metadata.SyncStrict:
-		todo = "bring standbys back; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
+		todo = first + "; or let the primary run without a synchronous standby: " + SetParameter(d.Resource, metadata.Sync, metadata.SyncPrefer)
 	case metadata.SyncPrefer:
-		todo = "bring standbys back; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
+		todo = first + "; or let the primary run without a synchronous standby: put their nodes into standby mode, and see that lost ones are fenced"
 		if d.State.IsMinority() { // the agent does not let its primary go on alone
-			todo = "bring standbys back; or see " + LostMajority
+			todo = first + "; or see " + LostMajority
 		}
 	}
 	if _, at := d.LastPromotion(); d.Taken.Sub(at) < startTime {
@@ -334,11 +362,8 @@ var pastConditions = []Condition{
 			if record.AloneSince != 0 {
 				text += " since " + console.Time(time.Unix(int64(record.AloneSince), 0))
 			}
-			todo := "bring a standby back"
-			if d.Primary == "" {
-				todo = "bring " + record.Node + " back: a promotion without it would lose those commits"
-			}
-			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits", todo))
+			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits",
+				d.aloneRemedy(record)))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {

@@ -555,6 +555,25 @@ func TestAPrimaryThatWasAloneIsToBeBroughtBack(t *testing.T) {
 	assert.Contains(t, found[0].ToDo, "bring n1 back")
 }
 
+func TestAStandbyThatCatchesUpNeedsOnlyTime(t *testing.T) {
+	only := func(f *cluster, code diagnosis.Code) diagnosis.Case {
+		found := diagnosis.Of(f.Survey).Select(func(one diagnosis.Case) bool { return one.Code == code })
+		require.Len(t, found, 1)
+		return found[0]
+	}
+	f := healthy(t)
+	f.report("n1", func(r *query.Report) {
+		r.SynchronousStandbyNames = "ANY 1 (n2)"
+		r.Standbys[0].State, r.Standbys[0].SyncState, r.Standbys[1].SyncState = "catchup", "potential", "async"
+	})
+	hang := only(f, diagnosis.CommitsHang)
+	assert.Equal(t, "commits hang: they wait for 1 of n2, and 1 of these are connected, but n2 must catch up first", hang.Found)
+	assert.Contains(t, hang.ToDo, "wait for n2 to catch up")
+
+	examples["primary-alone"](f)
+	assert.Equal(t, "wait for n2 to catch up", only(f, "primary-alone").ToDo)
+}
+
 // The other nodes know of an interrupted repair by its constraint alone: the node's status is gone after a reboot.
 func TestABanOfARepairIsAProblem(t *testing.T) {
 	f := healthy(t)
