@@ -145,7 +145,7 @@ var parameters = []Parameter{
 			`synchronous_standby_names, with ALTER SYSTEM and a reload: commits wait for any one of the standbys that ` +
 			`stream, and not for one that was stopped or lost. ` +
 			`If no standby is left, commits wait with strict until one is back. With prefer the primary runs without a synchronous standby as soon as ` +
-			`the others are stopped or fenced, and waits for a standby again when one has caught up. ` +
+			`the others are stopped, fenced or far behind, and waits for a standby again when one has caught up. ` +
 			`No acknowledged commit is lost by that. But such a primary is the only node that can be promoted until ` +
 			`a standby has caught up. ` +
 			`prefer needs fencing, and in a cluster of two nodes Corosync's wait_for_all. true means strict, and false is the same as not set. ` +

@@ -74,7 +74,7 @@ var warnings = []Warning{
 		"The scores, the promotion record or the managed `synchronous_standby_names` may be outdated. " +
 			"The next monitor tries again. If the line names `synchronous_standby_names`, write that setting in a simpler form. Otherwise check pacemaker-attrd and pacemaker-based"},
 	{[]string{"no standby is left to acknowledge commits, and this primary runs without a synchronous standby"},
-		"With `sync=prefer`. Bring a standby back. [What that means](data-safety.md#managed-synchronous-replication)"},
+		"With `sync=prefer`. Bring a standby back, or wait for it to catch up. [What that means](data-safety.md#managed-synchronous-replication)"},
 	{[]string{"synchronous_standby_names is left as it is: the agent on ... does not know the parameter sync"},
 		"Upgrade pgsqlms on that node. If it is up to date, check its monitors and pacemaker-attrd"},
 	{[]string{"somebody else has changed ... from ... to ...: the agent manages this setting"},

@@ -87,7 +87,7 @@ type StandbySet struct {
 	Others  []string // the nodes that may run a standby
 	Listed  []string // the standbys that commits wait for now; none while the primary is alone
 	Streams []string // nodes whose standby streams, and has flushed nearly everything
-	Away    []string // nodes whose standby does not run, according to Pacemaker
+	Away    []string // nodes whose standby does not run, according to Pacemaker, or will not confirm a commit soon
 	Beside  []string // outsiders that any list names, also while they confirm nothing
 
 	// Excluded are the nodes for which commits should not wait. If too few others are left, they count as away with Prefer, and

@@ -188,7 +188,7 @@ var codes = []problem{
 	{"pacemaker-silent", "Pacemaker does not answer on this node",
 		"`systemctl status pacemaker corosync`; if it is stopped, `pcs cluster start`"},
 	{"primary-alone", "The primary has acknowledged commits without a synchronous standby, so no other node can be promoted",
-		"Bring a standby back; if there is no primary, bring that node back"},
+		"Bring a standby back, or wait for it to catch up; if there is no primary, bring that node back"},
 	{"primary-by-hand", "PostgreSQL is a primary, but Pacemaker has not promoted it",
 		"Unless a transition is running, see [Two primaries](troubleshooting.md#two-primaries)"},
 	{"primary-unknown", "Neither Pacemaker nor a primary answers here",

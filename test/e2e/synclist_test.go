@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -127,6 +128,71 @@ func TestTwoNodesWithoutOne(t *testing.T) {
 
 	require.NoError(t, l.KillNode(ctx, primary))
 	writesOn(other, "in its place")
+	assertAllKept(ctx, t, clients, config)
+}
+
+// A standby is far behind a slow link when the primary is lost. The new primary goes on without it, and is then lost, too: the standby
+// is not promoted with less. When it has caught up, commits wait for it again.
+func TestTheLastStandbyIsFarBehind(t *testing.T) {
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "f", Nodes: 3, Init: true})
+	await := func(what string, missing func() error) {
+		t.Helper()
+		require.NoError(t, awaitErr(ctx, what, missing))
+		t.Log(what)
+	}
+	old, err := l.Primary(ctx)
+	require.NoError(t, err)
+	standbys := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(node string) bool { return node == old })
+	next, slow := standbys[0], standbys[1]
+	statusSays := func(on, text string) {
+		t.Helper()
+		var shown lab.Result
+		await("status says "+text, func() (err error) {
+			shown, err = l.Exec(ctx, on, lab.ExecOptions{}, "pgsqlms", "status")
+			if unwrapped := strings.Join(strings.Fields(shown.Stdout), " "); err == nil && !strings.Contains(unwrapped, text) {
+				err = errors.New(shown.Stdout)
+			}
+			return err
+		})
+		t.Log(shown.Stdout)
+	}
+	config := writer.Config{Name: "vip", Address: net.JoinHostPort("vip", "5432"), Dial: l.Dialer(lab.Client), NodeSQL: scenario.NodeSQL, Stagger: 20 * time.Millisecond}
+	clients, err := writer.Start(config)
+	require.NoError(t, err)
+	writesWithin := func(limit time.Duration, since time.Time) {
+		t.Helper()
+		wait, cancel := context.WithDeadline(ctx, since.Add(limit))
+		defer cancel()
+		a, err := clients.AwaitAck(wait, since)
+		require.NoError(t, err)
+		t.Logf("%s acknowledges commits after %s", a.Node, time.Since(since).Round(10*time.Millisecond))
+	}
+	await("both standbys count", func() error { return recordIs(ctx, l, old, standbys...) })
+
+	require.NoError(t, l.Throttle(ctx, slow, 5432, 200))
+	_, err = l.SQL(ctx, old, "select count(pg_logical_emit_message(true, 'backlog', repeat('x', 1 << 20))) from generate_series(1, 100)")
+	require.NoError(t, err)
+	require.NoError(t, l.KillNode(ctx, old))
+	lost := time.Now()
+	statusSays(next, "wait for "+slow+" to catch up")
+	writesWithin(time.Minute, lost)
+	statusSays(next, "it has acknowledged commits without a synchronous standby")
+	require.NoError(t, listIs(ctx, l, next))
+
+	require.NoError(t, l.KillNode(ctx, next))
+	require.NoError(t, l.Boot(ctx, old))
+	statusSays(slow, next+" may have acknowledged commits while no standby could confirm them")
+	require.NoError(t, stays(ctx, "no node is promoted", 15*time.Second, func() error {
+		if node, err := l.Primary(ctx); err == nil {
+			return fmt.Errorf("%s was promoted without the commits of %s", node, next)
+		}
+		return nil
+	}))
+	require.NoError(t, l.Boot(ctx, next))
+	writesWithin(lab.HangLimit, time.Now())
+
+	require.NoError(t, l.Unblock(ctx, slow))
+	await("both standbys count again", func() error { return recordIs(ctx, l, next, slices.Sorted(slices.Values([]string{old, slow}))...) })
 	assertAllKept(ctx, t, clients, config)
 }
 

@@ -120,6 +120,7 @@ type Remedies struct {
 	Repair        bool              // that has lasted: start a repair
 	BypassArchive bool              // run without restore_command, if that hangs
 	Restart       bool              // the replay waits for WAL that will never come: have the instance restarted
+	StepAside     bool              // the primary would have let it stream for a while: commits need not wait, with sync=prefer
 	Reconnect     bool              // restart the WAL receiver
 	CheckRecord   bool              // compare the local WAL with the record, if the primary has sent no history
 	Notice        nodestatus.Notice // the reason to show; without a text if it is too early
@@ -265,6 +266,9 @@ func (s State) remedies(a diverge.Answer, interval time.Duration) Remedies {
 	// for each timeline of the primary: if an archive restores the history file at every start, the age of that file proves nothing.
 	stuck := (up.StaleTargetTimeline != 0 || up.AtPartialRecord) && hasSettled(s.SameReplayCount, interval)
 	r.Restart = stuck && s.Restarted != up.Timeline
+
+	// PostgreSQL starts a WAL receiver only when it has replayed all WAL that it has, or gets from the archive.
+	r.StepAside = hasSettled(s.PrimaryAcceptsCount, interval)
 
 	// With a short interval, the first monitor may have come while the WAL receiver was connecting. So the second one restarts it,
 	// and then one in each period: otherwise a slow connection would never be established.

@@ -61,7 +61,7 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		}
 	}
 	if r.Repair {
-		sb.List.NoteLostWAL(ctx)
+		sb.List.NoteCannotStream(ctx)
 		sb.Divergence.RepairLost(ctx)
 	}
 	if r.BypassArchive {
@@ -73,6 +73,9 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 		if err := sb.requestRestart(ctx, a); err != nil {
 			return err
 		}
+	}
+	if r.StepAside && sb.Conf.MayPrefer() {
+		sb.List.NoteCannotStream(ctx)
 	}
 	if r.Reconnect && sb.DB.RestoreHangs(0) == "" { // a running restore_command would start over
 		sb.reconnect(ctx, a.Upstream.Address)

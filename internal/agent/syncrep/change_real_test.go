@@ -52,7 +52,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	assert.Equal(t, `ANY 1 (a, b)`, setting(), "a is not fenced yet")
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); stoppedOn(s, "c") })
 	a.Remember(func(m *assembly.ActionState) {
-		m.ListStoppedSince = map[string]time.Time{"c": time.Now().Add(-time.Minute)}
+		m.ListAwaySince = map[string]time.Time{"c": time.Now().Add(-time.Minute)}
 	})
 	cluster.Behind = "c"
 	require.NoError(t, monitor())
@@ -101,7 +101,7 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 		for range 2 {      // the first monitor writes the record
 			status, err := a.Server.Status(t.Context())
 			require.NoError(t, err)
-			a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt, m.ListStoppedSince = time.Time{}, nil })
+			a.Remember(func(m *assembly.ActionState) { m.ListCheckedAt, m.ListAwaySince = time.Time{}, nil })
 			require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
 		}
 		assert.Equal(t, alone, a.SQL(t, "SHOW synchronous_standby_names") == "", ban)

@@ -15,33 +15,34 @@ import (
 // attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared its setting.
 const attrKeepsList = "keeps-list"
 
-// lostWAL is that attribute's value on a standby that runs and can never stream again. Older agents take any value for yes.
-const lostWAL = "lost-wal"
+// cannotStream is that attribute's value on a standby that reaches the primary, and is too far behind to stream. The text is the one
+// that older agents know; still older ones take any value for yes.
+const cannotStream = "lost-wal"
 
-// NoteLostWAL tells the primary that it has removed WAL which this standby needs, so that commits need not wait for its re-clone.
+// NoteCannotStream tells the primary that commits need not wait for this standby: it needs a re-clone, or has WAL to replay first.
 // PrepareStandby takes that back.
-func (sy *Keeper) NoteLostWAL(ctx context.Context) {
-	if !sy.Records.KeepsList() || sy.State.Get().ListReadyFor == lostWAL {
+func (sy *Keeper) NoteCannotStream(ctx context.Context) {
+	if !sy.Records.KeepsList() || sy.State.Get().ListReadyFor == cannotStream {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
 	sy.State.Save(func(st *State) { st.ListReady = false }) // first: the attribute may be set even after an error
-	if err := sy.CRM.SetPrivate(ctx, sy.Req.Node(), sy.Req.Attribute(attrKeepsList), lostWAL); err != nil {
+	if err := sy.CRM.SetPrivate(ctx, sy.Req.Node(), sy.Req.Attribute(attrKeepsList), cannotStream); err != nil {
 		sy.Log.Infof("commits may wait for this standby: %v", err)
 		return
 	}
-	sy.State.Update(func(st *State) { st.ListReadyFor = lostWAL })
+	sy.State.Update(func(st *State) { st.ListReadyFor = cannotStream })
 }
 
-// withLostWAL returns the standbys that do not stream and have said so. They count as away.
-func (sy *Keeper) withLostWAL(ctx context.Context, c election.StandbySet) []string {
+// unableToStream returns the standbys that do not stream and have said so. They count as away.
+func (sy *Keeper) unableToStream(ctx context.Context, c election.StandbySet) []string {
 	silent := action.Without(c.Others, slices.Concat(c.Streams, c.Away)...)
 	if len(silent) == 0 {
 		return nil
 	}
 	published, _ := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList)) // without an answer commits go on waiting
-	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != lostWAL })
+	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != cannotStream })
 }
 
 // PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.

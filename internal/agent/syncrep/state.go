@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/wal"
 )
 
 // State is what the last actions found out about the list.
@@ -13,10 +14,13 @@ type State struct {
 	ListReadyFor string `json:"listWish,omitempty"` // action.Config.WantedList and the excluded nodes at that time
 
 	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when each
-	// standby has been stopped.
-	ListCheckedAt    time.Time            `json:"listLooked,omitzero"`
-	ListInputs       string               `json:"listSeen,omitempty"`
-	ListStoppedSince map[string]time.Time `json:"listStopped,omitempty"`
+	// standby has been stopped or far behind.
+	ListCheckedAt time.Time            `json:"listLooked,omitzero"`
+	ListInputs    string               `json:"listSeen,omitempty"`
+	ListAwaySince map[string]time.Time `json:"listStopped,omitempty"`
+
+	// ListChosenAt is where the primary's WAL ended when it last chose another list; see isFarBehind.
+	ListChosenAt wal.LSN `json:"listChosen,omitempty"`
 
 	ListOutsiders map[string]Outsider `json:"listOutsiders,omitempty"` // on a primary, by name
 

@@ -22,6 +22,10 @@ const (
 	// The notification after a stop knows whether that will happen.
 	stoppedWait = 3 * time.Second
 
+	// behindWait is how long a standby must be far behind before sync=prefer lets commits go on without it. Most catch up sooner, and
+	// a primary without a synchronous standby cannot be replaced.
+	behindWait = 15 * time.Second
+
 	// steadyInterval is the time between two queries to Pacemaker while the standbys that stream match the list, because one that
 	// has lost power may still look connected. changedInterval is the same while they do not match.
 	steadyInterval  = 15 * time.Second

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 // wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby has just been
@@ -29,7 +30,7 @@ func (sy *Keeper) wantedRule(
 	if len(stopped) == 0 && st.ListInputs == seen && system.Within(sy.Host, st.ListCheckedAt, pause) {
 		return have, nil
 	}
-	c, err := sy.standbySet(ctx, self, ready, have, stopped)
+	c, err := sy.standbySet(ctx, self, status, have, stopped)
 	if err != nil {
 		return have, err
 	}
@@ -42,7 +43,7 @@ func (sy *Keeper) wantedRule(
 	c.IsAlone, c.Excluded = have.IsAlone() && record.Alone(), excluded
 	want := c.Rule()
 	if !have.Same(want) { // if this action is interrupted, the next one must not revert the record
-		sy.State.Update(func(st *State) { st.ListInputs = "" })
+		sy.State.Update(func(st *State) { st.ListInputs, st.ListChosenAt = "", status.Current.LSN })
 	}
 	return want, nil
 }
@@ -50,48 +51,73 @@ func (sy *Keeper) wantedRule(
 // caughtUp returns the standbys that stream and have flushed nearly everything.
 func caughtUp(status query.Status) (names []string) {
 	for _, s := range status.Standbys {
-		if s.State == "streaming" && s.Flush != nil && *s.Flush+maxJoinLag >= status.Current.LSN &&
-			!slices.Contains(names, s.ApplicationName) {
+		if streamsNear(s, status.Current.LSN) && !slices.Contains(names, s.ApplicationName) {
 			names = append(names, s.ApplicationName)
 		}
 	}
 	return names
 }
 
+// streamsNear reports whether a standby streams, and has flushed nearly all WAL up to an LSN. In state catchup it acknowledges no
+// commit, whatever it has flushed (SyncRepReleaseWaiters in PostgreSQL's syncrep.c).
+func streamsNear(s query.Standby, at wal.LSN) bool {
+	return s.State == "streaming" && s.Flush != nil && *s.Flush+maxJoinLag >= at
+}
+
+// isFarBehind reports whether a node's standby is connected, and has yet to catch up. For a listed one only the WAL from before the
+// list counts. Later commits have waited for that list, so a burst of writes slows the clients down, and changes nothing.
+func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node string) (behind bool) {
+	goal := status.Current.LSN
+	if have.WaitsFor(node) {
+		goal = sy.State.Get().ListChosenAt
+	}
+	for _, s := range status.Standbys {
+		if s.ApplicationName != node || s.State != "catchup" && s.State != "streaming" {
+			continue
+		}
+		if streamsNear(s, goal) {
+			return false
+		}
+		behind = true
+	}
+	return behind
+}
+
 // standbySet asks Pacemaker for the state of the other nodes.
 func (sy *Keeper) standbySet(
-	ctx context.Context, self string, ready []string, have election.Rule, stopped []string,
+	ctx context.Context, self string, status query.Status, have election.Rule, stopped []string,
 ) (c election.StandbySet, err error) {
 	s, err := sy.CRM.State(ctx)
 	if err != nil {
 		return c, err
 	}
 	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: sy.Conf.MayPrefer()}
-	before, since := sy.State.Get().ListStoppedSince, map[string]time.Time{}
+	ready, before, since := sy.confirming(status), sy.State.Get().ListAwaySince, map[string]time.Time{}
+	hasLasted := func(node string, wait time.Duration) bool {
+		since[node] = sy.since(before[node], true)
+		return !system.Within(sy.Host, since[node], wait)
+	}
 	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
 		c.Others = append(c.Others, node.Name)
+		away := false
 		switch {
 		case !node.IsKnown():
 		case !node.Online, sy.awaitsClone(s, node.Name):
+			away = true
+		case s.IsStopped(sy.Req.Instance, node.Name):
+			away = hasLasted(node.Name, stoppedWait) || slices.Contains(stopped, node.Name)
+		case slices.Contains(ready, node.Name):
+			c.Streams = append(c.Streams, node.Name)
+		case c.Prefer && sy.isFarBehind(status, have, node.Name):
+			away = hasLasted(node.Name, behindWait)
+		}
+		if away {
 			c.Away = append(c.Away, node.Name)
-		case !s.IsStopped(sy.Req.Instance, node.Name):
-			if slices.Contains(ready, node.Name) {
-				c.Streams = append(c.Streams, node.Name)
-			}
-		default:
-			first, seen := before[node.Name]
-			if !seen {
-				first = sy.Host.Now()
-			}
-			since[node.Name] = first
-			if slices.Contains(stopped, node.Name) || !system.Within(sy.Host, first, stoppedWait) {
-				c.Away = append(c.Away, node.Name)
-			}
 		}
 	}
-	sy.State.Update(func(st *State) { st.ListStoppedSince = since })
+	sy.State.Update(func(st *State) { st.ListAwaySince = since })
 	c.Away = append(c.Away, sy.cascading(ctx, have, c.Streams)...)
-	c.Away = append(c.Away, sy.withLostWAL(ctx, c)...)
+	c.Away = append(c.Away, sy.unableToStream(ctx, c)...)
 	// Only a valid value of sync lets commits wait for fewer standbys.
 	c.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
 	return c, nil
