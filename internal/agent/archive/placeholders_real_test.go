@@ -118,6 +118,9 @@ func TestRealRestoreGetsPastSkippedTimelines(t *testing.T) {
 	requireAnswer(t, s.restored(t, "recovery.signal", target), tablesAndRole, "early f")
 	requireAnswer(t, follower, tablesAndRole, "early late t")
 
+	mark, err := os.ReadFile(filepath.Join(s.Conf.DataDir, "pg_wal/archive_status/00000003.history.pgsqlms"))
+	require.NoError(t, err)
+	require.NotEmpty(t, mark, "an older agent does not rewind from a primary with an unknown empty file")
 	s.promoteAgain(t)
 	s.backfill(t)
 	require.Equal(t, 1, strings.Count(s.archived(t, "offered"), "00000003.history"), "the archive would refuse it at every promotion")

@@ -144,7 +144,10 @@ func markFile(path string, mark ArchiveMark) error {
 		if err != nil {
 			return err
 		}
-		if err := f.Close(); err != nil {
+		if mark == ArchiveConfirmed { // a rejoin takes an unknown file that is empty for a possible socket
+			_, err = f.WriteString("pgsqlms has seen that the archive has this history file\n")
+		}
+		if err := errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}

@@ -159,8 +159,8 @@ func pathSQL(file string) string {
 }
 
 // generatedName matches the names of the files that PostgreSQL creates empty among the data: those of relations, segments,
-// archive_status and logical decoding.
-var generatedName = pattern.New(`^(t?[0-9A-F_]+(_fsm|_vm|_init)?(\.\d+)?|[0-9A-F]+[.\w]*\.(ready|done)|map-[-_0-9a-fA-F]+|xlogtemp\.\d+)$`)
+// archive_status and logical decoding. A power loss can leave the agent's own mark in archive_status empty, too.
+var generatedName = pattern.New(`^(t?[0-9A-F_]+(_fsm|_vm|_init)?(\.\d+)?|[0-9A-F]+[.\w]*\.(ready|done|pgsqlms)|map-[-_0-9a-fA-F]+|xlogtemp\.\d+)$`)
 
 func (s *sourceScan) directory(ctx context.Context, dir string) error {
 	rows, err := s.rows(ctx, "SELECT name, isdir, size = 0, change FROM "+pathSQL(dir)+
