@@ -337,7 +337,8 @@ func (p *Play) forking(forked, other string) Allowance {
 }
 
 // fork stops a standby's Pacemaker, and promotes and fills its PostgreSQL by hand. What is in its logs so far is not the
-// cluster's doing. Clients do not reach it meanwhile: what it would acknowledge is not the agent's doing either.
+// cluster's doing. Clients do not reach it meanwhile: what it would acknowledge is not the agent's doing either. It is cut
+// off from the archive, too, from which PostgreSQL on the other nodes would follow it.
 func (p *Play) fork(ctx context.Context, node string) error {
 	if err := p.inject("Pacemaker stopped on "+node, func() error { return p.Lab.StopCluster(ctx, node) }); err != nil {
 		return err
@@ -363,7 +364,7 @@ func (p *Play) forkOnce(ctx context.Context, node string) error {
 		return err
 	}
 	for _, action := range []string{"start", "promote"} {
-		if err := p.Lab.PgCtl(ctx, node, action); err != nil {
+		if err := p.Lab.PgCtl(ctx, node, action, "--options", "-c archive_mode=off"); err != nil {
 			return err
 		}
 	}
