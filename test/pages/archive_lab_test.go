@@ -307,7 +307,7 @@ func (r *reader) hasNoHole(t *testing.T, tool archiveTool) {
 	write("after the power loss")
 	last := moment()
 	write("at the end")
-	r.archived(tool, old)
+	r.archivedWhere(tool, old, "left(w.name, 8) = left(pg_walfile_name(pg_current_wal_lsn()), 8)") // it offers the earlier timelines again
 	r.as(store, tool.after)
 	require.Regexp(t, "after the last moment,after the power loss$", r.restored(tool, last))
 	require.Regexp(t, "after the last moment,after the power loss,at the end$", r.restored(tool, ""))
@@ -353,11 +353,17 @@ where w.name ~ '^[0-9A-F]{24}$' and w.name < pg_walfile_name(pg_current_wal_lsn(
 // archived waits until the archive has all that a primary has written.
 func (r *reader) archived(tool archiveTool, primary string) {
 	r.t.Helper()
+	r.archivedWhere(tool, primary, "true")
+}
+
+// archivedWhere waits only for the files w that meet a condition.
+func (r *reader) archivedWhere(tool archiveTool, primary, condition string) {
+	r.t.Helper()
 	_, err := r.SQL(r.ctx, primary, "select pg_switch_wal()")
 	require.NoError(r.t, err)
 	err = lab.Await(r.ctx, stateBound, 4*time.Second, func(ctx context.Context) error {
 		r.as(store, tool.cron)
-		left, err := r.SQL(ctx, primary, unarchivedSQL)
+		left, err := r.SQL(ctx, primary, unarchivedSQL+" and "+condition)
 		if err == nil && left != "" {
 			err = errors.New("not archived: " + left)
 		}
