@@ -85,7 +85,8 @@ func TestRealThePrimaryMovesOnlyToALink(t *testing.T) {
 
 func TestRealTheWinnerOfAnElectionNeedsNoLink(t *testing.T) {
 	for winner := range 3 {
-		scores, links := [3]int{election.ScoreOutvoted, election.ScoreOutvoted, election.ScoreOutvoted}, [3]string{linkUp, linkUp, linkUp}
+		const outvoted = election.ScoreFirstStart
+		scores, links := [3]int{outvoted, outvoted, outvoted}, [3]string{linkUp, linkUp, linkUp}
 		scores[winner], links[winner] = election.ScoreBest, linkDown
 		assert.Equal(t, fmt.Sprint("n", winner+1), newAddressCIB(t).promoted(scores, links))
 	}

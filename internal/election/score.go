@@ -18,10 +18,6 @@ const (
 	ScoreHeld         = -2    // could be promoted, but an election waits for somebody's vote
 	ScoreNotConnected = -1000 // does not replicate from this primary
 
-	// ScoreOutvoted is for a candidate that has found a node with more WAL. It is below 1, to which Pacemaker lowers that node's score if
-	// the virtual IP is banned there.
-	ScoreOutvoted = 0
-
 	// ScoreBanned is Pacemaker's -INFINITY, which no location rule can outweigh. A node gets it when a switchover to it
 	// was cancelled, or when it was chosen although another node has more WAL, and keeps it until it is seen streaming.
 	// Otherwise Pacemaker would retry the administrator's constraint for it again and again.

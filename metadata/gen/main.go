@@ -68,7 +68,6 @@ var scores = []metadata.Score{
 	{Value: election.ScorePrimary, Meaning: "is the primary"},
 	{Value: election.ScoreBest, Meaning: "is the standby with the highest priority, and then the most WAL; the next ones have 990, 980, ..."},
 	{Value: election.ScoreFirstStart, Meaning: "is to be promoted, and no node has another score yet: it was the primary last, or won the votes"},
-	{Value: election.ScoreOutvoted, Meaning: "was to be promoted, and has stepped aside for a node with more WAL"},
 	{Value: election.ScoreNotReady, Meaning: "is a standby that is being set up, or lags by more than `maxlag`"},
 	{Value: election.ScoreHeld, Meaning: "could be promoted, but an election waits for a vote"},
 	{Value: election.ScoreNotConnected, Meaning: "does not stream from the primary"},

@@ -62,13 +62,11 @@ func For(e Event, current Current) (score int, write bool) {
 	case CandidateRefused:
 		return election.ScoreBanned, true
 	case OutvotedAgain:
-		if current.is(election.ScoreOutvoted) { // it has yielded before, so a location rule, of a move perhaps, chose it
+		if current.is(election.ScoreFirstStart) { // it has yielded before, so a location rule, of a move perhaps, chose it
 			return election.ScoreBanned, true
 		}
-		return election.ScoreOutvoted, true
-	case Outvoted:
-		return election.ScoreOutvoted, true
-	case Nominated:
+		return election.ScoreFirstStart, true
+	case Outvoted, Nominated:
 		return election.ScoreFirstStart, true
 	case ElectionWaits:
 		return election.ScoreHeld, current.atLeast(0)

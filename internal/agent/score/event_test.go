@@ -15,9 +15,8 @@ func TestScoreForEveryEvent(t *testing.T) {
 		primary, best, first = election.ScorePrimary, election.ScoreBest, election.ScoreFirstStart
 		held, absent         = election.ScoreHeld, election.ScoreNotConnected
 		banned, waits        = election.ScoreBanned, election.ScoreBannedHeld
-		outvoted             = election.ScoreOutvoted
 	)
-	columns := [8]Current{unread, {primary, true}, {best, true}, {first, true}, {outvoted, true}, {held, true}, {absent, true}, {banned, true}}
+	columns := [8]Current{unread, {primary, true}, {best, true}, {first, true}, {0, true}, {held, true}, {absent, true}, {banned, true}}
 	always := func(s int) [8]int { return [8]int{s, s, s, s, s, s, s, s} }
 	rows := map[Event][8]int{
 		Promoted:          always(primary),
@@ -26,8 +25,8 @@ func TestScoreForEveryEvent(t *testing.T) {
 		DemotedAndStopped: {keep, absent, keep, keep, keep, keep, keep, keep},
 		CandidateWaits:    always(waits),
 		CandidateRefused:  always(banned),
-		Outvoted:          always(outvoted),
-		OutvotedAgain:     {outvoted, outvoted, outvoted, outvoted, banned, outvoted, outvoted, outvoted},
+		Outvoted:          always(first),
+		OutvotedAgain:     {first, first, first, banned, first, first, first, first},
 		ElectionWaits:     {keep, held, held, held, held, keep, keep, keep},
 		ElectionWon:       always(best),
 		Nominated:         always(first),

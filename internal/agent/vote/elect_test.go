@@ -26,7 +26,7 @@ func TestPromotionGoesToTheBestVoter(t *testing.T) {
 		err := decide(a, failover)
 		assert.ErrorContains(t, err, "c holds more WAL")
 		assert.Equal(t, ocf.ErrGeneric, ocf.CodeOf(err))
-		assert.Equal(t, map[string]int{"b": election.ScoreOutvoted, "c": 1000}, cluster.ScoreOf)
+		assert.Equal(t, map[string]int{"b": 1, "c": 1000}, cluster.ScoreOf)
 	})
 }
 
@@ -34,7 +34,7 @@ func TestPromotionGoesToTheBestVoter(t *testing.T) {
 func TestALocationRuleDoesNotRepeatALostElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{"c lsn_location-pgsqld": farAhead})
-		cluster.ScoreOf = map[string]int{"b": election.ScoreOutvoted, "c": 1000}
+		cluster.ScoreOf = map[string]int{"b": 1, "c": 1000}
 		assert.ErrorContains(t, decide(a, failover), "c holds more WAL")
 		assert.Equal(t, map[string]int{"b": election.ScoreBanned, "c": 1000}, cluster.ScoreOf)
 	})
@@ -159,7 +159,7 @@ func TestNoPromotionBesideALastPrimaryThatHasNotVoted(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, "c runs as the primary")
-			assert.Equal(t, map[string]int{"b": election.ScoreOutvoted, "c": 1000}, cluster.ScoreOf)
+			assert.Equal(t, map[string]int{"b": 1, "c": 1000}, cluster.ScoreOf)
 		})
 	}
 }
