@@ -31,12 +31,15 @@ func TestRealOtherHostsAreInEffectAtOnceAlsoBelowARoute(t *testing.T) {
 	require.Empty(t, list.Hosts, "that line is the administrator's")
 
 	add(conftext.Cluster.Text([]string{"primary_conninfo = 'host=" + dir + "/old sslmode=disable tcp_user_timeout=9000'"}))
+	major, err := a.DB.Version()
+	require.NoError(t, err)
+	sessions := map[bool]string{true: "read-write", false: "primary"}[major < 14]
 	for name, route := range map[string]pg.Route{"/a": {}, "/b": {Upstream: dir + "/upstream"}} {
 		require.NoError(t, a.DB.SetRoute(t.Context(), route))
 		require.NoError(t, a.DB.SetHosts(t.Context(), []string{dir + name, dir + "/c"}))
 		c, err := a.DB.Conninfo(t.Context())
 		require.NoError(t, err)
-		require.Equal(t, []string{dir + name + "," + dir + "/c", "read-write", "9000", "disable"},
+		require.Equal(t, []string{dir + name + "," + dir + "/c", sessions, "9000", "disable"},
 			[]string{c.Host(), c.TargetSessionAttrs(), c.Value("tcp_user_timeout"), c.Value("sslmode")})
 		require.Contains(t, a.SQL(t, "SHOW primary_conninfo"), route.Upstream)
 	}

@@ -84,7 +84,10 @@ func TestConninfoKeepsAddressAndEncryption(t *testing.T) {
 		p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
 	for _, hosts := range []string{"n2", "n1,n3", "10.0.0.2", "::ffff:10.0.0.3"} {
 		earlier = conninfo.New(map[string]string{"host": hosts})
-		assert.Regexp(t, "^host=n2,n3 .* target_session_attrs=read-write", p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
+		for major, sessions := range map[int]string{13: "read-write", 14: "primary"} {
+			p.Layout.Major = major
+			assert.Regexp(t, "^host=n2,n3 .* target_session_attrs="+sessions, p.conninfo(p.addressIn(t.Context(), earlier), earlier).Value)
+		}
 	}
 }
 

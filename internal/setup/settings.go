@@ -154,7 +154,7 @@ func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting
 		all["sslmode"] = "require"
 	}
 	if address == "" {
-		all = hostlist.With(all, hostlist.OfNodes(p.cib.NodeNames, p.Node))
+		all = hostlist.With(all, hostlist.OfNodes(p.cib.NodeNames, p.Node), p.Layout.Major)
 	}
 	return hostlist.Setting(all)
 }
@@ -180,7 +180,7 @@ func (p *planner) hostsEdit(restored ...string) plan.Edit {
 	}
 	list := hostlist.List{Hosts: strings.Split(conninfo.New(own).Host(), ",")}
 	if !list.Has(nodes) && slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(p.cib.NodeNames, host) }) {
-		wanted = hostlist.With(wanted, nodes)
+		wanted = hostlist.With(wanted, nodes, p.Layout.Major)
 	}
 	settings := []conftext.Setting{hostlist.Setting(wanted)}
 	e := p.settingsEdit(settings)

@@ -47,9 +47,16 @@ func OfNodes(nodes []string, self string) []string {
 	return []string{self}
 }
 
-// With returns the values with which a WAL receiver finds the primary among these hosts.
-func With(values libpq.Values, hosts []string) libpq.Values {
-	all := libpq.Values{"target_session_attrs": "read-write", "tcp_user_timeout": "3000"} // a WAL receiver does not heed connect_timeout
+// primaryAttrsMajor is the first version whose libpq knows target_session_attrs=primary. With read-write, a standby finds no primary
+// while default_transaction_read_only is on.
+const primaryAttrsMajor = 14
+
+// With returns the values with which a WAL receiver of that major version finds the primary among these hosts.
+func With(values libpq.Values, hosts []string, major int) libpq.Values {
+	all := libpq.Values{"target_session_attrs": "primary", "tcp_user_timeout": "3000"} // a WAL receiver does not heed connect_timeout
+	if major < primaryAttrsMajor {
+		all["target_session_attrs"] = "read-write"
+	}
 	maps.Copy(all, values)
 	all["host"] = strings.Join(hosts, ",")
 	return all
@@ -113,12 +120,12 @@ func Read(i *pg.Instance) (List, error) {
 }
 
 // with returns the block's line with other hosts.
-func (f file) with(hosts []string) (conftext.Setting, error) {
+func (f file) with(hosts []string, major int) (conftext.Setting, error) {
 	if len(In(f.value)) == 0 {
 		return conftext.Setting{}, errors.New(f.path + " was changed meanwhile")
 	}
 	values, err := libpq.Parse(f.value)
-	return Setting(With(values, hosts)), err
+	return Setting(With(values, hosts, major)), err
 }
 
 // Set writes the hosts. A running server has been told to reload when it returns, which restarts the WAL receiver.
@@ -127,7 +134,11 @@ func Set(ctx context.Context, i *pg.Instance, hosts []string) error {
 	if err != nil {
 		return err
 	}
-	line, err := f.with(hosts)
+	major, err := i.Version()
+	if err != nil {
+		return err
+	}
+	line, err := f.with(hosts, major)
 	if err != nil {
 		return err
 	}
