@@ -74,7 +74,13 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 			return
 		}
 	}
-	if replaces && !k.answerByName(ctx, hosts, promoted) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
+	needed := promoted
+	if !status.InRecovery { // the next primary is one of those that stream
+		needed = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+			return !slices.ContainsFunc(status.Standbys, func(s query.Standby) bool { return s.ApplicationName == host })
+		})
+	}
+	if replaces && !k.answerByName(ctx, hosts, needed) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
 		k.State.Update(func(st *HostsState) { st.HostsFailedAt = k.Host.Now() })
 	}
 }
@@ -148,14 +154,15 @@ func withFirst(hosts []string, first ...string) (ordered []string) {
 	return ordered
 }
 
-// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be for that alone.
-func (k *HostKeeper) answerByName(ctx context.Context, hosts, primaries []string) bool {
+// answerByName reports whether the nodes' names can replace the virtual IP. A certificate or a line of .pgpass may be for that alone,
+// and a firewall may admit only its network. So the needed hosts must answer; any other may be down.
+func (k *HostKeeper) answerByName(ctx context.Context, hosts, needed []string) bool {
 	if slices.Contains(hosts, k.Req.Node()) { // there is no other node
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	err := k.DB.TryHosts(ctx, hosts, primaries)
+	err := k.DB.TryHosts(ctx, hosts, needed)
 	if err != nil {
 		k.Log.Warnf("the hosts in primary_conninfo are not changed to %s: %v", strings.Join(hosts, ","), err)
 	}

@@ -16,6 +16,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conninfo"
 	"pgsqlms/internal/pg/hostlist"
+	"pgsqlms/internal/pg/query"
 )
 
 // listed is the node c with a block of init.
@@ -130,4 +131,13 @@ func TestTheVirtualIPIsReplacedOnRequestIfTheNamesWork(t *testing.T) {
 	require.Equal(t, address, l.monitored(), "not every monitor tries")
 	l.Remember(func(m *assembly.ActionState) { m.HostsFailedAt = time.Time{} })
 	require.Equal(t, "a,b", l.monitored())
+}
+
+func TestThePrimaryNeedsTheNamesOfItsStandbys(t *testing.T) {
+	const address = "192.0.2.10"
+	l := newListed(t, address, "b,a,c")
+	l.clusterHas("b,a,c", address)
+	l.status, l.denied = query.Status{Standbys: []query.Standby{{ApplicationName: "a"}, {ApplicationName: "barman"}}}, errors.New("a does not answer")
+	require.Equal(t, address, l.monitored())
+	require.Equal(t, []string{"a"}, l.needed)
 }
