@@ -182,7 +182,7 @@ func recurring(timeout time.Duration) []string {
 func TestRealWithoutACarrier(t *testing.T) {
 	inEachFamily(t, func(n network) {
 		n.expect(ocf.Success, "start")
-		assert.Equal(n, []bool{true, true, false}, []bool{n.hasLink(""), n.hasLink("e0"), n.hasLink("e9")})
+		assert.Equal(n, []bool{true, true, true, false}, []bool{n.hasLink(""), n.hasLink("e0"), n.hasLink("e0:1"), n.hasLink("e9")})
 		n.setCarrier(false)
 		assert.Equal(n, []bool{false, false}, []bool{n.hasLink(""), n.hasLink("e0")})
 		assert.Contains(n, n.expect(ocf.ErrGeneric, "monitor", recurring(2*time.Second)...), "no carrier")

@@ -7,6 +7,7 @@ import (
 	"net"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"pgsqlms/internal/command"
@@ -28,7 +29,7 @@ func working(index int, ip netip.Addr) (*net.Interface, error) {
 
 // HasLink reports whether the interface for an address works: the one of that name, or else the one in its network.
 func HasLink(ctx context.Context, ip netip.Addr, name string) (bool, error) {
-	if name != "" {
+	if name, _, _ = strings.Cut(name, ":"); name != "" { // IPaddr2 takes eth0:1 for eth0 with a label
 		links, err := net.Interfaces()
 		return slices.ContainsFunc(links, func(l net.Interface) bool { return l.Name == name && l.Flags&net.FlagRunning != 0 }), err
 	}
