@@ -10,15 +10,18 @@ import (
 // primary at the very same LSN. With the same number, too, nothing would tell the two timelines apart.
 const takeoverSkip wal.Timeline = 10
 
-// IsTakenOverBy reports whether h continues the record's timeline with the promotion of another site, which the number shows: no
-// promotion within the cluster leaves the record without a trace, and also skips just that many.
+// IsTakenOverBy reports whether h leaves the record's lineage with the promotion of another site, which the number shows: no
+// promotion within the cluster leaves the record without a trace, and also skips just that many. The other site may have taken
+// over from an earlier timeline than the record's, if this one has restarted meanwhile.
 func (r *Record) IsTakenOverBy(h wal.History) bool {
 	if r == nil {
 		return false
 	}
-	next := r.History.Timeline + takeoverSkip + 1
-	own, found := h.Until(next)
-	return found && next > r.Reserved && own.Parent().Timeline == r.History.Timeline
+	return slices.ContainsFunc(h.Ancestors, func(from wal.Ancestor) bool {
+		begun, found := h.Until(from.Timeline + takeoverSkip + 1)
+		shared := from.Timeline == r.History.Timeline || r.History.IsAncestor(from.Timeline)
+		return found && shared && begun.Parent() == from && begun.Timeline > max(r.History.Timeline, r.Reserved)
+	})
 }
 
 // Numbering holds the facts from which a promotion chooses its term and its timeline.

@@ -78,3 +78,17 @@ func TestNodesInDoubtBeginDifferentTimelines(t *testing.T) {
 		}
 	}
 }
+
+func TestATakeoverIsKnownByItsNumber(t *testing.T) {
+	first := wal.History{Timeline: 1}
+	restarted := first.After(2, 200)
+	r := &Record{History: restarted}
+	assert.True(t, r.IsTakenOverBy(restarted.After(13, 300)))
+	assert.True(t, r.IsTakenOverBy(restarted.After(13, 300).After(14, 400)), "and has switched over since")
+	assert.True(t, r.IsTakenOverBy(first.After(12, 100)), "before this site has restarted")
+	assert.False(t, r.IsTakenOverBy(restarted.After(12, 300)))
+	assert.False(t, r.IsTakenOverBy(restarted.After(5, 300).After(13, 400)))
+	assert.False(t, (&Record{History: restarted, Reserved: 13}).IsTakenOverBy(restarted.After(13, 300)), "a promotion of this cluster")
+	own := first.After(12, 100)
+	assert.False(t, (&Record{History: own}).IsTakenOverBy(own.After(13, 200)), "this site's own takeover")
+}
