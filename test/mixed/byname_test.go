@@ -31,7 +31,7 @@ func TestASecondInitEndsTheDependenceOnTheVirtualIP(t *testing.T) {
 		}
 	}
 
-	const warning = "conninfo-through-virtual-ip"
+	const warning = "is the virtual IP, so commits stop"
 	for _, n := range c.Nodes() {
 		require.Equal(t, []string{c.VIP()}, c.hostsOn(n.Name), "nothing changes unless it is asked for")
 		require.Contains(t, c.checkOn(n.Name), warning)

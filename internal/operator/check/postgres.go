@@ -129,7 +129,7 @@ func (j *checker) conninfoHosts() {
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
 		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
 	case j.CIB.NeedsJoin(j.Resource) && slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts):
-		todo := "pgsqlms init, on one node"
+		todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on one node"
 		if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
 			todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
 		}
