@@ -52,11 +52,13 @@ func TestASecondInitEndsTheDependenceOnTheVirtualIP(t *testing.T) {
 	}
 }
 
-// secondInit runs init on a standby's node while clients write, and wants that nothing is restarted.
+// secondInit runs init on the primary's node while clients write, and wants that nothing is restarted.
 func (c *cluster) secondInit() {
 	c.t.Helper()
 	require.NoError(c.t, c.WaitWhole(c.ctx))
-	node, before := c.with(newest), c.look()
+	node, err := c.Primary(c.ctx)
+	require.NoError(c.t, err)
+	before := c.look()
 	result := c.play(scenario.Scenario{
 		Name: "a second init",
 		Inject: func(ctx context.Context, _ *scenario.Play) error {
