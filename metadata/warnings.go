@@ -53,6 +53,8 @@ var warnings = []Warning{
 		"The line says why. [Repair it](recovery.md#rejoin-a-diverged-node)"},
 	{[]string{"the archive lacks WAL from ..."},
 		"The last primary had not archived it, and the new primary has removed it since. Take a new backup. If the old primary comes back diverged, `pgsqlms rejoin` there archives what it has"},
+	{[]string{"a restore from a backup before timeline ... may end at a skipped timeline number"},
+		"The archive may lack [the history file of a skipped number](backups.md#the-wal-archive). Repair the cause that the line names; the primary keeps trying"},
 	{[]string{"the archive refuses ..."},
 		"From a new primary, which archives what the last one may have left. Nothing to do if `archive_command` refuses a file that is there. " +
 			"Check whether the last file named is whole in the archive: the old primary may have been lost while it was copied"},

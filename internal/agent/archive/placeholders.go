@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/restored"
@@ -92,6 +93,10 @@ func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (archive
 func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers []wal.Timeline) error {
 	for _, t := range numbers {
 		has, err := bf.isRestorable(ctx, t, h.Timeline)
+		if err != nil && bf.hasWaitedForRestoreCommand() {
+			bf.ar.Log.Infof("it is not known whether the archive has %s, so it is offered: %v", t.HistoryFile(), err)
+			err = nil
+		}
 		if err == nil && !has {
 			_, err = bf.refusedHistories(ctx, h, []string{t.HistoryFile()}) // what the archive refuses, it has
 		}
@@ -104,6 +109,13 @@ func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers [
 	}
 	bf.ar.Log.Infof("the archive has a history file for each number that was skipped before timeline %d", h.Timeline)
 	return nil
+}
+
+// hasWaitedForRestoreCommand reports whether the promotion is so long ago that the gap is a greater harm than a file that is replaced.
+// The action that has started this process may not have noted the promotion yet.
+func (bf *backfill) hasWaitedForRestoreCommand() bool {
+	promoted := bf.ar.Server.PromotedAt()
+	return !promoted.IsZero() && !system.Within(bf.ar.Host, promoted, failurePause)
 }
 
 // isRestorable reports whether restore_command delivers the history file of timeline t. Such a file is not offered. It may be that of a

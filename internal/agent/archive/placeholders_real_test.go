@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
@@ -164,16 +165,28 @@ func TestRealPlaceholderLeavesARealHistoryFile(t *testing.T) {
 
 // rsync ends with 23 for a missing file, and with other codes if it cannot reach the archive.
 func TestRealPlaceholdersWaitForRestoreCommand(t *testing.T) {
-	s := newSkipping(t, true)
-	s.promote(t)
-	s.Configure(t, "restore_command = 'exit 23'\n")
-	s.backfill(t)
-	require.NoFileExists(t, filepath.Join(s.archive, "00000004.history"))
-	require.Zero(t, s.Remembered().PlaceholdersFor)
+	for name, change := range map[string]func(*testing.T, skipping){
+		"until it works": func(t *testing.T, s skipping) {
+			s.Configure(t, "restore_command = 'cp "+s.archive+"/%f %p || exit 23'\n")
+		},
+		"but not for ever": func(_ *testing.T, s skipping) {
+			s.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-time.Hour) })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSkipping(t, true)
+			s.promote(t)
+			s.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now() })
+			s.Configure(t, "restore_command = 'exit 23'\n")
+			s.backfill(t)
+			require.NoFileExists(t, filepath.Join(s.archive, "00000004.history"))
+			require.Zero(t, s.Remembered().PlaceholdersFor)
 
-	s.Configure(t, "restore_command = 'cp "+s.archive+"/%f %p || exit 23'\n")
-	s.backfill(t)
-	require.Equal(t, wal.Placeholder, s.archived(t, "00000003.history"))
+			change(t, s)
+			s.backfill(t)
+			require.Equal(t, wal.Placeholder, s.archived(t, "00000003.history"))
+		})
+	}
 }
 
 // This node has really begun timeline 3, which the cluster has skipped.
