@@ -435,7 +435,7 @@ var scoreConditions = []Condition{
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return v.explainScore(v.unseenByPrimary() && v.State == StateStreaming && d.followsStandby(v),
 				"it streams from "+v.Upstream+", and "+d.Primary+" is the primary: no commit waits for it, and it cannot be promoted",
-				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes with target_session_attrs=read-write")
+				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes with target_session_attrs=primary (read-write before PostgreSQL 14)")
 		}},
 	ofScore(ScoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
 		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v)

@@ -124,8 +124,8 @@ func (j *checker) conninfoHosts() {
 		if slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(j.NodeNames(), host) }) {
 			bad = diagnosis.LevelError
 		}
-		j.Add("conninfo-leads-to-standbys", check, j.Node, false, bad, "host="+j.Hosts+", target_session_attrs="+console.OrUnset(j.Sessions), "read-write, unless each address goes with the primary: without it, a standby may connect to another standby, and can then not be promoted",
-			"target_session_attrs=read-write in primary_conninfo, on "+j.Node)
+		j.Add("conninfo-leads-to-standbys", check, j.Node, false, bad, "host="+j.Hosts+", target_session_attrs="+console.OrUnset(j.Sessions), "primary or read-write, unless each address goes with the primary: without it, a standby may connect to another standby, and can then not be promoted",
+			"target_session_attrs=primary (read-write before PostgreSQL 14) in primary_conninfo, on "+j.Node)
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
 		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
 	case j.CIB.NeedsJoin(j.Resource) && slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts):
