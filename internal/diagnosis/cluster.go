@@ -236,18 +236,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" {
 		return nil
 	}
-	var connected, gone, catchUp []string
-	for _, row := range d.upstream.Standbys {
-		switch {
-		case row.SyncState == "potential" && row.State == "catchup" && !d.IsGone(row.ApplicationName):
-			catchUp = append(catchUp, row.ApplicationName)
-		case row.SyncState != "sync" && row.SyncState != "quorum":
-		case d.IsGone(row.ApplicationName):
-			gone = append(gone, row.ApplicationName)
-		default:
-			connected = append(connected, row.ApplicationName)
-		}
-	}
+	connected, gone, catchUp := d.listedStandbys()
 	rule, err := election.RuleFor(d.upstream.SynchronousStandbyNames, d.Primary, d.NodeNames(), connected)
 	if err != nil || len(connected) >= rule.Need {
 		return nil
@@ -264,6 +253,23 @@ func (d *Diagnosis) hangingCommits() []Case {
 		text += "; the connections of " + strings.Join(gone, ", ") + " are dead, and end after wal_sender_timeout"
 	}
 	return Report(text, "", d.hangingRemedy(todo))
+}
+
+// listedStandbys sorts the primary's connections from standbys that commits may wait for: those that can acknowledge, those of nodes
+// that are gone, and those that still catch up.
+func (d *Diagnosis) listedStandbys() (connected, gone, catchUp []string) {
+	for _, row := range d.upstream.Standbys {
+		switch {
+		case row.SyncState == "potential" && row.State == "catchup" && !d.IsGone(row.ApplicationName):
+			catchUp = append(catchUp, row.ApplicationName)
+		case row.SyncState != "sync" && row.SyncState != "quorum":
+		case d.IsGone(row.ApplicationName):
+			gone = append(gone, row.ApplicationName)
+		default:
+			connected = append(connected, row.ApplicationName)
+		}
+	}
+	return connected, gone, catchUp
 }
 
 // waitFor is the remedy where standbys only need time.

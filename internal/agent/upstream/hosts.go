@@ -57,9 +57,7 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	if len(list.Hosts) == 0 || system.Within(k.Host, k.State.Get().HostsFailedAt, hostsPause) {
 		return
 	}
-	apart := status.InRecovery && !status.Streams()
-	stuck := apart && k.State.Get().HostsUnreached // in a switchover, a new order would end the connection that has just been made
-	k.State.Update(func(st *HostsState) { st.HostsUnreached = apart })
+	stuck := k.staysApart(status)
 	if stuck { // the monitor of a standby that streams has done that
 		k.readNodes(ctx)
 	}
@@ -68,21 +66,42 @@ func (k *HostKeeper) Monitor(ctx context.Context, status query.Status) {
 	if len(hosts) == 0 || !ours && !replaces {
 		return
 	}
-	var promoted []string
-	if status.InRecovery && k.Conf.RemotePrimary == "" && (!list.Has(hosts) || stuck && len(hosts) > 1 && !list.NeedsRestart) {
-		if promoted, _ = k.Peers.Promoted(ctx, timing.StandbyQueryTimeout); replaces && len(promoted) == 0 {
-			return
-		}
+	promoted, asked := k.primariesFor(ctx, status, list, hosts, stuck)
+	if replaces && asked && len(promoted) == 0 {
+		return
 	}
-	needed := promoted
-	if !status.InRecovery { // the next primary is one of those that stream
-		needed = slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
-			return !slices.ContainsFunc(status.Standbys, func(s query.Standby) bool { return s.ApplicationName == host })
-		})
-	}
-	if replaces && !k.answerByName(ctx, hosts, needed) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
+	if replaces && !k.answerByName(ctx, hosts, neededHosts(status, hosts, promoted)) || !k.set(ctx, list, withFirst(hosts, promoted...)) {
 		k.State.Update(func(st *HostsState) { st.HostsFailedAt = k.Host.Now() })
 	}
+}
+
+// staysApart reports whether this monitor and the last one have found a standby that does not stream. One is not enough: in a
+// switchover, a new order would end the connection that has just been made.
+func (k *HostKeeper) staysApart(status query.Status) bool {
+	apart, before := status.InRecovery && !status.Streams(), k.State.Get().HostsUnreached
+	k.State.Update(func(st *HostsState) { st.HostsUnreached = apart })
+	return apart && before
+}
+
+// primariesFor asks Pacemaker for the primary, if a standby has to connect anyway: its list changes, or it is stuck.
+func (k *HostKeeper) primariesFor(ctx context.Context, status query.Status, list hostlist.List, hosts []string, stuck bool) (promoted []string, asked bool) {
+	reorders := stuck && len(hosts) > 1 && !list.NeedsRestart
+	if !status.InRecovery || k.Conf.RemotePrimary != "" || list.Has(hosts) && !reorders {
+		return nil, false
+	}
+	promoted, _ = k.Peers.Promoted(ctx, timing.StandbyQueryTimeout)
+	return promoted, true
+}
+
+// neededHosts returns the hosts that must answer by name: for a standby the primary, and for the primary the standbys that stream,
+// one of which is the next primary.
+func neededHosts(status query.Status, hosts, promoted []string) []string {
+	if status.InRecovery {
+		return promoted
+	}
+	return slices.DeleteFunc(slices.Clone(hosts), func(host string) bool {
+		return !slices.ContainsFunc(status.Standbys, func(s query.Standby) bool { return s.ApplicationName == host })
+	})
 }
 
 // AfterSwitchover puts the new primary first if a node without an instance may be in the way. Clients wait for this notification.

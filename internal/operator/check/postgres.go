@@ -117,7 +117,7 @@ func (j *checker) conninfoHosts() {
 	const check = "primary_conninfo"
 	switch {
 	case ofNodes && len(left) > 0:
-		j.Fail("conninfo-of-one-node", check, j.Node, "host="+j.Hosts+" does not lead to a primary on "+strings.Join(left, ", "), "an address that goes with the primary, or all other nodes with target_session_attrs=read-write",
+		j.Fail("conninfo-of-one-node", check, j.Node, "host="+j.Hosts+" does not lead to a primary on "+strings.Join(left, ", "), "an address that goes with the primary, or all other nodes with target_session_attrs=primary or read-write",
 			"host in primary_conninfo, on "+j.Node)
 	case len(hosts) > 1 && !slices.Contains([]string{"read-write", "primary"}, j.Sessions):
 		bad := diagnosis.LevelWarning // each host may be an address that moves with the primary
@@ -128,13 +128,21 @@ func (j *checker) conninfoHosts() {
 			"target_session_attrs=primary (read-write before PostgreSQL 14) in primary_conninfo, on "+j.Node)
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
 		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
-	case j.CIB.NeedsJoin(j.Resource) && slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts):
-		todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on one node"
-		if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
-			todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
-		}
-		j.Warn("conninfo-through-virtual-ip", check, j.Node, "host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
+	default:
+		j.conninfoThroughAddress(check)
 	}
+}
+
+// conninfoThroughAddress warns of the virtual IP that an earlier version's init has written to primary_conninfo.
+func (j *checker) conninfoThroughAddress(check string) {
+	if !j.CIB.NeedsJoin(j.Resource) || !slices.Contains(j.CIB.Addresses(j.CIB.MandatoryFollowers(j.Resource)), j.Hosts) {
+		return
+	}
+	todo := "pgsqlms init --resource " + shell.Word(j.Resource.Name) + ", on the primary"
+	if j.Resource.Meta[crm.ReplacedHost] == j.Hosts {
+		todo = `its agent has not changed that: see docs/setup.md, "Stream from the nodes' names"`
+	}
+	j.Warn("conninfo-through-virtual-ip", check, j.Node, "host="+j.Hosts+" is the virtual IP, so commits stop while it is down", "the other nodes' names", todo)
 }
 
 // selfTest checks that this node refuses a replication connection from itself. Otherwise a standby whose node still, or
