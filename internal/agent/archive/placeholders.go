@@ -21,12 +21,16 @@ import (
 // archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the archive.
 func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) {
 	numbers, err := bf.prepareHistories(h)
-	archives := false
+	done := false
 	if err == nil && len(numbers) > 0 {
-		archives, err = bf.awaitOwnHistory(ctx, h)
+		done, err = bf.awaitOwnHistory(ctx, h)
 	}
-	if err == nil && archives {
+	switch {
+	case err != nil, len(numbers) == 0:
+	case done:
 		err = bf.offerHistories(ctx, h, numbers)
+	case bf.onlyAsPrimary: // archiving was turned on later, or unmarkBeforePromotion was so slow that it has met the new timeline's file
+		err = bf.offerHistories(ctx, h, slices.Insert(numbers, 0, h.Timeline))
 	}
 	if err != nil {
 		bf.ar.Log.Warnf("a restore from a backup before timeline %d may end at a skipped timeline number, until a later attempt has "+
@@ -67,9 +71,8 @@ func (bf *backfill) prepareHistories(h wal.History) (numbers []wal.Timeline, err
 	return numbers, err
 }
 
-// awaitOwnHistory waits until the archive has the history file of h's timeline. archives is false if that timeline has begun without
-// archiving.
-func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (archives bool, err error) {
+// awaitOwnHistory waits while the history file of h's timeline is ready, and reports whether it is marked as done then.
+func (bf *backfill) awaitOwnHistory(ctx context.Context, h wal.History) (done bool, err error) {
 	name := h.Timeline.HistoryFile()
 	ctx, cancel := context.WithTimeout(ctx, fileTimeout)
 	defer cancel()
@@ -100,7 +103,7 @@ func (bf *backfill) offerHistories(ctx context.Context, h wal.History, numbers [
 		if err == nil && !has {
 			_, err = bf.refusedHistories(ctx, h, []string{t.HistoryFile()}) // what the archive refuses, it has
 		}
-		if err == nil && !h.IsAncestor(t) {
+		if err == nil && slices.Contains(h.Skipped(), t) {
 			err = bf.ar.DB.MarkWALFile(t.HistoryFile(), datadir.ArchiveConfirmed)
 		}
 		if err != nil {

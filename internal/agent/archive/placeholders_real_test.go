@@ -136,6 +136,8 @@ func TestRealGapOfAnEarlierReleaseIsClosed(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.inWAL(3), []byte("# pgsqlms: another node began timeline 3\n"), 0o600))
 	require.NoError(t, s.DB.MarkWALFile("00000003.history", datadir.ArchiveDone))
 	require.NoError(t, os.Remove(s.inWAL(4)))
+	archivesAll(s.RealInstance, t)
+	require.NoError(t, s.DB.MarkWALFile("00000006.history", datadir.Unmarked), "a slow backfill removes that mark, too")
 	s.backfill(t)
 	require.Equal(t, wal.Placeholder, s.archived(t, "00000003.history"))
 	require.Equal(t, wal.Placeholder, s.archived(t, "00000004.history"))
