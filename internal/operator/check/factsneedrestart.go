@@ -25,7 +25,10 @@ func restartedServices(root fs.FS) ([]string, error) {
 		return nil, nil
 	}
 	services := []string{"corosync", "pacemaker"}
-	files, _ := fs.Glob(root, path.Join(needrestartDropIns, "*.conf")) // only a malformed pattern fails
+	files, err := fs.Glob(root, path.Join(needrestartDropIns, "*.conf"))
+	if err != nil {
+		return nil, err
+	}
 	for _, file := range append(files, needrestartConfig) {
 		text, err := fs.ReadFile(root, file)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
