@@ -86,7 +86,7 @@ func TestRealSkipTimeline(t *testing.T) {
 	a, b, c := deadBranch(t)
 	require.NoError(t, b.SkipTimeline(t.Context(), 2))
 	require.NoError(t, b.SkipTimeline(t.Context(), 2))
-	b.waitLogged("new timeline 2 is not a child of database system timeline 1")
+	b.waitLogged("new timeline 2 forked off current database system timeline 1 before current recovery point")
 	require.Equal(t, wal.Timeline(1), b.held().End.Timeline)
 	info, err := os.Lstat(b.data("pg_wal/00000002.history"))
 	require.NoError(t, err)

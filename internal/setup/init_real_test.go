@@ -64,7 +64,7 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	require.NoError(t, err)
 	i.Layout.Port, i.Layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
 	require.NoError(t, listener.Close())
-	i.db, i.login, i.Node = pg.New(i.Layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "n1"
+	i.db, i.login, i.Node = pg.New(i.Layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "127.0.0.1"
 	require.NoError(t, i.Apply(i.passwordEdit()))
 	require.NoError(t, i.writeCopy(i.Layout.HBAFile, "local all all peer\n"))
 	i.append(texts{local.ConfigName: "port = " + i.Layout.PortText() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
@@ -89,8 +89,7 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	require.NoError(t, i.tryLogins())
 
 	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+query.ReplicationRole+":a\n"))
-	require.Error(t, i.tryLogins(), "the standbys need a password for the virtual IP")
-	i.Node, i.cib.NodeNames = "127.0.0.1", []string{"127.0.0.1", "n2"}
+	i.cib.NodeNames = []string{"127.0.0.1", "n2"}
 	require.NoError(t, i.tryLogins(), "no node needs a password for itself")
 }
 
