@@ -73,6 +73,7 @@ func (v *Voter) catchUpOrYield(ctx context.Context, q election.Question) error {
 		v.Log.Infof("%s holds more WAL (%s) than this node (%s): stepping aside before the promotion begins",
 			o.Winner, action.FormatPosition(o.Position), action.FormatPosition(me.Position))
 	}
+	v.Journal.NoteOutcome(o) // for pgsqlms explain, which says why another node was promoted
 	failpoint.Hit("notify-aside")
 	return v.Scores.PreferWinnerEarly(ctx, o.Winner, self)
 }
