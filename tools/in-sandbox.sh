@@ -22,6 +22,7 @@ fi
 
 exec "$checkout/bin/lab" sandbox \
 	-env "PGSQLMS_FULL=${PGSQLMS_FULL:-}" \
+	-env "PGSQLMS_GUARD_OFF=${PGSQLMS_GUARD_OFF:-}" \
 	-bind "$checkout:$checkout" \
 	-bind "$(dirname "$binary"):/tested" \
 	-dir "$PWD" \
