@@ -13,6 +13,4 @@
 //   - outcome_test.go: what is asserted at the end of every test
 //   - admin_test.go, faults_test.go, logs_test.go, await_test.go: what tests do and look at
 //   - the others: the tests, one topic a file
-//
-// test/guards.md tells which test fails when which guard of the agent is taken out.
 package e2e

@@ -1,3 +1,3 @@
-// Package tiers holds quick.txt, the choice of the slow tests that "make test" runs, and checks that this list and test/guards.md
-// name only tests that exist.
+// Package tiers holds quick.txt, the choice of the slow tests that "make test" runs, and checks that this list
+// names only tests that exist.
 package tiers

@@ -24,7 +24,6 @@ type testFunc struct {
 var (
 	declaration = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w+)\(`)
 	buildLine   = regexp.MustCompile(`(?m)^//go:build (.*)$`)
-	testName    = regexp.MustCompile(`\b(?:Test|Fuzz)[A-Z]\w*`)
 )
 
 // declaredTests returns the tests of the repository, whatever their build tags are.
@@ -76,15 +75,5 @@ func TestQuickListNamesTests(t *testing.T) {
 		require.Contains(t, []int{2, 3}, len(words), "expected a package, a test and perhaps the name of a run: %s", line)
 		assert.True(t, slices.Contains(tests, testFunc{dir: dir, name: words[1], constraint: "lab"}),
 			"%s has no test %s with the build tag lab", dir, words[1])
-	}
-}
-
-func TestGuardsNameTests(t *testing.T) {
-	tests := declaredTests(t)
-	names := testName.FindAllString(read(t, "test/guards.md"), -1)
-	require.NotEmpty(t, names)
-	for _, name := range names {
-		assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == name }),
-			"test/guards.md names %s, which does not exist", name)
 	}
 }
