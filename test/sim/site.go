@@ -92,7 +92,7 @@ func (c *cluster) leadToSite() bool {
 }
 
 func (c *cluster) forgetRecord() {
-	c.pacemaker.DeleteRecord(c.console())
+	c.pacemaker.SetRecord(c.console(), "")
 	for _, n := range c.members() {
 		c.pacemaker.SetScore(c.console(), n.Node, 0)
 	}

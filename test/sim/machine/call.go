@@ -198,12 +198,12 @@ func (p *Process) announce(name, detail string) (delay time.Duration) {
 	if w.OnCall == nil {
 		return 0
 	}
-	return w.OnCall(Call{p, name, detail})
+	return w.Delay(w.OnCall(Call{p, name, detail}))
 }
 
 func (p *Process) latency(kind Kind, key uint64) time.Duration {
 	l := latencies[kind]
-	return (l.low + time.Duration(key%uint64(l.high-l.low))) * time.Duration(p.Node.Slowdown)
+	return p.Node.UnderLoad(l.low + time.Duration(key%uint64(l.high-l.low)))
 }
 
 func (n *Node) diskOf(kind Kind) *Disk {

@@ -25,6 +25,7 @@ type World struct {
 	OnCall func(Call) time.Duration
 
 	clock
+	delays   delays
 	woken    atomic.Bool // a goroutine may be running
 	watchers []func(Change)
 	lastPID  int

@@ -16,11 +16,13 @@ import (
 // Start starts Corosync and Pacemaker on a node that has power, as far as they do not run.
 func (c *Cluster) Start(on *machine.Node) {
 	n := c.nodes[on.Index]
+	n.starting = n.On()
 	n.After(n.latency(200, 1000), func() {
 		if n.corosync == nil {
 			n.startCorosync()
 		}
 		n.After(n.latency(500, 1500), func() {
+			n.starting = false
 			if n.corosync != nil && n.daemons == nil {
 				n.startPacemaker()
 			}

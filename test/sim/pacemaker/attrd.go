@@ -92,7 +92,7 @@ func (a *attrd) get(name string, of *node) string {
 // request broadcasts an update. The client has its answer before that, so it cannot read the value at once (attrd_client_update).
 func (a *attrd) request(u update) {
 	now := a.host.World.Elapsed()
-	a.sendsAt = max(a.sendsAt, now+a.host.attrdDelay)
+	a.sendsAt = max(a.sendsAt, now+a.host.World.Delay(a.host.attrdDelay))
 	a.host.after(a.sendsAt-now, func() {
 		a.handle(func() {
 			if u.text == increment {

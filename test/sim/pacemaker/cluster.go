@@ -27,6 +27,7 @@ type Config struct {
 	WaitForAll          bool          // implied by two_node
 	DCDeadtime          time.Duration
 	StartFailureIsFatal bool
+	Watchdog            bool // sbd resets the nodes, in place of a fence device
 
 	// Run is the resource agent. The other functions may be nil.
 	Run func(p *machine.Process, action string, environ []string, stderr io.Writer) int
@@ -100,6 +101,8 @@ type node struct {
 
 	corosync *corosync // nil while it does not run
 	daemons  *daemons  // nil while Pacemaker does not run
+	starting bool      // Pacemaker is about to run
+	watchdog watchdog
 
 	saved      configuration // cib.xml
 	savedAt    time.Time
@@ -129,7 +132,7 @@ func (c *Cluster) machineChanged(change machine.Change) {
 		c.Start(change.Node)
 	case machine.PoweredOff:
 		n := c.nodes[change.Node.Index]
-		n.corosync, n.daemons = nil, nil
+		n.corosync, n.daemons, n.starting = nil, nil, false
 		n.setAddress(false)
 		c.checkRings()
 	case machine.Frozen, machine.Thawed, machine.LinksChanged:
@@ -148,7 +151,7 @@ func (c *Cluster) named(name string) *node {
 
 // latency returns a time of so many milliseconds, longer on a node under load.
 func (n *node) latency(low, high time.Duration) time.Duration {
-	return n.random.Between(low*time.Millisecond, high*time.Millisecond) * time.Duration(n.Slowdown)
+	return n.UnderLoad(n.random.Between(low*time.Millisecond, high*time.Millisecond))
 }
 
 func (n *node) setAddress(has bool) {

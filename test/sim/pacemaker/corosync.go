@@ -95,6 +95,7 @@ func (c *Cluster) tokenTimeout() time.Duration {
 
 // checkRings starts the timers that a change of the nodes or the network calls for.
 func (c *Cluster) checkRings() {
+	c.feedWatchdogs()
 	for _, n := range c.nodes {
 		s := n.corosync
 		switch {
@@ -170,6 +171,7 @@ func (c *Cluster) install(members []*corosync) {
 		s.suffices = s.suffices && len(members) == 1
 		s.node.Debugf("is in a ring of %d, quorate: %t", len(members), r.quorate)
 	}
+	c.feedWatchdogs()
 	r.regroup()
 	for _, s := range members {
 		s.sendSoon()

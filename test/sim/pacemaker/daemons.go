@@ -70,6 +70,7 @@ func (n *node) startPacemaker() {
 		d.mayLead = true
 		d.electSoon()
 	})
+	n.cluster.feedWatchdogs()
 	n.announce()
 }
 
@@ -81,11 +82,18 @@ func (d *daemons) exit() {
 	d.daemons = nil
 	d.changed.Notify()
 	d.Notef("Pacemaker has ended")
+	d.cluster.feedWatchdogs()
 	if d.withCorosync {
 		d.stopCorosync()
 	} else {
 		d.announce()
 	}
+}
+
+// exitCleanly tells sbd that no resource is left (SBD_SYNC_RESOURCE_STARTUP).
+func (d *daemons) exitCleanly() {
+	d.watchdog.armed = false
+	d.exit()
 }
 
 // announce tells the ring that a daemon has started or ended on the node.
@@ -171,7 +179,7 @@ func (d *daemons) elect() {
 func (d *daemons) shutDown(withCorosync bool) {
 	d.stopping, d.withCorosync = true, d.withCorosync || withCorosync
 	if !d.mayLead {
-		d.exit()
+		d.exitCleanly()
 		return
 	}
 	d.changeStatus(d.node, true, func(s *nodeState) { s.Shutdown = true })
@@ -187,5 +195,5 @@ func (d *daemons) leave() {
 		d.after(100*time.Millisecond, d.leave)
 		return
 	}
-	d.after(d.latency(20, 200), d.exit)
+	d.after(d.latency(20, 200), d.exitCleanly)
 }

@@ -38,8 +38,11 @@ func (l *leader) fence(a *scheduler.Action) {
 			by.broadcast(func(to *daemons) { to.fencingEnded(a, record, target.Boots() == boots) })
 		}
 	}
+	if c.config.Watchdog && slices.Contains(l.peers, target.daemons) { // a target that hears of its fencing resets itself
+		l.sendTo(target, func(*daemons) { target.After(0, target.resetByWatchdog) })
+	}
 	// The fence agent goes on when Pacemaker ends. If its node is lost, the DC gives up after stonith-timeout.
-	by.After(by.random.Between(300*time.Millisecond, 3*time.Second)+device.Delay, finish)
+	by.After(by.fencingTime()+c.world.Delay(device.Delay), finish)
 	if by != l.daemons {
 		l.after(time.Minute+device.Delay, func() { l.acknowledge(a, true) })
 	}

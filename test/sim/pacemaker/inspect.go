@@ -15,6 +15,11 @@ import (
 // IsUp reports whether Pacemaker runs on a node.
 func (c *Cluster) IsUp(on *machine.Node) bool { return c.nodes[on.Index].daemons != nil }
 
+// IsStarting reports whether Pacemaker was started on a node, and does not run yet.
+func (c *Cluster) IsStarting(on *machine.Node) bool {
+	return c.nodes[on.Index].starting && !c.IsUp(on)
+}
+
 // Quorate reports whether Corosync has a quorum on a node.
 func (c *Cluster) Quorate(on *machine.Node) bool {
 	s := c.nodes[on.Index].corosync
@@ -100,6 +105,14 @@ func (c *Cluster) cibOf(on *machine.Node) *cib {
 func (c *Cluster) Constraints(on *machine.Node) []scheduler.Location {
 	return slices.DeleteFunc(slices.Clone(c.cibOf(on).locations), func(l scheduler.Location) bool { return l.Unprobed })
 }
+
+// InStandbyMode reports whether a node is configured so. crm_mon also shows that mode for a node that has not joined.
+func (c *Cluster) InStandbyMode(on, of *machine.Node) bool {
+	return c.IsUp(on) && c.cibOf(on).standby[of.Index]
+}
+
+// InMaintenanceMode returns the property maintenance-mode.
+func (c *Cluster) InMaintenanceMode(on *machine.Node) bool { return c.cibOf(on).maintenance }
 
 // Record returns the agent's record.
 func (c *Cluster) Record(on *machine.Node) string { return c.cibOf(on).record }

@@ -30,9 +30,9 @@ func (c *Cluster) SetRemotePrimary(on *machine.Node, address string) bool {
 	})
 }
 
-// DeleteRecord deletes the cluster's record.
-func (c *Cluster) DeleteRecord(on *machine.Node) bool {
-	return c.configure(on, "delete the record", setRecord(""))
+// SetRecord overwrites the cluster's record, or deletes it if the text is empty.
+func (c *Cluster) SetRecord(on *machine.Node, text string) bool {
+	return c.configure(on, "set the record", setRecord(text))
 }
 
 // SetScore sets a node's promotion score, or deletes it if score is zero.

@@ -89,7 +89,7 @@ func (t *transition) begin(a *scheduler.Action) {
 func (t *transition) startSlowResource(promote *scheduler.Action, on *daemons) {
 	l := t.leader
 	t.progress[promote], t.slow = running, true
-	l.after(l.cluster.slowStart, func() {
+	l.after(l.World.Delay(l.cluster.slowStart), func() {
 		t.slow = false
 		if l.transition == t && t.progress[promote] == running {
 			l.cluster.slowOn, t.progress[promote] = on, waiting

@@ -308,7 +308,7 @@ func (c *conn) SwitchSegment(ctx context.Context) error {
 }
 
 func (c *conn) SwitchSegmentIfSynchronous(ctx context.Context) error {
-	return c.switchIf(ctx, "SwitchSegmentIfSynchronous", func() bool { return c.server.list.need > 0 })
+	return c.switchIf(ctx, "SwitchSegmentIfSynchronous", func() bool { return c.server.list.Need > 0 })
 }
 
 func (c *conn) EndFirstSegment(ctx context.Context, began wal.LSN) error {

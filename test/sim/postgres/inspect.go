@@ -78,6 +78,24 @@ func (c *Cluster) Replays(m *machine.Node) bool {
 	return r != nil && r.replayed != r.data.wal.last()
 }
 
+// ReplayTime returns how long a standby that replays needs to get as far as the node with the most WAL; zero for any
+// other node.
+func (c *Cluster) ReplayTime(m *machine.Node) (needed time.Duration) {
+	r := c.on(m).startup()
+	if r == nil || !r.replaying {
+		return 0
+	}
+	for _, n := range c.nodes {
+		if volume := n.data.wal.last().volume; volume > r.replayed.volume {
+			needed = max(needed, timeFor(volume-r.replayed.volume, r.node.replayRate))
+		}
+	}
+	return needed * time.Duration(m.Slowdown)
+}
+
+// SynchronousStandbys returns the list by which a node that accepts writes acknowledges its commits.
+func (c *Cluster) SynchronousStandbys(m *machine.Node) StandbyList { return c.on(m).server().list }
+
 // Diverged reports whether a node has WAL that another one lacks.
 func (c *Cluster) Diverged(m, from *machine.Node) bool {
 	return !c.on(from).data.wal.holds(c.on(m).data.wal.last())

@@ -36,7 +36,7 @@ func (p *process) after(d time.Duration, f func()) { p.node.After(d, func() { p.
 // write is after for work on the disk: it takes longer under load, and does not end while the disk hangs.
 func (p *process) write(d time.Duration, f func()) {
 	p.writes++
-	p.node.DataDisk.After(d*time.Duration(p.node.Slowdown), func() {
+	p.node.DataDisk.After(p.node.UnderLoad(d), func() {
 		p.writes--
 		p.run(f)
 	})

@@ -165,6 +165,9 @@ func (w *sender) sendRecords(records []*record, end wal.LSN) {
 		w.socket.send(func() { w.receiver.receive(records, end) })
 	}
 	takes := timeFor(uint64(upTo-w.sent), cmp.Or(w.receiver.node.linkRate, networkRate)) + w.receiver.node.lag
+	if upTo < end { // more WAL waits for this message
+		w.node.World.Delay(w.receiver.node.lag)
+	}
 	if takes < time.Millisecond {
 		send()
 		return

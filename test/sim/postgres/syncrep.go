@@ -51,33 +51,33 @@ func (c *Cluster) Load(m *machine.Node, bytes uint64) bool {
 
 // syncRep is the state of synchronous replication (syncrep.c).
 type syncRep struct {
-	list            standbyList
+	list            StandbyList
 	standbysDefined bool    // the checkpointer has seen that the list is not empty
 	confirmed       wal.LSN // commits up to here need not wait. It never goes back, whatever becomes of the standbys
 	confirmedBy     []*machine.Node
 	commits         []*Commit // not yet acknowledged, in the order of their records
 }
 
-// standbyList is synchronous_standby_names. It is parsed here, not by package election, since the model judges that package.
-type standbyList struct {
+// StandbyList is synchronous_standby_names. It is parsed here, not by package election, since the model judges that package.
+type StandbyList struct {
 	quorum bool // ANY, not FIRST
-	need   int
+	Need   int
 	names  []string
 }
 
 // parseStandbyList reads "a, b", "2 (a, b)", "FIRST 2 (a, b)" and "ANY 2 (a, b)". No name may have a comma or a bracket.
-func parseStandbyList(text string) standbyList {
+func parseStandbyList(text string) StandbyList {
 	if strings.TrimSpace(text) == "" {
-		return standbyList{}
+		return StandbyList{}
 	}
-	list := standbyList{need: 1}
+	list := StandbyList{Need: 1}
 	if head, rest, found := strings.Cut(text, "("); found {
 		head, list.quorum = strings.CutPrefix(strings.ToUpper(strings.TrimSpace(head)), "ANY")
 		need, err := strconv.Atoi(strings.TrimSpace(strings.TrimPrefix(head, "FIRST")))
 		if err != nil || need < 1 {
 			panic("PostgreSQL would refuse synchronous_standby_names = " + text)
 		}
-		list.need, text = need, strings.TrimSuffix(strings.TrimSpace(rest), ")")
+		list.Need, text = need, strings.TrimSuffix(strings.TrimSpace(rest), ")")
 	}
 	for name := range strings.SplitSeq(text, ",") {
 		list.names = append(list.names, strings.Trim(strings.TrimSpace(name), `"`))
@@ -86,9 +86,12 @@ func parseStandbyList(text string) standbyList {
 }
 
 // priority returns a standby's place in the list, from 1, or 0 (SyncRepGetStandbyPriority).
-func (l standbyList) priority(name string) int {
+func (l StandbyList) priority(name string) int {
 	return 1 + slices.IndexFunc(l.names, func(listed string) bool { return listed == "*" || strings.EqualFold(listed, name) })
 }
+
+// Has reports whether the list names a standby.
+func (l StandbyList) Has(name string) bool { return l.priority(name) > 0 }
 
 func (s *server) loadStandbyNames() {
 	s.list = parseStandbyList(s.postmaster.settings[standbyNames])
@@ -99,7 +102,7 @@ func (s *server) loadStandbyNames() {
 // updateStandbysDefined is the checkpointer's, which reads no settings during a checkpoint (SyncRepUpdateSyncStandbysDefined).
 func (s *server) updateStandbysDefined() {
 	if s.checkpointsRunning == 0 {
-		s.standbysDefined = s.list.need > 0
+		s.standbysDefined = s.list.Need > 0
 		s.releaseCommits()
 	}
 }
@@ -116,21 +119,21 @@ func (s *server) synchronousSenders() []*sender {
 		return found
 	}
 	slices.SortStableFunc(found, func(a, b *sender) int { return a.priority() - b.priority() })
-	return found[:min(len(found), s.list.need)]
+	return found[:min(len(found), s.list.Need)]
 }
 
 // confirm releases the commits that enough standbys claim to have flushed. Only LSNs are compared (SyncRepReleaseWaiters).
 func (s *server) confirm() {
-	if s.list.need == 0 {
+	if s.list.Need == 0 {
 		return
 	}
 	senders := s.synchronousSenders()
 	slices.SortFunc(senders, func(a, b *sender) int { return cmp.Compare(b.flushed, a.flushed) })
-	if len(senders) < s.list.need || senders[s.list.need-1].flushed <= s.confirmed {
+	if len(senders) < s.list.Need || senders[s.list.Need-1].flushed <= s.confirmed {
 		return
 	}
-	s.confirmed, s.confirmedBy = senders[s.list.need-1].flushed, nil
-	for _, w := range senders[:s.list.need] {
+	s.confirmed, s.confirmedBy = senders[s.list.Need-1].flushed, nil
+	for _, w := range senders[:s.list.Need] {
 		var by *machine.Node
 		if w.receiver != nil {
 			by = w.receiver.node.Node
