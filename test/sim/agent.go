@@ -22,19 +22,35 @@ func (c *cluster) system(p *machine.Process) system.System {
 
 // runAction is the real agent, as Pacemaker runs it.
 func (c *cluster) runAction(p *machine.Process, action string, environ []string, stderr io.Writer) int {
-	switch n := c.of(p.Node); action {
-	case metadata.Monitor:
-		n.wasHealthy = c.healthy(n)
-	case metadata.Start:
-		n.startBegan, n.saidStopped = c.world.Elapsed(), false
-	case metadata.Stop:
-		c.noteStop(n, ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
-	case metadata.Notify:
-		c.noteCandidate(ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify)
-	}
+	c.noteAction(c.of(p.Node), action, environ)
 	return int(agent.RunOn(p.Context(), c.system(p), agent.Process{
 		Args: []string{action}, Environ: environ, Stdout: io.Discard, Stderr: agentLog{c, p, stderr}, Started: c.world.Now(), Version: "simulated",
 	}))
+}
+
+// noteAction tells the checks that an action begins.
+func (c *cluster) noteAction(n *node, action string, environ []string) {
+	if action == metadata.Monitor {
+		n.wasHealthy = c.healthy(n)
+		return
+	}
+	lists := ocf.ParseRequest([]string{action}, environ, c.world.Now()).Notify
+	switch action {
+	case metadata.Start:
+		n.startBegan, n.saidStopped = c.world.Elapsed(), false
+	case metadata.Promote:
+		c.noteIfAlone(n)
+	case metadata.Demote:
+		c.noteShutdown(n, lists)
+	case metadata.Stop:
+		c.noteShutdown(n, lists)
+		c.noteStop(n, lists)
+	case metadata.Notify:
+		c.noteCandidate(lists)
+	default: // a background process has the lists of the action that has started it
+		return
+	}
+	c.noteTransition(lists)
 }
 
 // runBackground is a process that the agent leaves.
@@ -76,8 +92,10 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 	if r.Task == scheduler.Stop && r.Code == ocf.Success && !r.Killed {
 		c.of(r.Node).saidStopped = true
 	}
-	c.checkPromotion(r)
-	c.checkFirstAttempt(r)
+	if r.Task == scheduler.Promote && r.Code != ocf.Success {
+		c.checkPromotion(r)
+		c.checkFirstAttempt(r)
+	}
 	c.checkStart(r)
 	if r.Task != scheduler.Monitor || r.Interval == 0 || r.Killed && !r.TimedOut {
 		return

@@ -23,8 +23,7 @@ func TestSkippedNumbersReachTheArchive(t *testing.T) {
 			old := cl.primary()
 			cl.postgres.SetArchiveDown(c.down)
 			for _, n := range cl.nodes {
-				n.heldOff++
-				n.PowerOff()
+				n.lose()
 			}
 			for _, n := range cl.others(old) {
 				n.heldOff--

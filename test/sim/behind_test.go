@@ -54,8 +54,7 @@ var lastStandbyIsBehind = map[string]struct {
 }
 
 func (n *node) takePower() {
-	n.heldOff++
-	n.PowerOff()
+	n.lose()
 }
 
 func (n *node) givePower() {

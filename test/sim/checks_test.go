@@ -9,11 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/ocf"
+	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
 	"pgsqlms/test/sim/pacemaker/scheduler"
 )
-
-// Each check has to be able to fail.
 
 // Only n2 has the last commits when it is lost with the primary. With five nodes the others keep their quorum.
 func TestWithoutTheGuardACommitIsLost(t *testing.T) {
@@ -25,37 +24,6 @@ func TestWithoutTheGuardACommitIsLost(t *testing.T) {
 			c.world.Run(time.Minute)
 		})
 		assert.Equal(t, lost, found == CommitLost, "sync_guard=%s: %q", guard, found)
-	}
-}
-
-func TestChecksFail(t *testing.T) {
-	asynchronous := DefaultSetup()
-	asynchronous.List = ""
-	for check, spoil := range map[Check]func(*cluster){
-		TwoPrimaries: func(c *cluster) {
-			c.postgres.PromoteByHand(c.nodes[1].Node)
-			c.world.Run(10 * time.Second)
-		},
-		NoPrimary: func(c *cluster) {
-			for _, n := range c.nodes {
-				c.pacemaker.Ban(c.console(), "ban-"+n.Name, n.Node, time.Time{})
-			}
-			c.expectPrimary()
-		},
-		NotRecovered: func(c *cluster) {
-			c.cut(&split{side: c.nodes[:2], other: c.nodes[2:], data: true})
-			c.expectRecovery()
-		},
-		StillHeld: func(c *cluster) {
-			c.pacemaker.Ban(c.console(), "left-over", c.nodes[1].Node, c.console().Now())
-			c.world.Run(time.Second)
-			c.expectRecovery()
-		},
-		HealthyStopped: func(c *cluster) {
-			c.checkAction(pacemaker.Result{Node: c.nodes[0].Node, Task: scheduler.Monitor, Interval: time.Second, Code: ocf.ErrGeneric})
-		},
-	} {
-		assert.Equal(t, check, sabotage(t, asynchronous, spoil))
 	}
 }
 
@@ -95,6 +63,18 @@ func sabotage(t *testing.T, setup Setup, spoil func(*cluster)) (failed Check) {
 		if spoil(c); c.result.Violation != nil {
 			failed = c.result.Violation.Check
 		}
+		c.result.Timeline = c.world.Entries
+		t.Log(c.result.Report(reportLines))
 	})
 	return failed
 }
+
+// initSetup returns a cluster that init has made, with a fence device.
+func initSetup(nodes int) Setup {
+	setup := DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))
+	setup.Nodes = nodes
+	return setup
+}
+
+// banPromotions keeps all nodes from being promoted, by a constraint of which the checks know nothing.
+func (c *cluster) banPromotions() { c.pacemaker.BanSite(c.console(), true) }

@@ -37,6 +37,7 @@ type cluster struct {
 	nodes     []*node
 
 	ledger              ledger
+	lastTerm            lastTerm
 	site                siteRole
 	ongoing             []*ongoing
 	splits              []*split
@@ -63,6 +64,7 @@ type node struct {
 	host   *host.Host
 	server server
 	exposure
+	experience
 	nodeComeback
 
 	heldOff       int              // faults that keep the node without power
@@ -163,7 +165,12 @@ func (c *cluster) pacemakerConfig() pacemaker.Config {
 	config.Run, config.Finished, config.Moves = c.runAction, c.checkAction, c.checkMove
 	config.AddressChanged = func(n *machine.Node, _ bool) { c.of(n).addressSince = c.world.Elapsed() }
 	reboots := c.world.Rand("reboots")
-	config.PowerCycle = func(n *machine.Node) { c.fence(c.of(n), reboots.Between(3*time.Second, 20*time.Second)) }
+	const slowestBoot = 20 * time.Second
+	fastestBoot := 3 * time.Second
+	if config.Watchdog = s.Watchdog; s.Watchdog { // the quick start has a faster machine wait until its fencing has ended
+		fastestBoot = slowestBoot - time.Second
+	}
+	config.PowerCycle = func(n *machine.Node) { c.fence(c.of(n), reboots.Between(fastestBoot, slowestBoot)) }
 	return config
 }
 
@@ -186,6 +193,12 @@ func (c *cluster) fence(n *node, downtime time.Duration) {
 		c.pendingFences--
 		cycle()
 	})
+}
+
+// lose takes the power from the node, and keeps it off.
+func (n *node) lose() {
+	n.heldOff++
+	n.PowerOff()
 }
 
 // boot gives the node power, unless a fault keeps it off.
@@ -257,10 +270,13 @@ func (c *cluster) runUntil(limit time.Duration, done func() bool) bool {
 	return c.world.RunUntil(limit, func() bool { return c.result.Violation != nil || done() }) && c.result.Violation == nil
 }
 
+// wait lets time pass, unless there is a violation.
+func (c *cluster) wait(d time.Duration) { c.runUntil(d, func() bool { return false }) }
+
 // pollUntil is runUntil for a condition that is too costly to be asked after each event.
 func (c *cluster) pollUntil(limit time.Duration, done func() bool) bool {
 	const every = 500 * time.Millisecond
-	for end := c.world.Elapsed() + limit; c.result.Violation == nil; c.runUntil(every, func() bool { return false }) {
+	for end := c.world.Elapsed() + limit; c.result.Violation == nil; c.wait(every) {
 		if done() {
 			return true
 		}

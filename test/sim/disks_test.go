@@ -44,7 +44,7 @@ func TestANodeThatHasLostADiskProvesNothing(t *testing.T) {
 
 // A node that has caught up again counts, so the next failover does not wait.
 func TestANodeWithNewDisksVotesOnceItHasCaughtUp(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range timings(6) {
 		r := Play(t, Plan{Seed: seed, Setup: DefaultSetup(), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 30 * time.Second}, Kind: diskKinds[seed%3+1], Target: Standby, For: time.Second, Choice: seed},
 			{When: Trigger{Delay: 30 * time.Second}, Kind: Reconfigure},

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"testing"
 	"time"
 
@@ -42,11 +43,12 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			setup := DefaultSetup()
+			manual, byInit := DefaultSetup(), initSetup(cmp.Or(c.nodes, 3))
 			if c.sync != "" {
-				setup.Nodes, setup.List, setup.Sync = c.nodes, "", c.sync
+				manual.Nodes, manual.List, manual.Sync = c.nodes, "", c.sync
 			}
-			for seed := range uint64(5) {
+			for run := range 2 * timings(5) {
+				seed, setup := run/2, []Setup{manual, byInit}[run%2]
 				c.fault.When, c.fault.Choice = Trigger{Calm: true, Delay: 10 * time.Second}, seed
 				pause := Fault{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure} // the run ends soon after its last fault
 				r := Play(t, Plan{Seed: seed, Setup: setup, Faults: []Fault{c.fault, pause}}, Brief)

@@ -57,7 +57,6 @@ func (c *cluster) watchExposure(change machine.Change) {
 	if change.Kind == machine.PoweredOff {
 		n := c.of(change.Node)
 		n.liedAt, n.abandoned = never, false
-		n.setAside = n.setAside || len(c.nodes) == 2 // see noteConfirmed, which can miss a short absence
 	}
 	c.observeAll()
 }
@@ -82,6 +81,10 @@ func (c *cluster) observe(n *node) {
 		n.abandoned = false
 	} else {
 		n.lastOutside = now
+		n.interrupt()
+	}
+	if n.stopped = n.stopped || !n.server.running(); n.server.writable() {
+		c.notePrimary(n)
 	}
 	if from := n.server.streamsFrom(); from != nil {
 		n.followedUnfenced = c.of(from).liedAt != never

@@ -27,7 +27,6 @@ func playWaiting(t *testing.T, name string, play func(*waiting)) {
 		synctest.Test(t, func(t *testing.T) {
 			c := startByInit(3)
 			defer c.world.Close()
-			c.comeback.needsPerson = true
 			others := c.others(c.primary())
 			play(&waiting{c, t, c.primary(), others[0], others[1]})
 			assert.Nil(t, c.result.Violation)
@@ -37,8 +36,7 @@ func playWaiting(t *testing.T, name string, play func(*waiting)) {
 
 func (w *waiting) lose(nodes ...*node) {
 	for _, n := range nodes {
-		n.heldOff++
-		n.PowerOff()
+		n.lose()
 	}
 }
 
@@ -108,6 +106,7 @@ func (w *waiting) force() {
 }
 
 func (w *waiting) expectUnrepaired(n *node) {
+	n.attended = true // the manual leaves the repair to a person after a forced promotion
 	w.bringBack(n)
 	w.world.Run(7 * time.Minute) // longer than a repair waits for other nodes
 	assert.True(w.t, w.postgres.Diverged(n.Node, w.target.Node), w.describe())
@@ -212,6 +211,7 @@ func TestAWaitEndsWithoutAPermit(t *testing.T) {
 	playWaiting(t, "when the ban of an unfinished removal is deleted", func(w *waiting) {
 		mend := w.cut(&split{side: []*node{w.target}, other: w.others(w.target), data: true})
 		w.world.Run(time.Second)
+		w.commands++ // the removal, which has not ended
 		ban := crm.JoinBanID(w.resource+"-clone", w.third.Name)
 		require.True(w.t, w.pacemaker.Ban(w.old.Node, ban, w.third.Node, time.Time{}))
 		w.world.Run(3 * time.Second)

@@ -137,8 +137,7 @@ func describe(k Kind) kind {
 }
 
 func powerLoss(i *injection) func() {
-	i.node.heldOff++
-	i.node.PowerOff()
+	i.node.lose()
 	return func() {
 		i.node.heldOff--
 		i.node.boot()
@@ -148,8 +147,7 @@ func powerLoss(i *injection) func() {
 // blackout boots the nodes again in any order.
 func blackout(i *injection) func() {
 	for _, n := range i.nodes {
-		n.heldOff++
-		n.PowerOff()
+		n.lose()
 	}
 	return func() {
 		i.oneByOne(func(n *node) {

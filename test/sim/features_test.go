@@ -20,6 +20,7 @@ var features = map[string]func(Plan) bool{
 		return len(p.Setup.Upstreams) > 0 && p.Setup.Unequal != Unequal{}
 	},
 	"init":              func(p Plan) bool { return p.Setup.Init },
+	"watchdog":          func(p Plan) bool { return p.Setup.Watchdog },
 	"outsider":          func(p Plan) bool { return p.Setup.Outsider },
 	"logical":           func(p Plan) bool { return p.Setup.LogicalFailover },
 	"long-transactions": func(p Plan) bool { return p.Setup.LongTransactions },

@@ -53,6 +53,7 @@ const initShare = 0.3
 // planForInit returns a plan for such a cluster, without the faults that the second guarantee rules out.
 func (g *generator) planForInit(r *machine.Rand) Plan {
 	g.plan.Setup = g.plan.Setup.asInitMakesIt(r).withArchive(machine.NewRand(g.plan.Seed, "archive"))
+	g.plan.Setup.Watchdog = g.plan.Setup.Nodes > 2 && r.Chance(0.7) // two nodes need a fence device
 	g.chooseHabits()
 	g.chooseKinds()
 	closed := g.drawClosed()

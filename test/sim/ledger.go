@@ -113,6 +113,12 @@ func (c *cluster) expectCommitsOn(n *node, before time.Duration) {
 	}
 }
 
+// holdsEveryCommit reports whether a node holds all guaranteed commits. The last few may be acknowledged in any order.
+func (c *cluster) holdsEveryCommit(n *node) bool {
+	all := c.ledger.guaranteed
+	return !slices.ContainsFunc(all[max(0, len(all)-connections):], func(d commit) bool { return !n.server.holds(d.Commit) })
+}
+
 // judgeLoss forgets the lost commits that the manual excuses, and reports the others.
 func (c *cluster) judgeLoss(n *node, before time.Duration) {
 	c.observeAll()

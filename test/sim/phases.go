@@ -38,6 +38,7 @@ func (c *cluster) start() {
 	}
 	c.startCascades()
 	c.runUntil(2*c.plan.Setup.StandbyMonitor, func() bool { return c.plan.Early })
+	c.informAll()
 	c.startClients()
 	c.startConsumers()
 	c.watchProgress()
@@ -123,7 +124,7 @@ func (c *cluster) awaitsDamagedNode() bool {
 	}
 	isOnlyCopy := func(n *node) bool {
 		return damaged(n) && !slices.ContainsFunc(c.others(n), func(other *node) bool {
-			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n) && !c.isNamedAsDiverged(other, n)
+			return !c.showsDivergence(other) && c.mayBePrimary(other) && !c.failsForFork(other, n) && !c.isNamedAsDiverged(other)
 		})
 	}
 	return c.primary() == nil && (c.awaits(damaged) || slices.ContainsFunc(c.nodes, isOnlyCopy))
@@ -132,7 +133,8 @@ func (c *cluster) awaitsDamagedNode() bool {
 // awaitsReplacedData reports whether the election waits for a node whose data are half replaced, and that may have been the primary.
 // Its repair cannot end without a primary.
 func (c *cluster) awaitsReplacedData() bool {
-	return c.primary() == nil && c.awaits(func(n *node) bool { return c.postgres.IsHalfReplaced(n.Node) }) && c.mayMissPrimary(c.nodes)
+	return c.primary() == nil && c.awaits(func(n *node) bool { return c.postgres.IsHalfReplaced(n.Node) }) &&
+		c.owedWinner(c.expectedVoters()) == nil
 }
 
 // staysInconsistent reports whether a node's damaged WAL ends before it could accept connections. Its monitors fail, and say so.
@@ -150,14 +152,10 @@ func (c *cluster) haveForked(n, other *node) bool {
 	return c.postgres.Diverged(n.Node, other.Node) && c.postgres.Diverged(other.Node, n.Node)
 }
 
-// isNamedAsDiverged reports whether a node's WAL has left the history of the record's primary, and the election that waits names it.
-// Without a primary such a node keeps running.
-func (c *cluster) isNamedAsDiverged(n, primary *node) bool {
-	if !c.awaits(func(named *node) bool { return named == n }) {
-		return false
-	}
-	r, err := c.recordOn(c.pacemaker.DC())
-	return err == nil && r.Node == primary.Name && !r.History.Contains(c.postgres.End(n.Node))
+// isNamedAsDiverged reports whether a node's WAL has left the last primary's history, and the election that waits names
+// it. Without a primary such a node keeps running.
+func (c *cluster) isNamedAsDiverged(n *node) bool {
+	return c.hasLeftHistory(n) && c.awaits(func(named *node) bool { return named == n })
 }
 
 func (c *cluster) showsDivergence(n *node) bool {

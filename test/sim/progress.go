@@ -13,7 +13,6 @@ import (
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
-	"pgsqlms/test/sim/pacemaker/scheduler"
 )
 
 // The checks in this file find what costs time or a person's work, and as a rule no commit. With faults enough, any wait may be
@@ -23,15 +22,19 @@ import (
 type progress struct {
 	lastSeen      map[Kind]time.Duration  // when a fault of that kind last went on
 	lastWhole     time.Duration           // when all standbys last streamed
-	lastUnsolved  time.Duration           // when the cluster last had a primary, or too few nodes for an election
 	lastUndelayed time.Duration           // when the delayed standby last streamed, or had replayed all
-	winnerCertain bool                    // at the last look
 	lastKeptDown  time.Duration           // when the agent last kept a crashed primary from starting
 	lastRival     time.Duration           // when Pacemaker last set out to promote another node than the last primary
 	primary       term                    // at the last look
 	primarySince  time.Duration           // since when that one has taken writes
 	voted         map[*node]time.Duration // when it has voted for a promotion that PostgreSQL has not been told of yet
 	lastFree      map[*node]time.Duration // when its WAL receiver was last not halted
+
+	delayed, newDelay time.Duration // the injected delay up to the last look, and between the last two
+	winner            *node         // that an election had to find at the last look
+	election          stopwatch
+	misled            time.Duration // for how long that stopwatch has paused because there seemed to be a primary
+	awaitsDiverged    stopwatch
 }
 
 const (
@@ -70,6 +73,7 @@ func (c *cluster) watchProgress() {
 	if slices.ContainsFunc(c.nodes, func(n *node) bool { return c.pacemaker.LacksAttrd(n.Node) }) {
 		p.lastSeen[AttrdCrash] = now
 	}
+	p.delayed, p.newDelay = c.world.Delayed(), c.world.Delayed()-p.delayed
 	last := c.ledger.last.node
 	if last == nil {
 		return
@@ -77,11 +81,13 @@ func (c *cluster) watchProgress() {
 	if last.server.writable() && c.allStreamFrom(last) {
 		p.lastWhole = now
 	}
-	c.checkComeback()
+	primary, undisturbed := c.primary(), c.faultsHaveStopped()
+	c.followStandbys(primary, undisturbed)
+	c.checkComeback(primary, undisturbed)
 	c.checkStandbySite()
 	c.checkElection(last)
 	c.checkReceivers(last)
-	c.checkRejoins()
+	c.checkRejoins(primary)
 	c.checkUpstreams()
 	c.checkDelayedStatus()
 	c.checkPlaceholders()
@@ -92,131 +98,49 @@ func (c *cluster) needlessWait() time.Duration { return 40*time.Second + 4*c.pla
 
 // checkElection reports an election that lasts although the votes of the nodes that are up settle it.
 func (c *cluster) checkElection(last *node) {
-	now, p := c.world.Elapsed(), &c.progress
-	winner := c.certainWinner(last)
-	if p.winnerCertain = winner != nil; winner == nil {
-		p.lastUnsolved = now
-	} else if c.pacemaker.StartsSlowResource() || c.pacemaker.FailsToFence() {
-		p.lastUnsolved += progressEvery // that time does not count, but the time before it still does
-	} else if waited := now - p.lastUnsolved; waited > c.needlessWait() {
-		c.violate(NeedlessWait, "%s could be promoted for %s: %s", winner.Name, waited.Round(time.Second), c.describe())
+	p := &c.progress
+	var voters []*node
+	if p.winner = nil; c.isPlainElection(last) {
+		voters = slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(n) })
+		p.winner = c.owedWinner(voters)
+	}
+	switch {
+	case p.winner == nil:
+		p.election, p.misled = stopwatch{}, 0
+	case c.pacemaker.FailsToFence(): // this pause ends with its fault
+	case c.seemsToHavePrimary(voters) && spend(&p.misled, progressEvery, c.maxMisled()) > 0:
+	case c.advance(&p.election) > c.needlessWait():
+		c.violate(NeedlessWait, "%s could be promoted %s: %s", p.winner.Name, p.election, c.describe())
 	}
 }
 
-// certainWinner returns a standby that the manual promises to promote now, or nil: the last primary has handed over, or all other
-// nodes can vote. A node in standby mode can. It is awaited if it has more, and so is a last primary that still replays. With
-// sync=prefer more depends on what the nodes have missed.
-func (c *cluster) certainWinner(last *node) *node {
-	dc := c.pacemaker.DC()
-	if dc == nil || !c.isPlainElection(dc, last) || c.recoversInPlace(last) || c.postgres.OutsiderIsFarBehind(last.Node) {
-		return nil
-	}
-	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(dc, n) })
-	if c.seemsToHavePrimary(dc, voters) || c.lacksVoters(dc, voters, last) {
-		return nil
-	}
-	asked := c.askedNodes(dc, voters, last)
-	if c.votedForAbsent(asked, voters) {
-		return nil
-	}
-	for _, n := range voters {
-		if n.server.answers() && !n.heldAway() && !c.postgres.Diverged(n.Node, last.Node) && c.mayBePrimary(n) && c.canGetAllOf(n, voters, asked) {
-			return n
-		}
-	}
-	return nil
-}
-
-// recoversInPlace reports whether after_crash has the election wait for the last primary's replay, whatever the others hold.
-func (c *cluster) recoversInPlace(last *node) bool {
-	return c.plan.Setup.AfterCrash == metadata.AfterCrashRecover && c.postgres.Replays(last.Node) && !last.server.answers()
-}
-
-// askedNodes returns the voters, and the other nodes whose WAL and stored votes an election takes into account. An older CIB may have
-// brought back a standby mode that the administrator has ended.
-func (c *cluster) askedNodes(dc *machine.Node, voters []*node, last *node) []*node {
-	state := c.pacemaker.State(dc)
-	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
-		shown, _ := state.Node(n.Name)
-		replays := shown.Online && c.postgres.Replays(n.Node) && (n == last || !c.plan.Setup.synchronous())
-		return !slices.Contains(voters, n) && n.heldStandby == 0 && !shown.Standby && !replays
-	})
-}
-
-// lacksVoters reports whether another node beside the last primary cannot vote. If that primary can, it makes up for the others, unless it
-// has been stopped since, and they are enough for an election of their own, with the outsider's WAL. The only synchronous standby is.
-func (c *cluster) lacksVoters(dc *machine.Node, voters []*node, last *node) bool {
-	var absent []string
-	for _, n := range c.nodes {
-		if !slices.Contains(voters, n) && !c.onlyVotes(n) {
-			absent = append(absent, n.Name)
-		}
-	}
-	if !slices.Contains(voters, last) {
-		return len(absent) > 1
-	}
-	r, _ := c.recordOn(dc) // the callers have read it
-	stopped := !last.server.running() || last.startBegan > c.ledger.last.acknowledged
-	return len(absent) > 0 && stopped && r.SettledBy(append(absent, c.plan.Setup.outsider()))
-}
-
-// isPlainElection reports whether the last primary is gone, and neither a fault nor the record makes the election harder.
-func (c *cluster) isPlainElection(dc *machine.Node, last *node) bool {
-	if c.plan.Setup.Sync == metadata.SyncPrefer || c.anyWritable() || slices.ContainsFunc(c.nodes, c.mayLackConfirmedWAL) ||
-		!c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) ||
-		len(c.pacemaker.Promoted()) > 0 || c.pacemaker.State(dc).Maintenance {
-		return false
-	}
-	r, err := c.recordOn(dc)
-	// The outsider may be the only one to have commits of a promotion that the record lacks.
-	unrecorded := c.plan.Setup.Outsider && r.History.Timeline < c.ledger.last.Position.Timeline
-	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !r.Alone() && !unrecorded
+// isPlainElection reports whether the last primary is gone, and no fault makes the election harder.
+func (c *cluster) isPlainElection(last *node) bool {
+	return !c.anyWritable() && !slices.ContainsFunc(c.nodes, c.mayLackConfirmedWAL) &&
+		c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) &&
+		!c.pacemaker.InMaintenanceMode(c.console()) && !c.postgres.OutsiderIsFarBehind(last.Node)
 }
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
-func (c *cluster) canVote(dc *machine.Node, n *node) bool {
-	setAside := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && c.filesCanVote(dc, n)
-	return n.lastOutside < c.ledger.last.acknowledged && (setAside || n.server.answers()) && (!c.postgres.Replays(n.Node) || c.isDelayed(n))
+func (c *cluster) canVote(n *node) bool {
+	byFiles := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && c.filesCanVote(n)
+	return n.lastOutside < c.ledger.last.acknowledged && n.isWanted() && (byFiles || n.server.running())
 }
 
-// filesCanVote reports whether a probe may read the end of the WAL on a node in standby mode.
-func (c *cluster) filesCanVote(dc *machine.Node, n *node) bool {
-	return !c.hasFailed(dc, n) && !c.postgres.CrashedAsPrimary(n.Node) && !c.postgres.HasNotRunSinceCopy(n.Node)
-}
-
-// hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the fail count.
-func (c *cluster) hasFailed(dc *machine.Node, n *node) bool {
-	return c.pacemaker.FailCount(dc, n.Node) > 0 ||
-		slices.ContainsFunc(c.pacemaker.State(dc).Failures, func(f crm.Failure) bool { return f.Node == n.Name })
-}
-
-// seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node, or of a
-// primary that was demoted without a successor, for a sign of it, for up to five monitors and 30 s. One that seems to stream looks for
-// a primary only after wal_receiver_timeout.
-func (c *cluster) seemsToHavePrimary(dc *machine.Node, voters []*node) bool {
-	lastChange := c.ledger.last.acknowledged
-	for _, n := range voters {
-		lastChange = max(lastChange, n.startBegan, n.lastAway)
-	}
-	trusted := c.world.Elapsed() < lastChange+30*time.Second+5*c.plan.Setup.StandbyMonitor
+// seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node,
+// or of a primary that was demoted without a successor, for a sign of it. So they do if they still seem to stream.
+func (c *cluster) seemsToHavePrimary(voters []*node) bool {
 	return slices.ContainsFunc(c.nodes, func(n *node) bool {
-		score := c.score(dc, n)
-		return n.heldAway() && score > 0 || trusted && score == election.ScorePrimary ||
-			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && (score <= 0 || !c.pacemaker.HasScore(dc, n.Node))
+		score := c.score(c.console(), n)
+		lacksScore := score <= 0 || !c.pacemaker.HasScore(c.console(), n.Node)
+		return n.heldAway() && score > 0 || score == election.ScorePrimary ||
+			slices.Contains(voters, n) && c.postgres.SeemsToStream(n.Node) && lacksScore
 	})
 }
 
-// votedForAbsent reports whether a node that is asked has stored a vote for one that cannot vote. That one may have been promoted.
-// A node that has just come back is not among the voters that a check relies on, but the election has its vote all the same.
-func (c *cluster) votedForAbsent(asked, voters []*node) bool {
-	isBack := func(n *node) bool { return !slices.Contains(voters, n) && n.server.answers() }
-	return slices.ContainsFunc(c.nodes, func(voter *node) bool {
-		k := c.knowledgeOf(voter)
-		return slices.ContainsFunc(c.nodes, func(n *node) bool {
-			counts := slices.Contains(asked, voter) || isBack(voter) && !isBack(n)
-			return counts && k.HasVotedFor(n.Name) && !slices.Contains(voters, n) && n != c.ledger.last.node
-		})
-	})
+// maxMisled returns for how long they may: until wal_receiver_timeout, and then for five monitors and 30 s.
+func (c *cluster) maxMisled() time.Duration {
+	return time.Minute + 5*c.plan.Setup.StandbyMonitor + 30*time.Second
 }
 
 // knowledgeOf returns what a node has published of its stored record and votes.
@@ -239,9 +163,6 @@ func (c *cluster) holdsAllOf(n *node, others []*node) bool {
 // checkPromotion reports a promotion that fails although the candidate holds the most WAL, and the nodes that are up can prove it.
 // Pacemaker then stops a healthy PostgreSQL, and the recovery begins again.
 func (c *cluster) checkPromotion(r pacemaker.Result) {
-	if r.Task != scheduler.Promote || r.Code == ocf.Success {
-		return
-	}
 	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
 	if (c.allCanVoteAfterCrash(n, before) || c.hasHandedOver(n, before)) && n.server.answers() && c.holdsAllOf(n, c.nodes) && !c.isDelayed(n) {
@@ -255,44 +176,26 @@ func (c *cluster) allCanVoteAfterCrash(candidate *node, since time.Duration) boo
 		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since && !c.onlyVotes(n) })
 }
 
-// hasHandedOver reports whether the last primary has been shut down for standby mode, and is still a member, like the candidate. It has
-// said where its WAL ends, so no other vote is needed, unless the absent nodes could hold an election of their own.
+// hasHandedOver reports whether the last primary has been shut down for standby mode while the candidate ran, and no
+// node that was absent since a moment may have been promoted. Otherwise the election has to have that primary probed.
 func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
-	dc, last := c.pacemaker.DC(), c.ledger.last.node
-	if dc == nil || last == nil || last.heldStandby == 0 || last.startBegan > c.ledger.last.acknowledged || !c.canVote(dc, last) ||
-		!c.canVote(dc, candidate) || !c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay) {
+	last, lastCommit := c.ledger.last.node, c.ledger.last.acknowledged
+	if last == nil || last.heldStandby == 0 || max(last.startBegan, candidate.startBegan) > lastCommit {
 		return false
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n != last && n.lastAway >= since })
-	r, err := c.recordOn(dc)
-	return err == nil && r.Node == last.Name && len(r.Next) == 0 && !c.lacksVoters(dc, voters, last) && !c.votedForAbsent(voters, voters) &&
-		!lacksVoteForEarlierPrimary(r, voters) && !c.cameTooLateForVote(candidate, last)
-}
-
-// cameTooLateForVote reports whether a candidate was started after the last commit, and lacks the stored vote of the last primary. A
-// stopped node gets no notifications, so the election has to have it probed.
-func (c *cluster) cameTooLateForVote(candidate, last *node) bool {
-	return candidate.startBegan > c.ledger.last.acknowledged && last.host.Stored().VotedFor[candidate.Name] == 0
-}
-
-// lacksVoteForEarlierPrimary reports whether the record still has the rule of an earlier primary, and the voters do not settle it. Such
-// a rule stays until a later monitor of the next primary has seen the standbys catch up.
-func lacksVoteForEarlierPrimary(r election.Record, voters []*node) bool {
-	var names []string
-	for _, n := range voters {
-		names = append(names, n.Name)
-	}
-	r.Sync = slices.DeleteFunc(slices.Clone(r.Sync), func(rule election.Rule) bool { return rule.Primary == r.Node })
-	return r.Synchronous() && !r.SettledBy(names)
+	return last == c.lastTerm.node && c.canVote(last) && c.canVote(candidate) &&
+		!c.mayIncludePrimary(c.absentFrom(voters), voters) &&
+		c.onlyFaults(lastCommit, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay)
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
 // One slow call in the notification is no excuse, but another candidate is.
-// Until the record has the primary's timeline, a voter cannot know that it needs no hold.
+// Until the record has the primary's timeline, a voter cannot know that it needs no hold. That may take some monitors.
 func (c *cluster) checkReceivers(primary *node) {
 	now := c.world.Elapsed()
 	r, err := c.recordOn(primary.Node)
-	unrecorded := err == nil && (r.Node != primary.Name || len(r.Next) > 0)
+	unrecorded := err == nil && (r.Node != primary.Name || len(r.Next) > 0) && primary.informed < primary.promotedAt
 	if !primary.server.writable() || c.progress.primary != c.ledger.current || unrecorded {
 		c.progress.primary, c.progress.primarySince = c.ledger.current, now
 	}
@@ -323,19 +226,21 @@ func (c *cluster) noteCandidate(n ocf.Notification) {
 
 // checkRejoins reports a crashed primary that was kept down for a failover, has diverged, and is now needed to confirm commits. Its own
 // recovery would have needed no rejoin. The agent cannot foresee a further crash.
-func (c *cluster) checkRejoins() {
-	if c.plan.Setup.Sync == metadata.SyncPrefer || c.progress.lastKeptDown <= max(c.progress.lastWhole, c.progress.lastSeen[Crash]) ||
-		!c.onlyFaults(c.progress.lastWhole, Crash, BulkWrite, SlowReplay, Load) {
+func (c *cluster) checkRejoins(primary *node) {
+	p := &c.progress
+	afterMereCrash := p.lastKeptDown > max(p.lastWhole, p.lastSeen[Crash]) &&
+		c.onlyFaults(p.lastWhole, Crash, BulkWrite, SlowReplay, Load)
+	if primary == nil || !afterMereCrash {
+		p.awaitsDiverged = stopwatch{}
 		return
 	}
-	primary := c.primary()
-	if primary == nil {
-		return
-	}
-	followers := slices.DeleteFunc(c.others(primary), func(n *node) bool { return c.postgres.Diverged(n.Node, primary.Node) || c.onlyVotes(n) })
-	list, err := election.ParseSyncSpec(c.postgres.Setting(primary.Node, "synchronous_standby_names"))
-	if err == nil && len(followers) < list.Need {
-		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, list.Need, len(followers), c.describe())
+	canFollow := func(n *node) bool { return !c.postgres.Diverged(n.Node, primary.Node) && !c.onlyVotes(n) }
+	followers, need := count(c.others(primary), canFollow), c.postgres.SynchronousStandbys(primary.Node).Need
+	switch {
+	case followers >= need:
+	case c.plan.Setup.Sync == metadata.SyncPrefer && c.advance(&p.awaitsDiverged) <= c.needlessWait(): // it lowers that
+	default:
+		c.violate(NeedlessRejoin, "%s needs %d standbys, and %d can follow it: %s", primary.Name, need, followers, c.describe())
 	}
 }
 

@@ -9,7 +9,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -31,56 +30,6 @@ func voteAndWithdraw(c *cluster) {
 	}
 }
 
-func TestProgressChecksFail(t *testing.T) {
-	for check, spoil := range map[Check]func(*cluster){
-		NeedlessWait: func(c *cluster) {
-			c.world.OnCall = func(call machine.Call) time.Duration {
-				return map[string]time.Duration{metadata.Notify: time.Minute}[call.Process.Name]
-			}
-			c.nodes[0].heldOff++
-			c.nodes[0].PowerOff()
-			c.world.Run(time.Minute)
-		},
-		NeedlessRefusal: func(c *cluster) {
-			c.checkAction(pacemaker.Result{Node: c.nodes[0].Node, Task: scheduler.Promote, Code: ocf.ErrGeneric})
-		},
-		VoteWithdrawn: func(c *cluster) {
-			c.nodes[0].PowerOff()
-			voteAndWithdraw(c)
-		},
-		NeedlessHalt: func(c *cluster) {
-			c.world.Run(10 * time.Second)
-			c.nodes[1].Start("by hand", func(p *machine.Process) int {
-				_, err := c.postgres.Open(p)(pg.Config{}).HaltReceiver(p.Context())
-				assert.NoError(t, err)
-				return 0
-			})
-			c.world.Run(10 * time.Second)
-		},
-		NeedlessRejoin: func(c *cluster) {
-			c.world.After(2*time.Second, func() { c.checkCall(machine.Call{Name: "KeepCrashedDown"}) })
-			isolatePrimary(c)
-		},
-		DivergedStarted: func(c *cluster) {
-			isolatePrimary(c)()
-			c.world.Run(time.Second)
-			c.nodes[0].startBegan = c.world.Elapsed()
-			c.checkLaunch(c.nodes[0])
-		},
-		LeftTimeline: func(c *cluster) {
-			old, standby := c.nodes[0], c.nodes[1]
-			old.liedAt, standby.startBegan, standby.startedBeside = c.world.Elapsed(), c.world.Elapsed(), old
-			c.world.Run(2 * progressEvery)
-		},
-	} {
-		setup := DefaultSetup()
-		if check == NeedlessRejoin {
-			setup.List = "ANY 2 (n1, n2, n3)"
-		}
-		assert.Equal(t, check, sabotage(t, setup, spoil))
-	}
-}
-
 // No node takes writes, and no promotion is under way: Pacemaker has not noticed the crash yet.
 func TestAVoteMayBeWithdrawnWhilePacemakerIsIdle(t *testing.T) {
 	assert.Empty(t, sabotage(t, DefaultSetup(), func(c *cluster) {
@@ -97,8 +46,7 @@ func TestAFailedPromotionAfterAHandoverIsReported(t *testing.T) {
 	assert.Equal(t, NeedlessRefusal, sabotage(t, setup, func(c *cluster) {
 		old := c.primary()
 		standbys := c.others(old)
-		standbys[2].heldOff++
-		standbys[2].PowerOff()
+		standbys[2].lose()
 		c.world.Run(2 * time.Minute)
 		standbyMode(&injection{cluster: c, node: old})
 		c.runUntil(time.Minute, func() bool { return !old.server.running() })

@@ -62,19 +62,11 @@ func (c *cluster) mayBePrimary(n *node) bool {
 	return !c.isBanned(n) && !c.isDelayed(n) && !c.onlyVotes(n)
 }
 
-// canGetAllOf reports whether a node has all the WAL that the others have, or can fetch it from one that may not be the primary.
-func (c *cluster) canGetAllOf(n *node, voters, others []*node) bool {
-	return c.holdsAllOf(n, others) || slices.ContainsFunc(voters, func(from *node) bool {
-		return !c.mayBePrimary(from) && from.server.answers() && c.world.Data.Reaches(n.Node, from.Node) && c.couldStream(n, from) &&
-			c.holdsAllOf(from, others)
-	})
-}
-
 // awaitsEligibleNode reports whether a status says that the election waits, and no node runs that may be the primary and has not diverged.
 func (c *cluster) awaitsEligibleNode() bool {
 	dc, last := c.pacemaker.DC(), c.lastPrimary()
 	eligible := func(n *node) bool {
-		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n, last)
+		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n)
 	}
 	return dc != nil && !slices.ContainsFunc(c.nodes, eligible) &&
 		slices.ContainsFunc(c.nodes, func(n *node) bool {

@@ -20,9 +20,6 @@ import (
 
 // The process repair-standby is the real one. This file gives it the models, and repairfacts.go its surveys.
 
-// RepairCorrupts is the check that a repair runs no program on data that this would corrupt.
-const RepairCorrupts Check = "a repair corrupts the data"
-
 // rejoinLock is held while the data are being replaced.
 const rejoinLock = "rejoin"
 

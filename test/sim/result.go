@@ -38,6 +38,7 @@ const (
 	NoTakeover       Check = "a standby site cannot take over"
 	LostCommandMoves Check = "the constraint of a command that has lost its node demotes a primary"
 	ArchiveGap       Check = "a restore from the archive does not find the primary's timeline"
+	RepairCorrupts   Check = "a repair corrupts the data"
 	Panicked         Check = "the agent panics"
 )
 

@@ -25,6 +25,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/tiers"
 )
 
 // This file is "make sim". It is a test because synctest needs one.
@@ -49,6 +51,9 @@ const reportLines = 60
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800) // the heap is small, and nearly all of it garbage
+	if !tiers.Full() {
+		runtime.GOMAXPROCS(1) // one event runs at a time, and waking a second thread for it only costs CPU time
+	}
 	go holdStack(512)
 	m.Run()
 }
@@ -195,9 +200,10 @@ func work(t *testing.T) {
 // searcher hands seeds to processes of one thread each. That is quicker than threads of one process, and a panic outside of an
 // action's own goroutine, which ends the process, can be told with its seed.
 type searcher struct {
-	first uint64
-	began time.Time
-	taken atomic.Uint64
+	first, runs uint64 // no limit if runs is 0
+	wanted      func(seed uint64) bool
+	began       time.Time
+	taken       atomic.Uint64
 
 	mu             sync.Mutex
 	counts         Counts
@@ -206,10 +212,12 @@ type searcher struct {
 }
 
 func search(t *testing.T) {
-	s := &searcher{first: *firstSeed, began: time.Now()}
-	if s.first == 0 {
-		s.first = uint64(time.Now().Unix()) % 1e6 * 1e6
-	}
+	s := searcher{first: cmp.Or(*firstSeed, uint64(time.Now().Unix())%1e6*1e6), runs: *runs, wanted: isWanted}
+	s.run(t)
+}
+
+func (s *searcher) run(t *testing.T) {
+	s.began = time.Now()
 	var running sync.WaitGroup
 	for range *workers {
 		running.Go(func() {
@@ -235,7 +243,7 @@ func search(t *testing.T) {
 func (s *searcher) over() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.failed > 0 && !*keepGoing || *searchFor > 0 && time.Since(s.began) > *searchFor || *runs > 0 && s.taken.Load() >= *runs
+	return s.failed > 0 && !*keepGoing || *searchFor > 0 && time.Since(s.began) > *searchFor || s.runs > 0 && s.taken.Load() >= s.runs
 }
 
 // seedLimit bounds one seed, with its shrinking. Simulated time stands still for good if a goroutine waits for a sync.Mutex whose
@@ -279,11 +287,11 @@ func (s *searcher) feed(seeds io.Writer, answers *os.File) (uint64, error) {
 	decoder := json.NewDecoder(answers)
 	for !s.over() {
 		index := s.taken.Add(1) - 1
-		if *runs > 0 && index >= *runs {
+		if s.runs > 0 && index >= s.runs {
 			break
 		}
 		seed := s.first + index
-		if !isWanted(seed) {
+		if !s.wanted(seed) {
 			continue
 		}
 		fmt.Fprintln(seeds, seed)

@@ -14,6 +14,8 @@ type Setup struct {
 	Nodes int
 	// Init says that pgsqlms init has made the cluster, and that nobody repairs it.
 	Init bool `json:",omitempty"`
+	// Watchdog says that the nodes are fenced by their watchdogs, as in the quick start, and not by a fence device.
+	Watchdog bool `json:",omitempty"`
 	// List is a fixed synchronous_standby_names. Without it and without Sync, replication is asynchronous.
 	List string
 	// The agent's parameters; empty for the default.
@@ -149,6 +151,9 @@ func (s Setup) String() string {
 	}
 	if s.BusyRewinds {
 		parts = append(parts, "writes during rewinds")
+	}
+	if s.Watchdog {
+		parts = append(parts, "watchdog")
 	}
 	if s.NoQuorumFreeze {
 		parts = append(parts, "no-quorum-policy=freeze")

@@ -1,34 +1,35 @@
 package sim
 
 import (
-	"fmt"
 	"math"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/tiers"
 )
 
-// fixedSeeds are played by every run of the tests, from 1 on. They take about a minute of CPU time.
-const fixedSeeds = 150
-
-func TestFixedSeeds(t *testing.T) {
-	var total Counts
-	for seed := uint64(1); seed <= fixedSeeds; seed++ {
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			r := Play(t, NewPlan(seed), Brief)
-			total.Add(r.Counts)
-			if r.Violation != nil {
-				t.Error(Shrink(r, func(p Plan) Result { return Play(t, p, Brief) }).Report(reportLines))
-			}
-		})
+// timings returns how many seeds a test plays for one order of events: all in "make test-full", and otherwise a quarter.
+func timings(all uint64) uint64 {
+	if tiers.Full() {
+		return all
 	}
-	t.Logf("%+v", total)
+	return (all + 2) / 4
+}
+
+// TestFixedSeeds plays the seeds up to 150 in "make test-full", and otherwise some of them, most made by init.
+func TestFixedSeeds(t *testing.T) {
+	s := searcher{first: 1, runs: 150, wanted: func(seed uint64) bool {
+		return tiers.Full() || seed <= 12 || seed <= 100 && NewPlan(seed).Setup.Init
+	}}
+	s.run(t)
+	assert.Greater(t, s.counts.Failovers, s.played)
 }
 
 func TestASeedReplaysExactly(t *testing.T) {
 	digests := map[uint64]bool{}
-	for seed := uint64(1); seed <= 3; seed++ {
+	for seed := uint64(1); seed <= timings(3); seed++ {
 		first, second := Play(t, NewPlan(seed), Brief), Play(t, NewPlan(seed), Brief)
 		require.Equal(t, first.Report(math.MaxInt), second.Report(math.MaxInt), "seed %d", seed)
 		assert.Equal(t, first.Digest, second.Digest, "seed %d", seed)
@@ -37,7 +38,8 @@ func TestASeedReplaysExactly(t *testing.T) {
 		assert.Equal(t, logged.Report(math.MaxInt), Play(t, NewPlan(seed), Actions).Report(math.MaxInt), "seed %d, the log", seed)
 		digests[first.Digest] = true
 	}
-	assert.Len(t, digests, 3)
+	digests[Play(t, Plan{Setup: DefaultSetup()}, Brief).Digest] = true
+	assert.Len(t, digests, int(timings(3))+1)
 }
 
 func TestShrinkKeepsTheFaultsThatMatter(t *testing.T) {

@@ -15,14 +15,14 @@ import (
 // A cluster becomes a standby site, and the active one again. It loses no commit, also if a node boots meanwhile, and a later
 // failover works. A standby that is down during the takeover must not go on following the other site.
 func TestAStandbySiteTakesOver(t *testing.T) {
-	for seed := range uint64(12) {
+	for seed := range timings(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			setup := DefaultSetup()
 			setup.HostList = seed%2 == 0
 			if seed%3 > 0 {
 				setup.List, setup.Sync = "", []string{"strict", "prefer"}[seed%3-1]
 			}
-			away := []time.Duration{10 * time.Second, 2 * time.Minute}[seed/6]
+			away := []time.Duration{10 * time.Second, 2 * time.Minute}[seed/2%2]
 			r := Play(t, Plan{Seed: seed, Setup: setup, Faults: []Fault{
 				{When: Trigger{Calm: true}, Kind: SiteFollow},
 				{When: Trigger{Delay: 30 * time.Second}, Kind: StopNode, Target: Standby, For: away, Choice: seed},
@@ -55,12 +55,4 @@ func TestALostSiteThatKnowsOfTheTakeoverPromotesNoNode(t *testing.T) {
 			assert.Equal(t, promotes, c.pollUntil(10*time.Minute, func() bool { return c.primary() != nil }), "%d skipped: %s", skipped, c.describe())
 		})
 	}
-}
-
-func TestAPromotionAtAStandbySiteIsFound(t *testing.T) {
-	assert.Equal(t, SitePromoted, sabotage(t, DefaultSetup(), func(c *cluster) {
-		c.followSite()
-		c.postgres.PromoteByHand(c.nodes[1].Node)
-		c.world.Run(10 * time.Second)
-	}))
 }

@@ -40,8 +40,7 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 				return 0
 			}
 			old := c.primary()
-			old.heldOff++
-			old.PowerOff()
+			old.lose()
 			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
 		})
 	}
@@ -73,8 +72,7 @@ func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
 				}
 				return 0
 			}
-			old.heldOff++
-			old.PowerOff()
+			old.lose()
 			assert.True(t, c.world.RunUntil(want.within, func() bool { return c.ledger.last.node != old }), name)
 			assert.True(t, c.world.RunUntil(time.Minute, func() bool { return c.postgres.SlotCount(c.primary().Node) > 0 }), name)
 		})
@@ -90,9 +88,7 @@ func (c *cluster) killFollower(call machine.Call) {
 
 // startByInit returns a cluster as init makes it, whose standbys stream by their slots.
 func startByInit(nodes int) *cluster {
-	plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))}
-	plan.Setup.Nodes = nodes
-	c := newCluster(plan, Brief)
+	c := newCluster(Plan{Seed: 1, Setup: initSetup(nodes)}, Brief)
 	c.start()
 	c.world.Run(30 * time.Second)
 	return c
@@ -102,16 +98,14 @@ func startByInit(nodes int) *cluster {
 func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
 	for name, fault := range map[string]func(c *cluster, primary, standby *node){
 		"a failover": func(_ *cluster, primary, _ *node) {
-			primary.heldOff++
-			primary.PowerOff()
+			primary.lose()
 		},
 		"a handover": func(c *cluster, primary, _ *node) {
 			primary.heldStandby++
 			c.pacemaker.SetStandby(c.console(), primary.Node, true)
 		},
 		"a restart of a primary that was alone": func(c *cluster, primary, standby *node) {
-			standby.heldOff++
-			standby.PowerOff()
+			standby.lose()
 			for range 2 { // the first crash ends in a restart in place
 				c.world.Run(time.Minute)
 				c.postgres.KillPostmaster(primary.Node, 0)
@@ -123,7 +117,7 @@ func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
 			defer c.world.Close()
 			primary, before := c.primary(), c.ledger.last.Position.Timeline
 			standby := c.others(primary)[0]
-			primary.Slowdown, standby.Slowdown, c.comeback.lastSlow = 70, 70, time.Hour
+			primary.Slowdown, standby.Slowdown = 70, 70
 			fault(c, primary, standby)
 			assert.True(t, c.world.RunUntil(3*time.Minute, func() bool { return c.ledger.last.Position.Timeline > before }), name)
 		})
@@ -186,7 +180,6 @@ func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()
 		c.pacemaker.DelayPromotion(3 * time.Minute)
-		c.comeback.lastSlow = time.Hour
 		c.primary().heldStandby++
 		c.pacemaker.SetStandby(c.console(), c.primary().Node, true)
 		assert.True(t, c.world.RunUntil(time.Minute, c.pacemaker.StartsSlowResource))
@@ -218,8 +211,7 @@ func TestARefusedPromotionIsRepeatedWithinTheMinute(t *testing.T) {
 			return 0
 		}
 		old := c.primary()
-		old.heldOff++
-		old.PowerOff()
+		old.lose()
 		assert.True(t, c.world.RunUntil(time.Minute, func() bool { return restarted }))
 		assert.True(t, c.world.RunUntil(writesWithin, func() bool { return c.ledger.last.node != old }), c.describe())
 	})

@@ -82,7 +82,7 @@ func (c *cluster) awaitNextPrimary() {
 		if primary != nil {
 			return primary != before || waited > 2*noticedWithin
 		}
-		if c.pacemaker.DC() != nil && !c.pacemaker.Idle() || c.progress.winnerCertain || c.owesWrites() {
+		if c.pacemaker.DC() != nil && !c.pacemaker.Idle() || c.progress.winner != nil || c.owesWrites() {
 			lastHope = c.world.Elapsed()
 		}
 		return waited > primaryAgainWait+2*c.plan.Setup.StandbyMonitor && c.world.Elapsed() > lastHope+2*progressEvery

@@ -23,9 +23,9 @@ func TestAClusterMadeByInitComesBack(t *testing.T) {
 		"a slow resource precedes the promotion":  {{Kind: SlowResource, For: Forever}, {When: calm, Kind: PowerLoss, Target: Primary, For: time.Second, From: NextPrimary}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			for seed := range uint64(6) {
-				plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init"))}
-				plan.Setup.Nodes = 3
+			for seed := range timings(6) {
+				plan := Plan{Seed: seed, Setup: initSetup(3)}
+				plan.Setup.Watchdog = seed%2 == 0
 				for _, f := range faults {
 					f.Choice = seed
 					plan.Faults = append(plan.Faults, f)
@@ -40,7 +40,7 @@ func TestAClusterMadeByInitComesBack(t *testing.T) {
 
 // No standby's monitor has seen the first record yet.
 func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
-	for seed := range uint64(6) {
+	for seed := range timings(6) {
 		plan := Plan{Seed: seed, Setup: DefaultSetup(), Early: true, Faults: []Fault{
 			{When: Trigger{Delay: 500 * time.Millisecond}, Kind: PowerLoss, Target: Primary, For: Forever},
 		}}
@@ -53,12 +53,11 @@ func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
 
 // The command runs on the DC. Its constraint would keep the primary on one node for good.
 func TestTheAgentsRemoveTheConstraintOfALostSwitchover(t *testing.T) {
-	for seed := range uint64(3) {
-		plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init")), Faults: []Fault{
+	for seed := range timings(3) {
+		plan := Plan{Seed: seed, Setup: initSetup(3), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: Switchover, Choice: seed},
 			{When: Trigger{Delay: 300 * time.Millisecond}, Kind: PowerLoss, Target: DC, For: 20 * time.Second},
 		}}
-		plan.Setup.Nodes = 3
 		r := Play(t, plan, Brief)
 		require.Nil(t, r.Violation, r.Report(reportLines))
 	}
@@ -66,13 +65,12 @@ func TestTheAgentsRemoveTheConstraintOfALostSwitchover(t *testing.T) {
 
 // The primary has the node in standby mode probed, so that half of the nodes know before it goes on alone.
 func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
-	for seed := range uint64(4) {
-		plan := Plan{Seed: seed, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(seed, "init")), Faults: []Fault{
+	for seed := range timings(4) {
+		plan := Plan{Seed: seed, Setup: initSetup(3), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: StandbyMode, Target: Running, For: 2 * time.Minute, Choice: seed},
 			{When: Trigger{Delay: 20 * time.Second}, Kind: PowerLoss, Target: Running, For: time.Minute},
 			{When: Trigger{Delay: 40 * time.Second}, Kind: Reconfigure},
 		}}
-		plan.Setup.Nodes = 3
 		r := Play(t, plan, Brief)
 		require.Nil(t, r.Violation, r.Report(reportLines))
 		assert.Less(t, r.LongestGap, 12*time.Second, r.Report(reportLines))
@@ -81,10 +79,10 @@ func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
 
 // A standby is away for longer than its slot keeps WAL. Then the other one is lost.
 func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
-	plan := Plan{Seed: 1, Setup: DefaultSetup().asInitMakesIt(machine.NewRand(1, "init")), Faults: []Fault{
+	plan := Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
 		{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: PowerLoss, Target: Standby, For: 8 * time.Minute},
 	}}
-	plan.Setup.Nodes, plan.Setup.CommitEvery = 3, 2*time.Second
+	plan.Setup.CommitEvery = 2 * time.Second
 	for choice := range uint64(50) {
 		plan.Faults = append(plan.Faults, Fault{When: Trigger{Delay: 8 * time.Second}, Kind: BulkWrite, Choice: choice})
 	}
@@ -97,8 +95,7 @@ func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
 
 // Both nodes lose power while the only synchronous standby is cloned. It may have been promoted unnoticed, and gives no vote.
 func TestAPossiblePrimaryWithHalfReplacedDataIsAwaited(t *testing.T) {
-	setup := DefaultSetup().asInitMakesIt(machine.NewRand(1, "init"))
-	setup.Nodes = 2
+	setup := initSetup(2)
 	assert.Empty(t, sabotage(t, setup, func(c *cluster) {
 		c.world.Run(15 * time.Second)
 		beginClone(t, c, c.nodes[1])

@@ -74,6 +74,11 @@ func (c *cluster) onlyVotes(n *node) bool { return n.Name == c.plan.Setup.Unequa
 
 func (c *cluster) isDelayed(n *node) bool { return n.Name == c.plan.Setup.Unequal.Delayed }
 
+// mayBeSynchronous reports whether sync=prefer has commits wait for a node.
+func (c *cluster) mayBeSynchronous(n *node) bool {
+	return !c.onlyVotes(n) && !c.isDelayed(n) && n.Name != c.plan.Setup.Unequal.NoSync
+}
+
 // checkExcluded reports a managed list that still has a delayed, nosync or voting node in a cluster that has recovered, although the
 // other nodes are enough.
 func (c *cluster) checkExcluded() {

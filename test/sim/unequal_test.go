@@ -27,7 +27,7 @@ func TestAFailoverBesideADelayedStandby(t *testing.T) {
 // A list that has too few nodes is filled up with a nosync node, and never with one that only votes.
 func TestNoRecordWaitsForAVotingNode(t *testing.T) {
 	for _, nosync := range []string{"", "n2"} {
-		for seed := range uint64(3) {
+		for seed := range timings(3) {
 			setup := DefaultSetup()
 			setup.List, setup.Sync, setup.Unequal = "", metadata.SyncStrict, Unequal{NoSync: nosync, Voter: "n3"}
 			r := Play(t, Plan{Seed: seed, Setup: setup}, Actions)

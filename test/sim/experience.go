@@ -1,0 +1,153 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/wal"
+	"pgsqlms/test/sim/postgres"
+)
+
+// This file notes what each node has been through. owed.go concludes from that whether an election may wait.
+
+const (
+	// informedAfter is the number of monitors for which a standby has to stream until it knows what the primary knows.
+	informedAfter = 4
+
+	// A standby that lacks more WAL than farBehind, or does not stream, counts as away for sync=prefer after awayAfter.
+	farBehind = 16 << 20
+	awayAfter = 15*time.Second - 2*progressEvery // either end may be seen one look late
+)
+
+// lastTerm describes the node that has taken writes last. It may have acknowledged nothing.
+type lastTerm struct {
+	node    *node
+	history wal.History
+	list    postgres.StandbyList
+}
+
+// experience is what a node has been through, and so what it can know in an election.
+type experience struct {
+	following stopwatch     // for how long it has been the primary or kept up with it, without a fault
+	informed  time.Duration // when that had last gone on for informedAfter monitors
+	lagging   time.Duration // for how long it has not kept up with a primary
+	stopped   bool          // or about to be, and it has not streamed since
+
+	// Since the node was informed last:
+	interrupted bool    // it was stopped or has left the cluster, so it may have missed any change
+	setAside    bool    // it was stopped in such a way that a primary may go on alone without telling it
+	suspects    []*node // these nodes were the primary, or may have been promoted
+
+	// mayRunAlone means that it was the primary without any standby, and that no standby has been informed since.
+	mayRunAlone bool
+}
+
+// informAll is for a cluster that has just started, and in which no node can have missed anything.
+func (c *cluster) informAll() {
+	for _, n := range c.nodes {
+		c.inform(n, c.lastPrimary())
+	}
+}
+
+func (c *cluster) inform(n, primary *node) {
+	n.informed, n.interrupted, n.setAside, n.stopped = c.world.Elapsed(), false, false, false
+	n.suspects = append(n.suspects[:0], primary)
+	if n != primary && c.mayBeSynchronous(n) {
+		for _, other := range c.nodes {
+			other.mayRunAlone = false
+		}
+	}
+}
+
+// followStandbys is called at each look at the cluster. primary may be nil.
+func (c *cluster) followStandbys(primary *node, undisturbed bool) {
+	for _, n := range c.nodes {
+		keepsUp := primary != nil && (n == primary || c.keepsUp(n, primary))
+		if n.lagging += progressEvery; keepsUp || !c.anyWritable() {
+			n.lagging = 0
+		}
+		n.stopped = n.stopped && !keepsUp
+		if !keepsUp || !undisturbed {
+			n.following = stopwatch{}
+		} else if c.advance(&n.following) > informedAfter*c.plan.Setup.StandbyMonitor {
+			c.inform(n, primary)
+		}
+	}
+}
+
+func (c *cluster) keepsUp(n, primary *node) bool {
+	return c.streamsFrom(n, primary) && c.postgres.End(n.Node).LSN+farBehind >= c.postgres.End(primary.Node).LSN
+}
+
+// notePrimary is called now and then for a node that takes writes.
+func (c *cluster) notePrimary(n *node) {
+	if last := c.lastTerm.node; last == nil || n.promotedAt >= last.promotedAt {
+		c.lastTerm = lastTerm{n, c.postgres.History(n.Node), c.postgres.SynchronousStandbys(n.Node)}
+	}
+	c.noteIfAlone(n)
+}
+
+// noteIfAlone notes whether sync=prefer allows a primary or a candidate to do without a synchronous standby.
+func (c *cluster) noteIfAlone(primary *node) {
+	isStandby := func(n *node) bool {
+		return n != primary && c.mayBeSynchronous(n) && !n.stopped && n.lagging < awayAfter && c.couldStream(n, primary)
+	}
+	if c.pacemaker.Quorate(primary.Node) && !slices.ContainsFunc(c.nodes, isStandby) {
+		primary.mayRunAlone = true
+	}
+}
+
+// suspect notes that these nodes may be promoted.
+func (c *cluster) suspect(names []string) {
+	for _, name := range names {
+		candidate := c.of(c.world.Node(name))
+		for _, n := range c.nodes {
+			if !slices.Contains(n.suspects, candidate) {
+				n.suspects, n.following = append(n.suspects, candidate), stopwatch{}
+			}
+		}
+	}
+}
+
+// noteTransition is called at the beginning of each action that Pacemaker tells about its transition.
+func (c *cluster) noteTransition(lists ocf.Notification) {
+	c.suspect(lists.Promote)
+	if primaryStays(lists) {
+		for _, name := range lists.Stop {
+			n := c.of(c.world.Node(name))
+			n.stopped, n.following = true, stopwatch{}
+		}
+	}
+	c.observeAll()
+}
+
+func primaryStays(lists ocf.Notification) bool {
+	return slices.ContainsFunc(lists.Promoted, func(name string) bool { return !slices.Contains(lists.Demote, name) })
+}
+
+// noteStop is called when Pacemaker stops an instance. Unless that has failed, a primary that goes on alone still
+// tells its node: if no primary stays now, and in standby mode while another standby runs.
+func (c *cluster) noteStop(n *node, lists ocf.Notification) {
+	promotesOther := slices.ContainsFunc(lists.Promote, func(name string) bool { return name != n.Name })
+	if slices.Contains(lists.Start, n.Name) && !primaryStays(lists) && !promotesOther {
+		return // there is no primary whose changes it could miss during this restart
+	}
+	otherRuns := slices.ContainsFunc(c.others(n), func(other *node) bool {
+		return !other.heldAway() && other.server.streamsFrom() != nil
+	})
+	isTold := (!primaryStays(lists) || n.heldStandby > 0 && otherRuns) && !c.hasFailed(n, n)
+	if c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !isTold {
+		n.setAside = true
+	}
+	n.interrupt()
+}
+
+// noteShutdown is called when a demotion or a stop begins. A primary votes for all running standbys at its shutdown.
+func (c *cluster) noteShutdown(n *node, lists ocf.Notification) {
+	if c.postgres.IsPrimary(n.Node) {
+		c.suspect(lists.Unpromoted)
+	}
+}
+
+func (e *experience) interrupt() { e.interrupted, e.following = true, stopwatch{} }

@@ -1,0 +1,130 @@
+package sim
+
+import (
+	"slices"
+
+	"pgsqlms/internal/crm"
+	"pgsqlms/metadata"
+)
+
+// This file decides whether the cluster owes its clients a promotion. It goes by the ledger, and by what has happened
+// to PostgreSQL and Pacemaker. It reads nothing that the agent has stored or published, so a wrong or unreadable record
+// excuses no wait. Each exception stands in docs/data-safety.md, under "No node is promoted".
+
+// owedWinner returns a node that an election among these voters has to find, or nil if the election may wait.
+func (c *cluster) owedWinner(voters []*node) *node {
+	if !c.canProveCommits(voters) {
+		return nil
+	}
+	// The winner needs all WAL of these nodes, because it cannot tell which part of that was acknowledged.
+	ineligible := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		return !slices.Contains(voters, n) && !c.isInStandbyMode(n) || c.canBePromoted(n) || c.onlyVotes(n)
+	})
+	for _, n := range voters {
+		if c.canBePromoted(n) && c.canGetCommits(n, ineligible) {
+			return n
+		}
+	}
+	return nil
+}
+
+// canBePromoted reports whether a node may run, may be the primary, has not diverged, and can become consistent.
+func (c *cluster) canBePromoted(n *node) bool {
+	return !c.isInStandbyMode(n) && c.mayBePrimary(n) && !c.hasLeftHistory(n) && !c.postgres.EndsBeforeConsistency(n.Node)
+}
+
+// isInStandbyMode includes a mode that the administrator has ended, and that an older CIB has brought back.
+func (c *cluster) isInStandbyMode(n *node) bool {
+	return n.heldStandby > 0 || c.pacemaker.InStandbyMode(c.console(), n.Node)
+}
+
+// hasLeftHistory reports whether a node has WAL outside the last primary's timeline history.
+func (c *cluster) hasLeftHistory(n *node) bool {
+	return !c.lastTerm.history.Contains(c.postgres.End(n.Node))
+}
+
+// canGetCommits reports whether a node has every acknowledged commit and all WAL of some nodes that cannot be promoted,
+// or can fetch that from a banned or delayed one.
+func (c *cluster) canGetCommits(n *node, ineligible []*node) bool {
+	hasAll := func(holder *node) bool {
+		return c.holdsEveryCommit(holder) && !slices.ContainsFunc(ineligible, func(other *node) bool {
+			return c.postgres.Diverged(other.Node, holder.Node) && !c.haveForked(other, holder)
+		})
+	}
+	return hasAll(n) || slices.ContainsFunc(ineligible, func(from *node) bool {
+		sends := from.server.answers() && c.world.Data.Reaches(n.Node, from.Node) && c.couldStream(n, from)
+		return !c.mayBePrimary(from) && !c.hasLeftHistory(from) && sends && hasAll(from)
+	})
+}
+
+// canProveCommits reports whether the voters can rule out that the absent nodes hold a commit which they lack.
+func (c *cluster) canProveCommits(voters []*node) bool {
+	absent := c.absentFrom(voters)
+	switch {
+	case len(absent) == 0:
+		return true
+	case slices.ContainsFunc(voters, c.isOnUnknownTimeline):
+		return false
+	case !c.mayIncludePrimary(absent, voters):
+		return true
+	case len(absent) > 1: // a commit may be on that primary and one standby alone
+		return false
+	}
+	return c.plan.Setup.Sync != metadata.SyncPrefer || !absent[0].mayRunAlone && c.wouldKnowOfLonePrimary(voters)
+}
+
+// absentFrom returns the nodes with data that are not among the voters.
+func (c *cluster) absentFrom(voters []*node) []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		return slices.Contains(voters, n) || c.onlyVotes(n)
+	})
+}
+
+// isOnUnknownTimeline reports whether a node is on a timeline that the last primary's history lacks. For all that the
+// voters know, it may have acknowledged commits there together with an absent node.
+func (c *cluster) isOnUnknownTimeline(n *node) bool {
+	_, known := c.lastTerm.history.Until(c.postgres.End(n.Node).Timeline)
+	return !known
+}
+
+// mayIncludePrimary reports whether an absent node was the primary, or may have been promoted unnoticed. For example,
+// n1 waits for ANY 1 (n2) and is stopped. n2 needs no other vote then, so n1 and n3 cannot know what has become of it.
+func (c *cluster) mayIncludePrimary(absent, voters []*node) bool {
+	isSuspect := func(n *node) bool {
+		return n.mayRunAlone || slices.ContainsFunc(voters, func(voter *node) bool {
+			return slices.Contains(voter.suspects, n)
+		})
+	}
+	last := c.lastTerm
+	listedVoters := count(voters, func(n *node) bool { return n != last.node && last.list.Has(n.Name) })
+	return slices.ContainsFunc(absent, isSuspect) || last.node.interrupted && listedVoters < last.list.Need
+}
+
+// wouldKnowOfLonePrimary reports whether a voter would have been told before a primary went on without a synchronous
+// standby. Such a primary tells each standby that runs, and of three or more nodes with data at least half.
+func (c *cluster) wouldKnowOfLonePrimary(voters []*node) bool {
+	tellsHalf := len(c.nodes) > 2 && !slices.ContainsFunc(c.nodes, c.onlyVotes)
+	return slices.ContainsFunc(voters, func(n *node) bool { return !n.interrupted }) ||
+		tellsHalf && 2*count(voters, func(n *node) bool { return !n.setAside }) > len(c.nodes)
+}
+
+func count(nodes []*node, such func(*node) bool) (found int) {
+	for _, n := range nodes {
+		if such(n) {
+			found++
+		}
+	}
+	return found
+}
+
+// filesCanVote reports whether a probe may read the end of the WAL on a node in standby mode.
+func (c *cluster) filesCanVote(n *node) bool {
+	return !c.hasFailed(c.of(c.console()), n) && !c.postgres.CrashedAsPrimary(n.Node) &&
+		!c.postgres.HasNotRunSinceCopy(n.Node)
+}
+
+// hasFailed reports whether Pacemaker shows a failure on a node. A failed action stays when attrd has lost the count.
+func (c *cluster) hasFailed(seenFrom, n *node) bool {
+	return c.pacemaker.FailCount(seenFrom.Node, n.Node) > 0 ||
+		slices.ContainsFunc(c.pacemaker.State(seenFrom.Node).Failures, func(f crm.Failure) bool { return f.Node == n.Name })
+}
