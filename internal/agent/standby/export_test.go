@@ -31,3 +31,7 @@ func (sb *Monitor) WritesWaitForThisNode(ctx context.Context) bool {
 func (sb *Monitor) StreamsWithoutPrimary(ctx context.Context, status query.Status) (without, settled bool) {
 	return sb.streamsWithoutPrimary(ctx, status)
 }
+
+func (sb *Monitor) ScoresAreLeftOver(ctx context.Context, scores map[string]int, doubtAll bool) bool {
+	return sb.scoresAreLeftOver(ctx, scores, doubtAll)
+}

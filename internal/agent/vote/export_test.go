@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
 
@@ -18,6 +19,10 @@ func (v *Voter) Decide(
 ) ([]election.Vote, error) {
 	a, err := v.decide(ctx, me, record, t, e)
 	return a.votes, err
+}
+
+func (v *Voter) RefuseLivePrimary(ctx context.Context, me election.Vote, last *election.Record) error {
+	return v.refuseLivePrimary(ctx, me, nil, last, query.Status{})
 }
 
 func (v *Voter) Gather(ctx context.Context, self string, t election.Transition) evidence {

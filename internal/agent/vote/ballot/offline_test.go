@@ -45,6 +45,17 @@ func waitsForC(t *testing.T) (cluster *agenttest.FakeCluster, a *agenttest.Agent
 	}
 }
 
+// The primary a went into standby mode, and c is lost. Only the WAL of a can settle the election.
+func TestAStoppedPrimaryIsAskedForItsLSN(t *testing.T) {
+	cluster, a, _ := waitsForC(t)
+	cluster.ClusterState.Nodes = []crm.Node{{Name: "a", Online: true, Standby: true}, {Name: "b", Online: true}}
+	v := election.Vacancy{Members: []string{"a", "b"}, Votes: []election.Vote{{Node: "b"}}}
+	waits := election.Outcome{Leader: "b", Awaits: []election.Wait{{Primary: "a", Of: []string{"c"}, Short: 1}}}
+	_, err := a.Ballots.NominateWithOfflineVotes(t.Context(), v, election.Nomination{Outcome: waits})
+	require.NoError(t, err)
+	require.Equal(t, []string{"a"}, cluster.Probed)
+}
+
 func TestOnlyANodeStoppedOnPurposeIsAskedForItsLSN(t *testing.T) {
 	for name, c := range map[string]struct {
 		change    func(*crm.State)
