@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -20,8 +21,16 @@ func TestACalmWaitForAClosedStandby(t *testing.T) {
 		"removes the ban":   func(s *Setup) { s.Unequal, s.Ranks.Banned = Unequal{}, []string{"n3"} },
 	} {
 		t.Run(remedy, func(t *testing.T) {
-			plan, err := ReadPlan("testdata/only-a-closed-delayed-standby-has-the-wal.json")
-			require.NoError(t, err)
+			plan := Plan{Seed: 9, Setup: Setup{
+				Nodes: 3, Sync: metadata.SyncStrict, Repair: metadata.RepairCopy, HostList: true,
+				LongTransactions: true, Unequal: Unequal{Delayed: "n3", Delay: 500 * time.Millisecond},
+				PrimaryMonitor: 3 * time.Second, StandbyMonitor: 4 * time.Second, CommitEvery: 400 * time.Millisecond,
+			}, Faults: []Fault{
+				{When: Trigger{Calm: true, Delay: 25 * time.Second}, Kind: Crash, Target: Standby},
+				{When: Trigger{Calm: true}, Kind: StandbyMode, Target: Standby, For: 30 * time.Second, Choice: 1},
+				{When: Trigger{Delay: time.Second}, Kind: DamagedWAL, Target: Primary},
+				{When: Trigger{Delay: 2 * time.Minute}, Kind: AbortTransition, Target: DC},
+			}}
 			change(&plan.Setup)
 			for range 50 { // n3 is closed only with some timings
 				r := Play(t, plan, Brief)
