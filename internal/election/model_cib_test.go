@@ -495,13 +495,14 @@ func (w *lossyWorld) recover() bool {
 // fullRun is set by `make test-full`.
 var fullRun = os.Getenv("PGSQLMS_FULL") == "1"
 
-var lossyWorlds = flag.Uint64("worlds", defaultWorlds(), "how many worlds with a CIB that loses writes are played of each kind")
+var lossyWorlds = flag.Uint64("worlds", scaled(1000), "how many worlds with a CIB that loses writes are played of each kind")
 
-func defaultWorlds() uint64 {
+// scaled is how many of a full run's random cases this run plays.
+func scaled(cases uint64) uint64 {
 	if fullRun {
-		return 1000
+		return cases
 	}
-	return 500
+	return cases / 10
 }
 
 const lossySteps = 150

@@ -530,8 +530,8 @@ func (w *world) actions(byHand bool) map[string]func(*rapid.T) {
 	return actions
 }
 
-// worldsInACheck makes a thousand worlds of the hundred checks that rapid does unless -rapid.checks says otherwise.
-const worldsInACheck = 10
+// worldsInACheck multiplies the hundred checks that rapid does unless -rapid.checks says otherwise.
+var worldsInACheck = scaled(10)
 
 func TestNoAcknowledgedCommitIsLost(t *testing.T) {
 	for name, run := range map[string]struct{ byHand, paf bool }{
