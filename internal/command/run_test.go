@@ -150,13 +150,18 @@ func withoutFiles(t *testing.T, do func()) {
 	do()
 }
 
-// At the deadline the program is killed, together with its children.
+// When its context ends, the program is killed, together with its children.
 func TestRunEndsTheWholeGroupWithItsContext(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 200*time.Millisecond)
-	defer cancel()
+	started := filepath.Join(t.TempDir(), "started")
+	require.NoError(t, syscall.Mkfifo(started, 0o600))
+	ctx, cancel := context.WithCancel(t.Context())
+	go func() {
+		defer cancel()
+		os.ReadFile(started)
+	}()
 	began := time.Now()
-	out, err := Run(ctx, sh("sleep 1000 & echo $!; wait"))
-	require.ErrorIs(t, err, context.DeadlineExceeded)
+	out, err := Run(ctx, sh("sleep 1000 & echo $!; : >"+started+"; wait"))
+	require.ErrorIs(t, err, context.Canceled)
 	require.Less(t, time.Since(began), 30*time.Second)
 	var pid int
 	_, scanErr := fmt.Sscan(out.Stdout, &pid)
@@ -164,6 +169,11 @@ func TestRunEndsTheWholeGroupWithItsContext(t *testing.T) {
 	require.Eventually(t, func() bool { return gone(pid) }, 10*time.Second, 5*time.Millisecond)
 
 	_, err = Run(ctx, sh("true"))
+	require.ErrorIs(t, err, context.Canceled)
+
+	ctx, stop := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	defer stop()
+	_, err = Run(ctx, sh("sleep 1000"))
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 

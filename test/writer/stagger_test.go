@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -53,13 +54,15 @@ func TestAnotherDialFindsTheAddressBack(t *testing.T) {
 }
 
 func TestStaggeredDialsAreBounded(t *testing.T) {
-	d := &dark{}
-	config := Config{Dial: d.dial, ConnectTimeout: 100 * time.Millisecond, Stagger: 20 * time.Millisecond}
-	began := time.Now()
-	_, err := dialer(config)(soon(t), "tcp", "192.0.2.1:5432")
-	assert.ErrorIs(t, err, context.DeadlineExceeded)
-	assert.GreaterOrEqual(t, time.Since(began), config.ConnectTimeout, "the patience is the same")
-	assert.LessOrEqual(t, d.begun.Load(), int32(6))
+	synctest.Test(t, func(t *testing.T) {
+		d := &dark{}
+		config := Config{Dial: d.dial, ConnectTimeout: 100 * time.Millisecond, Stagger: 20 * time.Millisecond}
+		began := time.Now()
+		_, err := dialer(config)(soon(t), "tcp", "192.0.2.1:5432")
+		assert.ErrorIs(t, err, context.DeadlineExceeded)
+		assert.GreaterOrEqual(t, time.Since(began), config.ConnectTimeout, "the patience is the same")
+		assert.LessOrEqual(t, d.begun.Load(), int32(6))
+	})
 }
 
 func TestAnErrorEndsStaggeredDials(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
@@ -118,18 +119,22 @@ func TestAPatientWriterIsStopped(t *testing.T) {
 }
 
 func TestAnAddressThatDoesNotAnswer(t *testing.T) {
-	dial := func(ctx context.Context, _, _ string) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }
-	w := begin(t, Config{Address: "192.0.2.1:5432", Dial: dial, ConnectTimeout: 20 * time.Millisecond})
-	a := awaitKind(t, w, Refused)
-	assert.GreaterOrEqual(t, a.Answered-a.Sent, 20*time.Millisecond)
+	synctest.Test(t, func(t *testing.T) {
+		dial := func(ctx context.Context, _, _ string) (net.Conn, error) { <-ctx.Done(); return nil, ctx.Err() }
+		w := begin(t, Config{Address: "192.0.2.1:5432", Dial: dial, ConnectTimeout: 20 * time.Millisecond})
+		a := awaitKind(t, w, Refused)
+		assert.GreaterOrEqual(t, a.Answered-a.Sent, 20*time.Millisecond)
+	})
 }
 
 func TestFailuresArePaced(t *testing.T) {
-	dial := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
-	w := begin(t, Config{Address: "192.0.2.1:5432", Dial: dial, Retry: 10 * time.Millisecond})
-	began := time.Now()
-	require.Eventually(t, func() bool { return len(w.History().Attempts) >= 20 }, 10*time.Second, time.Millisecond)
-	assert.GreaterOrEqual(t, time.Since(began), 180*time.Millisecond)
+	synctest.Test(t, func(t *testing.T) {
+		dial := func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }
+		w := begin(t, Config{Address: "192.0.2.1:5432", Dial: dial, Retry: 10 * time.Millisecond})
+		began := time.Now()
+		require.Eventually(t, func() bool { return len(w.History().Attempts) >= 20 }, 10*time.Second, time.Millisecond)
+		assert.GreaterOrEqual(t, time.Since(began), 180*time.Millisecond)
+	})
 }
 
 func TestTheTableIsMade(t *testing.T) {

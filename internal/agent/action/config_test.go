@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
@@ -23,33 +24,37 @@ func hang(ctx context.Context) error {
 
 // A hung name service leaves most of an action's time: stop must still be able to end the server.
 func TestNameServiceThatHangs(t *testing.T) {
-	ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
-	defer cancel()
-	req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
-	c := action.ReadConfig(ctx, withNameService(hang), req, "")
-	assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
-	require.Len(t, c.Problems, 1)
-	assert.ErrorContains(t, c.Problems[0], `no user "far"`)
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), 400*time.Millisecond)
+		defer cancel()
+		req := ocf.ParseRequest([]string{"stop"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"}, time.Now())
+		c := action.ReadConfig(ctx, withNameService(hang), req, "")
+		assert.NoError(t, ctx.Err(), "nothing is left of the action's time")
+		require.Len(t, c.Problems, 1)
+		assert.ErrorContains(t, c.Problems[0], `no user "far"`)
+	})
 }
 
 // A demotion validates nothing, and still starts no instance as a substitute user. It bans the node for a user that does not
 // exist, but not for a failed lookup.
 func TestDemotionWithoutTheSystemUser(t *testing.T) {
-	unknown := func(context.Context) error { return command.ErrUnknownUser }
-	broken := func(context.Context) error { return errors.New("/usr/bin/getent exited with 1: ") }
-	for _, c := range []struct {
-		answer func(context.Context) error
-		want   ocf.ExitCode
-	}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"},
-			time.Now())
-		a := agenttest.On(t, &agenttest.FakeCluster{}, req)
-		*a.Conf = action.ReadConfig(ctx, withNameService(c.answer), req, "")
-		cancel()
-		assert.Equal(t, c.want, ocf.CodeOf(a.Server.StartStandby(t.Context())))
-		assert.Equal(t, c.want, ocf.CodeOf(a.Validator.CheckAll(t.Context())), "nor does a start")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		unknown := func(context.Context) error { return command.ErrUnknownUser }
+		broken := func(context.Context) error { return errors.New("/usr/bin/getent exited with 1: ") }
+		for _, c := range []struct {
+			answer func(context.Context) error
+			want   ocf.ExitCode
+		}{{hang, ocf.ErrGeneric}, {broken, ocf.ErrGeneric}, {unknown, ocf.ErrInstalled}} {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			req := ocf.ParseRequest([]string{"demote"}, []string{"OCF_RESKEY_pgdata=" + t.TempDir(), "OCF_RESKEY_system_user=far"},
+				time.Now())
+			a := agenttest.On(t, &agenttest.FakeCluster{}, req)
+			*a.Conf = action.ReadConfig(ctx, withNameService(c.answer), req, "")
+			cancel()
+			assert.Equal(t, c.want, ocf.CodeOf(a.Server.StartStandby(t.Context())))
+			assert.Equal(t, c.want, ocf.CodeOf(a.Validator.CheckAll(t.Context())), "nor does a start")
+		}
+	})
 }
 
 // nameService replaces the machine's lookup of users.

@@ -3,6 +3,7 @@
 package crash_test
 
 import (
+	"context"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -72,6 +73,19 @@ func prove(a agenttest.RealInstance, t *testing.T, standby agenttest.RealInstanc
 	control, err := a.DB.Control(t.Context())
 	require.NoError(t, err)
 	return crash.ProveRestart(t.Context(), a.DB, control, crash.RestartProofOf("b"), []string{standby.Conf.Host})
+}
+
+// askFlushed asks as the proof does, but awaits the error of a query that runs out of time. The proof gives that 10 ms.
+func askFlushed(a agenttest.RealInstance, t *testing.T, standby agenttest.RealInstance) error {
+	t.Helper()
+	control, err := a.DB.Control(t.Context())
+	require.NoError(t, err)
+	conninfo, err := a.DB.ConfiguredConninfo(t.Context())
+	require.NoError(t, err)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+	defer cancel()
+	_, err = a.DB.FlushedAt(ctx, conninfo.At(standby.Conf.Host), control.SystemIdentifier)
+	return err
 }
 
 // killAndHandle kills the postmaster, and reports whether the watcher has restarted it.
@@ -167,7 +181,8 @@ func TestRealAStandbyMustKnowWhatItHasFlushed(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, syscall.Kill(receiver, syscall.SIGSTOP))
 	primary.Down(t, pg.Kill)
-	require.ErrorContains(t, prove(primary, t, standby), "its WAL receiver is still connected")
+	require.ErrorContains(t, prove(primary, t, standby), "it is not known how far")
+	require.ErrorContains(t, askFlushed(primary, t, standby), "its WAL receiver is still connected")
 	require.NoError(t, syscall.Kill(receiver, syscall.SIGCONT))
 	require.NoError(t, prove(primary, t, standby))
 	require.ErrorContains(t, prove(primary, t, agenttest.RealAgent(t, "")), "found the system identifier")

@@ -47,6 +47,19 @@ func (w FakeTools) Tool(name, script string) {
 	require.NoError(w.T, WriteProgram(filepath.Join(w.Dir, name), []byte(text), 0o700))
 }
 
+// WhenFileExists calls do in the background once a file exists.
+func (w FakeTools) WhenFileExists(name string, do func()) {
+	go func() {
+		for range 3000 {
+			if _, err := os.Stat(filepath.Join(w.Dir, name)); err == nil {
+				do()
+				return
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}()
+}
+
 // WriteProgram is os.WriteFile for a file that is executed later. A process that a parallel test forks meanwhile would
 // inherit the open file for a moment, and executing it would fail with ETXTBSY.
 func WriteProgram(path string, text []byte, mode os.FileMode) error {

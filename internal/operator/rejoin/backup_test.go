@@ -63,7 +63,7 @@ func (w *rejoinFixture) runUntilCleanup() {
 	w.T.Helper()
 	ctx, cancel := context.WithCancel(w.T.Context())
 	defer cancel()
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(w.T, err)
 }

@@ -145,7 +145,7 @@ func TestRejoinWaitsForAPendingStart(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	w.Tool("crm_mon", `[ "$(grep -c crm_mon "$d/calls")" -lt 4 ] || touch "$d/waits"; cat "$d/mon"`)
-	w.whenFileExists("waits", cancel)
+	w.WhenFileExists("waits", cancel)
 	_, err = w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.NotContains(t, w.out.String(), "PostgreSQL does not run here")

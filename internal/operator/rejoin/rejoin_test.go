@@ -136,19 +136,6 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	return w
 }
 
-// whenFileExists calls do in the background once a file exists.
-func (w *rejoinFixture) whenFileExists(name string, do func()) {
-	go func() {
-		for range 3000 {
-			if _, err := os.Stat(filepath.Join(w.Dir, name)); err == nil {
-				do()
-				return
-			}
-			time.Sleep(10 * time.Millisecond)
-		}
-	}()
-}
-
 // requireBanRemoved asserts that the constraint was created and removed.
 func (w *rejoinFixture) requireBanRemoved() {
 	w.T.Helper()
@@ -169,7 +156,7 @@ func (w *rejoinFixture) requireDataUnchanged() {
 func TestRejoinPutsNewDataInPlace(t *testing.T) {
 	w := newRejoinFixture(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel) // no PostgreSQL will start here
+	w.WhenFileExists("cleaned", cancel) // no PostgreSQL will start here
 	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
@@ -196,7 +183,7 @@ func TestRejoinDiscardsOldData(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.r.v.Keep, w.r.v.NoRoom = false, true
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Empty(t, w.r.v.Kept)
@@ -230,7 +217,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 			w := newRejoinFixture(t)
 			w.Write("hang", "")
 			ctx, stop := signal.NotifyContext(t.Context(), s)
-			w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), s) })
+			w.WhenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), s) })
 			code, err := w.r.execute(ctx, nil)
 			stop()
 			require.NoError(t, err)
@@ -270,15 +257,17 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 		w.requireBanRemoved()
 	})
 	t.Run("when Pacemaker does not stop it", func(t *testing.T) {
-		w := newRejoinFixture(t)
-		w.running()
-		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
-		defer cancel()
-		_, err := w.r.execute(ctx, nil)
-		require.NoError(t, err)
-		require.NotContains(t, w.Calls(), "pg_basebackup")
-		w.requireBanRemoved()
-		w.requireDataUnchanged()
+		operatortest.InBubble(t, func(t *testing.T) {
+			w := newRejoinFixture(t)
+			w.running()
+			ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+			defer cancel()
+			_, err := w.r.execute(ctx, nil)
+			require.NoError(t, err)
+			require.NotContains(t, w.Calls(), "pg_basebackup")
+			w.requireBanRemoved()
+			w.requireDataUnchanged()
+		})
 	})
 	t.Run("when there was a failover meanwhile", func(t *testing.T) {
 		w := newRejoinFixture(t)
@@ -467,38 +456,40 @@ func TestRejoinedStreams(t *testing.T) {
 
 // The primary is asked why the standby does not stream, unless the query would disturb it.
 func TestRejoinSaysWhyItDoesNotStream(t *testing.T) {
-	streaming := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
-	idle := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
-	idle.Report.Receiver = nil
-	ends := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
-	receiver := *ends.Report.Receiver
-	receiver.Status, ends.Report.Receiver = "stopping", &receiver
-	refusal := remote.Upstream{Refusal: `replication slot "n2" does not exist`}
-	for name, c := range map[string]struct {
-		last  survey.Answer
-		says  remote.Upstream
-		fails error
-		want  string
-	}{
-		"refused":       {idle, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
-		"refused again": {ends, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
-		"unanswered":    {idle, remote.Upstream{}, operatortest.ErrConnRefused, "; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
-		"nothing said":  {idle, remote.Upstream{}, nil, ""},
-		"streams":       {streaming, refusal, nil, ""},
-		"silent":        {operatortest.NoAnswer(operatortest.ErrConnRefused), refusal, nil, ""},
-		"a primary":     {operatortest.PrimaryAt(operatortest.At(2, 0x1742228)), refusal, nil, ""},
-	} {
-		r := rejoiner{last: c.last, askUpstream: func(context.Context) (remote.Upstream, error) { return c.says, c.fails }}
-		require.Equal(t, c.want, r.primaryRefusal(t.Context()), name)
-	}
+	operatortest.InBubble(t, func(t *testing.T) {
+		streaming := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
+		idle := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
+		idle.Report.Receiver = nil
+		ends := operatortest.StandbyAt(operatortest.At(2, 0x1742228))
+		receiver := *ends.Report.Receiver
+		receiver.Status, ends.Report.Receiver = "stopping", &receiver
+		refusal := remote.Upstream{Refusal: `replication slot "n2" does not exist`}
+		for name, c := range map[string]struct {
+			last  survey.Answer
+			says  remote.Upstream
+			fails error
+			want  string
+		}{
+			"refused":       {idle, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
+			"refused again": {ends, refusal, nil, `; the primary says: replication slot "n2" does not exist`},
+			"unanswered":    {idle, remote.Upstream{}, operatortest.ErrConnRefused, "; the primary does not answer it: " + operatortest.ErrConnRefused.Error()},
+			"nothing said":  {idle, remote.Upstream{}, nil, ""},
+			"streams":       {streaming, refusal, nil, ""},
+			"silent":        {operatortest.NoAnswer(operatortest.ErrConnRefused), refusal, nil, ""},
+			"a primary":     {operatortest.PrimaryAt(operatortest.At(2, 0x1742228)), refusal, nil, ""},
+		} {
+			r := rejoiner{last: c.last, askUpstream: func(context.Context) (remote.Upstream, error) { return c.says, c.fails }}
+			require.Equal(t, c.want, r.primaryRefusal(t.Context()), name)
+		}
 
-	w := newRejoinFixture(t)
-	w.r.askSelf = func(context.Context) (query.Report, error) { return idle.Report, nil }
-	w.r.askUpstream = func(context.Context) (remote.Upstream, error) { return refusal, nil }
-	w.Tool("crm_mon", "exit 1")
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
-	defer cancel()
-	require.ErrorContains(t, w.r.awaitStreaming(ctx), `: it runs, and does not stream; the primary says: replication slot "n2" does not exist`)
+		w := newRejoinFixture(t)
+		w.r.askSelf = func(context.Context) (query.Report, error) { return idle.Report, nil }
+		w.r.askUpstream = func(context.Context) (remote.Upstream, error) { return refusal, nil }
+		w.Tool("crm_mon", "exit 1")
+		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+		defer cancel()
+		require.ErrorContains(t, w.r.awaitStreaming(ctx), `: it runs, and does not stream; the primary says: replication slot "n2" does not exist`)
+	})
 }
 
 // If only the constraint of a killed rejoin is left, it is removed and nothing else is done. A running instance is not
@@ -510,7 +501,7 @@ func TestRejoinReleases(t *testing.T) {
 	w.r.v.Way, w.r.v.OnlyRelease = assess.BySweep, true
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
@@ -574,7 +565,7 @@ func TestRejoinHalfDone(t *testing.T) {
 
 	w.Tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	again := newRejoiner(w.r.Call, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")), rejoinOptions{}, w.r.found, w.r.v)
 	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
 	_, err = again.execute(ctx, nil)
@@ -589,7 +580,7 @@ func TestRejoinSweeps(t *testing.T) {
 	require.NoError(t, os.MkdirAll(w.data+".pgsqlms-rejoin/old/base", 0o700))
 	w.r.v.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.NotContains(t, w.Calls(), "pg_basebackup")

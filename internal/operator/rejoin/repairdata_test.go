@@ -305,7 +305,7 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 		w := newSoleCopy(t, metadata.RepairRewind)
 		w.setRewindScript(rewindBegins + `touch "$d/hanging"; exec sleep 60`)
 		ctx, cancel := context.WithCancel(t.Context())
-		w.whenFileExists("hanging", cancel)
+		w.WhenFileExists("hanging", cancel)
 		w.attempt(ctx)
 		found := w.survey()
 		require.True(t, found.DataDirState.Changed)

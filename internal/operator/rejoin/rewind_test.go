@@ -65,7 +65,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		w.Write("hang", "")
 		ctx, stop := signal.NotifyContext(t.Context(), syscall.SIGINT)
 		defer stop()
-		w.whenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
+		w.WhenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
 		_, err := w.r.execute(ctx, nil)
 		require.NoError(t, err)
 		require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
@@ -127,7 +127,7 @@ func TestRejoinClonesInsteadOfARewindInPlace(t *testing.T) {
 	w.Tool("pg_basebackup", `[ -e "$d/data/base/1/1" ] || exit 1
 for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, assess.ByClone, w.r.v.Used, w.out.String())
@@ -195,7 +195,7 @@ func TestRejoinMovesDataBack(t *testing.T) {
 
 	w.r.v.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
-	w.whenFileExists("cleaned", cancel)
+	w.WhenFileExists("cleaned", cancel)
 	_, err = w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	w.requireDataUnchanged()
@@ -203,33 +203,35 @@ func TestRejoinMovesDataBack(t *testing.T) {
 
 // A checkpoint may be under way, and the next one is spread over checkpoint_timeout again; pg_basebackup waits for one too.
 func TestRejoinWaitsAsLongAsACheckpointTakes(t *testing.T) {
-	for timeout, want := range map[time.Duration][2]time.Duration{
-		0:                {40 * time.Minute, time.Hour}, // not known
-		5 * time.Minute:  {40 * time.Minute, time.Hour},
-		20 * time.Minute: {45 * time.Minute, time.Hour},
-		24 * time.Hour:   {48*time.Hour + 5*time.Minute, 48*time.Hour + 5*time.Minute},
-	} {
-		r := rejoiner{Runner: procedure.NewRunner(&cli.Call{})}
-		r.found.Upstream.CheckpointTimeout = timeout
-		require.Equal(t, want, [2]time.Duration{r.checkpointWait(), r.copyStall()}, timeout)
-		r.checkpoint = true
-		require.Equal(t, time.Hour, r.copyStall(), "it need not wait")
-	}
+	operatortest.InBubble(t, func(t *testing.T) {
+		for timeout, want := range map[time.Duration][2]time.Duration{
+			0:                {40 * time.Minute, time.Hour}, // not known
+			5 * time.Minute:  {40 * time.Minute, time.Hour},
+			20 * time.Minute: {45 * time.Minute, time.Hour},
+			24 * time.Hour:   {48*time.Hour + 5*time.Minute, 48*time.Hour + 5*time.Minute},
+		} {
+			r := rejoiner{Runner: procedure.NewRunner(&cli.Call{})}
+			r.found.Upstream.CheckpointTimeout = timeout
+			require.Equal(t, want, [2]time.Duration{r.checkpointWait(), r.copyStall()}, timeout)
+			r.checkpoint = true
+			require.Equal(t, time.Hour, r.copyStall(), "it need not wait")
+		}
 
-	w := newNoCopyFixture(t)
-	unsettled := w.r.found.UpstreamSQL
-	unsettled.Checkpoint = 2
-	w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return unsettled, nil }
-	w.r.found.Upstream.CheckpointTimeout = time.Hour
-	for asked, says := range map[bool]string{true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)"} {
-		ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
-		w.r.checkpoint, w.r.stage = asked, checkpointUnknown
-		err := w.r.awaitCheckpoint(ctx, checkpointComplete)
-		cancel()
-		require.EqualError(t, err, "n3 has made no checkpoint on its timeline "+says)
-	}
-	require.Contains(t, w.out.String(), "the agent there is asked for it")
-	require.Equal(t, 1, strings.Count(w.Calls(), "checkpoint-pgsqld"), "only with --checkpoint: %s", w.Calls())
+		w := newNoCopyFixture(t)
+		unsettled := w.r.found.UpstreamSQL
+		unsettled.Checkpoint = 2
+		w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return unsettled, nil }
+		w.r.found.Upstream.CheckpointTimeout = time.Hour
+		for asked, says := range map[bool]string{true: "within 2 h 5 m", false: "within 2 h 5 m (--checkpoint asks for it at once)"} {
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			w.r.checkpoint, w.r.stage = asked, checkpointUnknown
+			err := w.r.awaitCheckpoint(ctx, checkpointComplete)
+			cancel()
+			require.EqualError(t, err, "n3 has made no checkpoint on its timeline "+says)
+		}
+		require.Contains(t, w.out.String(), "the agent there is asked for it")
+		require.Equal(t, 1, strings.Count(w.Calls(), "checkpoint-pgsqld"), "only with --checkpoint: %s", w.Calls())
+	})
 }
 
 // The wait for the checkpoint ends if the primary is lost or replaced, because this node is kept down meanwhile.

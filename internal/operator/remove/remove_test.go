@@ -166,26 +166,28 @@ func TestTheLastNodeIsNotToldToChangeCorosync(t *testing.T) {
 }
 
 func TestRemoveDeletesNothingBeforeTheNodeIsReleased(t *testing.T) {
-	w := operatortest.NewFakeCluster(t)
-	w.Write("now.cib", strings.Replace(operatortest.Capture(t, "healthy.cib.xml"), "<constraints>", "<constraints>"+allJoined, 1))
-	before := removal{diagnosis.New(cluster(t, allJoined)), "n3"}
-	r := &remover{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), last: before, v: View{Resource: "pgsqld-clone", Node: "n3"}}
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	_, err := r.Execute(ctx)
-	require.NoError(t, err)
-	assert.Equal(t, procedure.OutcomeInterrupted, r.v.Outcome)
-	assert.Contains(t, w.Calls(), "cibadmin --create")
-	assert.NotContains(t, w.Calls(), "--delete")
+	operatortest.InBubble(t, func(t *testing.T) {
+		w := operatortest.NewFakeCluster(t)
+		w.Write("now.cib", strings.Replace(operatortest.Capture(t, "healthy.cib.xml"), "<constraints>", "<constraints>"+allJoined, 1))
+		before := removal{diagnosis.New(cluster(t, allJoined)), "n3"}
+		r := &remover{Runner: procedure.NewRunner(w.Call), s: survey.NewSurveyor(w.Call.Environ, ""), last: before, v: View{Resource: "pgsqld-clone", Node: "n3"}}
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		_, err := r.Execute(ctx)
+		require.NoError(t, err)
+		assert.Equal(t, procedure.OutcomeInterrupted, r.v.Outcome)
+		assert.Contains(t, w.Calls(), "cibadmin --create")
+		assert.NotContains(t, w.Calls(), "--delete")
 
-	r.last = before
-	require.NoError(t, r.deleteConstraints(t.Context()))
-	assert.Regexp(t, `admin_epoch\+\+.*\n.*--delete.*joined-by-n3.*\n.*--delete.*pgsqlms-join-`, w.Calls())
-	assert.NotContains(t, w.Calls(), "pgsqlms-kept-")
+		r.last = before
+		require.NoError(t, r.deleteConstraints(t.Context()))
+		assert.Regexp(t, `admin_epoch\+\+.*\n.*--delete.*joined-by-n3.*\n.*--delete.*pgsqlms-join-`, w.Calls())
+		assert.NotContains(t, w.Calls(), "pgsqlms-kept-")
 
-	r.last = removal{diagnosis.New(cluster(t, allJoined+ban("pgsqlms-rebuild-pgsqld-clone-on-n3", "n3"))), "n3"}
-	require.NoError(t, r.deleteConstraints(t.Context()))
-	assert.Regexp(t, `--create.*pgsqlms-kept-(?s:.*)--delete.*pgsqlms-rebuild-`, w.Calls())
+		r.last = removal{diagnosis.New(cluster(t, allJoined+ban("pgsqlms-rebuild-pgsqld-clone-on-n3", "n3"))), "n3"}
+		require.NoError(t, r.deleteConstraints(t.Context()))
+		assert.Regexp(t, `--create.*pgsqlms-kept-(?s:.*)--delete.*pgsqlms-rebuild-`, w.Calls())
+	})
 }
 
 func TestAStandbyThatIsBeingRemovedReplacesNoOther(t *testing.T) {

@@ -161,35 +161,37 @@ func TestSwitchoverDone(t *testing.T) {
 
 // A colocated resource that cannot start does not keep the constraint in place, and does not undo the switchover.
 func TestSwitchoverWithoutItsFollower(t *testing.T) {
-	stopped := func(mon string) string {
-		before, vip, found := strings.Cut(mon, `<resource id="pgsql-vip"`)
-		require.True(t, found)
-		_, after, _ := strings.Cut(vip, "</resource>")
-		return before + `<resource id="pgsql-vip" resource_agent="ocf:heartbeat:IPaddr2" role="Stopped" managed="true"/>` + after
-	}
-	w := newSwitchoverFixture(t)
-	mon, err := os.ReadFile(filepath.Join(w.Dir, "moved.mon"))
-	require.NoError(t, err)
-	w.Write("moved.mon", stopped(string(mon)))
-	w.m.followerWait, w.m.v.Bound = 50*time.Millisecond, 10*time.Second
-	code, err := w.m.execute(t.Context())
-	require.NoError(t, err)
-	require.Equal(t, cli.ExitWrong, code, w.out.String())
-	require.Equal(t, procedure.OutcomeUnfollowed, w.m.v.Outcome)
-	require.Equal(t, []string{"pgsql-vip"}, w.m.v.NotStarted)
-	require.Contains(t, w.out.String(), "n2 is the primary now, after ")
-	require.Contains(t, w.out.String(), "but pgsql-vip did not start there within 0.1 s")
-	require.Less(t, w.m.v.Seconds, w.m.v.Bound.Seconds()/2)
-	w.requireConstraintRemoved()
+	operatortest.InBubble(t, func(t *testing.T) {
+		stopped := func(mon string) string {
+			before, vip, found := strings.Cut(mon, `<resource id="pgsql-vip"`)
+			require.True(t, found)
+			_, after, _ := strings.Cut(vip, "</resource>")
+			return before + `<resource id="pgsql-vip" resource_agent="ocf:heartbeat:IPaddr2" role="Stopped" managed="true"/>` + after
+		}
+		w := newSwitchoverFixture(t)
+		mon, err := os.ReadFile(filepath.Join(w.Dir, "moved.mon"))
+		require.NoError(t, err)
+		w.Write("moved.mon", stopped(string(mon)))
+		w.m.followerWait, w.m.v.Bound = 50*time.Millisecond, 10*time.Second
+		code, err := w.m.execute(t.Context())
+		require.NoError(t, err)
+		require.Equal(t, cli.ExitWrong, code, w.out.String())
+		require.Equal(t, procedure.OutcomeUnfollowed, w.m.v.Outcome)
+		require.Equal(t, []string{"pgsql-vip"}, w.m.v.NotStarted)
+		require.Contains(t, w.out.String(), "n2 is the primary now, after ")
+		require.Contains(t, w.out.String(), "but pgsql-vip did not start there within 0.1 s")
+		require.Less(t, w.m.v.Seconds, w.m.v.Bound.Seconds()/2)
+		w.requireConstraintRemoved()
 
-	f := operatortest.Situation(t, "healthy")
-	require.Equal(t, []string{"pgsql-vip"}, NewPlan(f, "n2").Followers)
-	f.State, err = crm.ParseState(stopped(string(mon)))
-	require.NoError(t, err)
-	require.Empty(t, NewPlan(f, "n2").Followers, "stopped on purpose")
-	f = operatortest.Situation(t, "healthy")
-	f.CIB.Colocations[0].Score = 100
-	require.Empty(t, NewPlan(f, "n2").Followers, "it may run elsewhere")
+		f := operatortest.Situation(t, "healthy")
+		require.Equal(t, []string{"pgsql-vip"}, NewPlan(f, "n2").Followers)
+		f.State, err = crm.ParseState(stopped(string(mon)))
+		require.NoError(t, err)
+		require.Empty(t, NewPlan(f, "n2").Followers, "stopped on purpose")
+		f = operatortest.Situation(t, "healthy")
+		f.CIB.Colocations[0].Score = 100
+		require.Empty(t, NewPlan(f, "n2").Followers, "it may run elsewhere")
+	})
 }
 
 // The target is lost half-way, and Pacemaker promotes somebody else.
@@ -506,7 +508,7 @@ func TestSwitchoverRemovesItsConstraint(t *testing.T) {
 			w := newSwitchoverFixture(t)
 			w.Write("moved.mon", "broken")
 			ctx, stop := signal.NotifyContext(t.Context(), s)
-			time.AfterFunc(300*time.Millisecond, func() { _ = syscall.Kill(syscall.Getpid(), s) })
+			w.WhenFileExists("constraint", func() { _ = syscall.Kill(syscall.Getpid(), s) })
 			code, err := w.m.execute(ctx)
 			stop()
 			require.NoError(t, err)
@@ -517,22 +519,28 @@ func TestSwitchoverRemovesItsConstraint(t *testing.T) {
 	})
 	t.Run("after a signal before cibadmin has ended", func(t *testing.T) {
 		w := newSwitchoverFixture(t)
-		w.Write("create", `sleep 0.3; touch "$d/moved" "$d/constraint"`)
+		w.Write("create", `touch "$d/begun"
+while [ -e "$d/begun" ]; do sleep 0.05; done; sleep 0.2; touch "$d/moved" "$d/constraint"`)
 		ctx, cancel := context.WithCancel(t.Context())
-		time.AfterFunc(100*time.Millisecond, cancel)
+		w.WhenFileExists("begun", func() {
+			cancel()
+			os.Remove(filepath.Join(w.Dir, "begun"))
+		})
 		_, err := w.m.execute(ctx)
 		require.NoError(t, err)
 		w.requireConstraintRemoved()
 	})
 	t.Run("after the bound", func(t *testing.T) {
-		w := newSwitchoverFixture(t)
-		w.Write("moved.mon", "broken")
-		w.m.v.Bound = 200 * time.Millisecond
-		code, err := w.m.execute(t.Context())
-		require.NoError(t, err)
-		require.Equal(t, cli.ExitUnknown, code)
-		require.Equal(t, procedure.OutcomeTimeout, w.m.v.Outcome)
-		w.requireConstraintRemoved()
+		operatortest.InBubble(t, func(t *testing.T) {
+			w := newSwitchoverFixture(t)
+			w.Write("moved.mon", "broken")
+			w.m.v.Bound = 200 * time.Millisecond
+			code, err := w.m.execute(t.Context())
+			require.NoError(t, err)
+			require.Equal(t, cli.ExitUnknown, code)
+			require.Equal(t, procedure.OutcomeTimeout, w.m.v.Outcome)
+			w.requireConstraintRemoved()
+		})
 	})
 	t.Run("when cibadmin fails and has made it", func(t *testing.T) {
 		w := newSwitchoverFixture(t)
