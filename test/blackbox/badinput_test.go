@@ -107,17 +107,14 @@ func TestBadInputHasEveryRefusal(t *testing.T) {
 func TestBadInputNamesScripts(t *testing.T) {
 	text, err := os.ReadFile(badInput)
 	require.NoError(t, err)
-	scripts, err := filepath.Glob("testdata/*.txt")
-	require.NoError(t, err)
-	known := fmt.Sprint(scripts)
 	for line := range strings.Lines(string(text)) {
 		cells := strings.Split(strings.Trim(strings.TrimSpace(line), "|"), "|")
 		last := strings.TrimSpace(cells[len(cells)-1])
-		if len(cells) < 3 || !regexp.MustCompile(`^[a-z_]+(, [a-z_]+)*$`).MatchString(last) || last == "test" {
+		if len(cells) < 3 || !regexp.MustCompile(`^[a-z_/]+(, [a-z_/]+)*$`).MatchString(last) || last == "test" {
 			continue
 		}
 		for _, script := range strings.Split(last, ", ") {
-			assert.Contains(t, known, "testdata/"+script+".txt")
+			assert.FileExists(t, "testdata/"+script+".txt")
 		}
 	}
 }

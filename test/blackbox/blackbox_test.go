@@ -49,7 +49,8 @@ func (s suite) Run() int {
 	defer os.RemoveAll(dir)
 	suiteDir = dir
 	adoptOrphans()
-	if err := flag.Set("test.parallel", "6"); err != nil { // the scripts mostly wait; -parallel still counts
+	// The scripts often wait. More of them at a time would slow the fakes down, and the agent gives those only seconds.
+	if err := flag.Set("test.parallel", "4"); err != nil { // -parallel still counts
 		fmt.Fprintln(os.Stderr, err)
 	}
 	return s.m.Run()

@@ -11,10 +11,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/test/released"
+	"pgsqlms/test/tiers"
 )
 
 // What an earlier release has written, to the cluster or on the node, the newest reads, and the other way round.
 func TestBesideOlderReleases(t *testing.T) {
+	if !tiers.Full() {
+		t.Skip("builds earlier releases, which may need modules from the network")
+	}
 	versions, err := released.Versions(t.Context())
 	if errors.Is(err, released.ErrNoHistory) {
 		t.Skip(err)

@@ -15,6 +15,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgproto3"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/tiers"
 )
 
 // A switchover that is killed leaves PgBouncer paused. The process that it has started finds its pipes closed, and resumes it when
@@ -42,6 +44,9 @@ func TestPoolsAreResumedAfterAKill(t *testing.T) {
 
 // A client that does not end its transaction, or its session, holds up nobody for long.
 func TestPoolsThatCannotBePausedAreResumed(t *testing.T) {
+	if !tiers.Full() {
+		t.Skip("waits for ten seconds")
+	}
 	cmd, _, stdout, asked := keepPools(t, true)
 	over := time.AfterFunc(time.Minute, func() { _ = cmd.Process.Kill() })
 	defer over.Stop()

@@ -36,8 +36,7 @@ func (r *run) reasons() []string {
 	return found
 }
 
-// killDelay is how long after its timeout an action is killed. With the short timeouts of the scripts the agent itself gives up
-// only after the timeout (ocf.Request.Overdue).
+// killDelay is how long after its timeout an action is killed. A busy machine may need that long to start and end it.
 const killDelay = 3 * time.Second
 
 // runAgent calls the agent as Pacemaker does: in a process group of its own, its output going into pipes, killed

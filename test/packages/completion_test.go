@@ -48,7 +48,7 @@ var shells = map[string]string{
 
 func TestCompletion(t *testing.T) {
 	bin := t.TempDir()
-	out, err := exec.Command("go", "build", "-o", bin, "../../cmd/pgsqlms").CombinedOutput()
+	out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "../../cmd/pgsqlms").CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	require.NoError(t, os.WriteFile(filepath.Join(bin, "crm_node"), []byte(crmNode), 0o755))
 	for shell, script := range shells {

@@ -12,11 +12,16 @@ import (
 
 	"github.com/beevik/etree"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/test/tiers"
 )
 
 // Clusters, scripts and monitoring that were made for an earlier release go on working with the newest: no parameter,
 // default, action, command, flag, JSON field or name of a reason is gone, and each reason ends with the code that it had.
 func TestNothingIsGone(t *testing.T) {
+	if !tiers.Full() {
+		t.Skip("builds earlier releases, which may need modules from the network")
+	}
 	versions, err := Versions(t.Context())
 	if errors.Is(err, ErrNoHistory) {
 		t.Skip(err)
