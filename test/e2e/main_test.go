@@ -106,7 +106,9 @@ func sharedLab(ctx context.Context, t *testing.T, config lab.Config) *lab.Lab {
 		shared.lab = keptLab(t)
 	}
 	if l := shared.lab; l != nil {
-		if has := l.Config(); has.Init == config.Init && maps.Equal(has.Params, config.Params) && hasRepairsLeft(ctx, t, l) {
+		has := l.Config()
+		same := has.Init == config.Init && maps.Equal(has.Params, config.Params) && maps.Equal(has.PGConf, config.PGConf)
+		if same && hasRepairsLeft(ctx, t, l) {
 			return l
 		}
 		shared.lab = nil
