@@ -119,6 +119,7 @@ func (r *Reader) shows(text string) error {
 		if !r.last.asks || time.Now().After(end) {
 			return fmt.Errorf("expected %q in\n%s", text, r.said)
 		}
+		r.log(fmt.Sprintf("asking again: expected %q in\n%s", text, r.said))
 		if err := errors.Join(lab.Pause(r.ctx, lookEvery), r.run(r.last)); err != nil {
 			return err
 		}
@@ -135,6 +136,7 @@ func (r *Reader) run(s step) error {
 	for _, node := range s.words {
 		said, err := r.block(node, s)
 		for end := time.Now().Add(askBound); s.asks && err != nil && time.Now().Before(end) && lab.Pause(r.ctx, lookEvery) == nil; {
+			r.log("asking again: " + err.Error())
 			said, err = r.block(node, s)
 		}
 		if err != nil {
