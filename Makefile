@@ -6,6 +6,14 @@ OCF_ROOT ?= /usr/lib/ocf
 
 export CGO_ENABLED = 0
 
+# Programs, tests and the linter have the same flags, so that each package is compiled once. Every link drops the debug
+# information anyway. "make install" may have no Go.
+BUILD_FLAGS ?= -trimpath -gcflags=all=-dwarf=false
+export GOFLAGS := $(filter-out $(BUILD_FLAGS),$(shell $(GO) env GOFLAGS 2>/dev/null)) $(BUILD_FLAGS)
+
+# The compiler and the linter spend less time on collecting garbage.
+check lint test: export GOGC ?= 300
+
 # Property tests draw the same cases in every run. RAPID_SEED=0 draws new ones.
 export RAPID_SEED ?= 1
 
@@ -28,9 +36,6 @@ DIST    ?= dist
 VERSION ?= $(shell tools/version.sh)
 
 BUILD = $(GO) build -trimpath -buildvcs=auto -ldflags='-s -w -X main.packaged=$(VERSION)'
-
-# Behind these build tags are the tests that need PostgreSQL and the cluster.
-TAGS := lab,realpg,cookbook,matrix,soak
 
 # How long each fuzz target runs in "make test-full". A number of executions and not a time, because "go test" sometimes
 # takes the end of the time for a failure.
@@ -89,22 +94,31 @@ demo: root host-tools build ## show failovers and switchovers on a real cluster,
 ##@ Develop
 
 .PHONY: check
-check: fmt-check vet lint workflow-check tidy-check unit ## everything that is fast and needs no root
+check: fmt-check lint unit ## the linter and "go test ./..."; needs no root
 
-# The lab's tree, which waits for the network mostly, is made beside the tests that need no cluster. The stages themselves run
-# one after the other: each keeps two processors busy.
-beside-tree = bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; $(MAKE) --no-print-directory $(1) && wait $$tree
-
+# The lab's tree, which mostly waits for the network and the disk, is made beside the stages that do not need it.
 .PHONY: test
-test: root host-tools build ## check, most tests with a real PostgreSQL, and a choice of those with a cluster (root, 10 min)
-	@$(call beside-tree,check)
+test: root host-tools build ## check, the guards with a real PostgreSQL, and a failover, a switchover and a restore (root, 6 min)
+	@bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; $(MAKE) --no-print-directory check && wait $$tree
 	@$(MAKE) --no-print-directory realpg-quick lab-quick
 
+full = set -f; GO="$(GO)" exec tools/test-full.sh $(1) tools/test-parts.sh $(PARTS)
+
 .PHONY: test-full
-test-full: export PGSQLMS_FULL = 1
-test-full: root host-tools build ## test, with fuzzing and all tests with a cluster (root, over an hour)
-	@$(call beside-tree,check fuzz)
-	@$(MAKE) --no-print-directory realpg lab-test
+test-full: root host-tools ## every test that has not passed on this commit yet (root, many hours); PARTS='race hosts-*' chooses
+	@$(call full,run)
+
+.PHONY: test-parts
+test-parts: ## list the parts of test-full
+	@$(call full,list)
+
+.PHONY: test-results
+test-results: ## show the table of test-full for this commit, and fail unless all parts have passed
+	@$(call full,table)
+
+.PHONY: guards
+guards: root build ## take each guard out, and expect its test to fail (root); GUARDS names some
+	$(GO) run ./test/cmd/guards $(GUARDS)
 
 # What was measured takes hours, so it goes into a directory of its own each time, out of "make clean"'s way.
 OUT ?= bench-out/$(shell date -u +%Y%m%dT%H%M%SZ)
@@ -132,7 +146,7 @@ fmt: ## format the Go files
 	gofmt -w $(GO_DIRS)
 
 .PHONY: lint
-lint: $(LINT) ## run the linter
+lint: $(LINT) ## run the linter, which includes go vet
 	$(LINT) run ./...
 
 .PHONY: reference
@@ -149,7 +163,7 @@ help: ## show this
 		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 		/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-##@ Parts of check and test
+##@ Parts of test and test-full
 
 GO_DIRS = cmd internal metadata test
 
@@ -157,10 +171,6 @@ GO_DIRS = cmd internal metadata test
 fmt-check:
 	@files=$$(gofmt -l $(GO_DIRS)); test -z "$$files" || \
 		{ echo "not formatted, run \"make fmt\":" $$files >&2; exit 1; }
-
-.PHONY: vet
-vet:
-	$(GO) vet -tags $(TAGS) ./...
 
 # Without shellcheck and pyflakes, which actionlint would use where they are installed: the result is the same on every machine.
 .PHONY: workflow-check
@@ -176,9 +186,21 @@ TEST_TIMEOUT ?= 2h
 
 .PHONY: unit
 unit: ## unit, property and black-box tests, the fuzz targets' seeds, the simulator's fixed seeds
-	$(GO) test -timeout $(TEST_TIMEOUT) ./...
-	$(GO) test -tags failpoint ./internal/failpoint
-	cd tools/grafana && $(GO) test .
+	$(GO) test -vet=off -count=1 -timeout $(TEST_TIMEOUT) ./...
+	$(GO) test -count=1 -tags failpoint ./internal/failpoint
+
+.PHONY: unprivileged
+unprivileged: root host-tools ## "go test ./..." as an ordinary user, without network (root)
+	GO="$(GO)" tools/unprivileged.sh go test ./...
+
+# In the black-box tests, the detector would see only the fakes: the agent is a program of its own there.
+.PHONY: race
+race: ## "go test ./..." with the race detector; needs a C compiler
+	CGO_ENABLED=1 PGSQLMS_FULL= $(GO) test -race -count=1 -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -v /test/blackbox)
+
+.PHONY: grafana
+grafana: ## check the dashboard against Grafana's own definition
+	cd tools/grafana && $(GO) test -count=1 .
 
 .PHONY: fuzz
 fuzz: ## each fuzz target, for FUZZTIME (a number as 20000x, or a time as 5m)
@@ -189,16 +211,17 @@ realpg: root build ## tests with a real PostgreSQL, in the lab's tree (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh
 
 .PHONY: realpg-quick
-realpg-quick: root build ## those, but for the few that test/tiers/quick.txt skips (root)
+realpg-quick: root build ## those that protect commits and user data, as test/tiers/quick.txt names them (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh quick
 
 .PHONY: lab-quick
-lab-quick: root build ## the tests with a cluster that test/tiers/quick.txt names (root)
-	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh quick
+lab-quick: root build ## a failover, a switchover and a restore in one cluster, and the flushes (root)
+	$(GO) test -tags lab -vet=off -count=1 ./test/flush
+	$(GO) test -tags lab -vet=off -count=1 -timeout $(TEST_TIMEOUT) -run '^TestFailoverSwitchoverAndRestore$$' ./test/e2e
 
 .PHONY: lab-test
-lab-test: root build failpoint-agent packages ## all tests with a cluster, those of the packages, and the meta-data's validators (root)
-	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh full
+lab-test: root build failpoint-agent packages ## all tests with a cluster, those of the packages, and the meta-data's validators (root); LABS names some groups
+	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/lab-test.sh $(LABS)
 
 # SLICE names some of the slices; "make matrix SLICE=list" lists them.
 .PHONY: matrix
@@ -241,7 +264,7 @@ root:
 $(LINT):
 	@echo "building golangci-lint $(LINT_VERSION), once; this takes some minutes"
 	@mkdir -p $(@D)
-	cd tools && $(GO) build -trimpath -o ../$@ $(LINT_MODULE)/cmd/golangci-lint
+	cd tools && $(GO) build -ldflags='-s -w' -o ../$@ $(LINT_MODULE)/cmd/golangci-lint
 
 $(ACTIONLINT):
 	@echo "building actionlint $(ACTIONLINT_VERSION), once"

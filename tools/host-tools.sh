@@ -11,6 +11,7 @@ ip          iproute2
 mount       mount
 mkfs.ext4   e2fsprogs
 chroot      coreutils
+setpriv     util-linux
 '
 
 missing=

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that need a real PostgreSQL (build tag realpg) in the lab's Debian tree: tools/realpg.sh [quick] [FLAG...]
-# "quick" leaves out what test/tiers/quick.txt skips. Flags, such as -test.v, go to each test binary.
+# "quick" runs only those of test/tiers/quick.txt. Flags, such as -test.v, go to each test binary.
 #
 # The tests mostly wait, and many change the machine that they run on. So they run in small batches, each in a sandbox of its own,
 # REALPG_JOBS of them at a time.
@@ -13,17 +13,17 @@ binaries=$(mktemp -d)
 trap 'rm -rf "$binaries"' EXIT
 chmod 755 "$binaries" # tests run their own binary as other users
 
-tests=$("$tools/tagged-tests.sh" realpg)
 if [ "${1:-}" = quick ]; then
-	tests=$(awk 'NR == FNR { if ($1 == "skip") skipped[$2]; next } !($2 in skipped)' "$tools/../test/tiers/quick.txt" - <<<"$tests")
+	tests=$(grep '^\./' "$tools/../test/tiers/quick.txt")
 	shift
+else
+	tests=$("$tools/tagged-tests.sh" realpg)
 fi
 flags="$*"
 export TEST_TIMEOUT tools binaries flags
 
-for package in $(cut -d ' ' -f 1 <<<"$tests" | sort -u); do
-	"$GO" test -tags realpg -c -o "$binaries/$package/$(basename "$package").test" "$package"
-done
+cut -d ' ' -f 1 <<<"$tests" | sort -u |
+	xargs -P "$(nproc)" -I {} "$GO" test -tags realpg -vet=off -ldflags='-s -w' -c -o "$binaries/{}/" {}
 
 # run_batch PACKAGE TESTS prints one line if they pass, and all that they wrote if not.
 run_batch() {

@@ -22,7 +22,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// sample is what "make test-full" plays of all that "make faults" can. What test/e2e plays as well
+// sample is what "make lab-test" plays of all that "make faults" can. What test/e2e plays as well
 // is not among it: crashes, hangs, lost nodes, switchovers, a busy primary.
 var sample = []struct {
 	name    string

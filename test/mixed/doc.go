@@ -3,5 +3,5 @@
 //
 // One test has another PostgreSQL than the lab's instead.
 //
-// "make test" tries one state of an upgrade, "make matrix" every state.
+// "make lab-test" tries one state of an upgrade, "make matrix" every state.
 package mixed

@@ -1,3 +1,3 @@
-// Package tiers holds quick.txt, the choice of the slow tests that "make test" runs, and checks that this list
-// names only tests that exist.
+// Package tiers divides the tests between "make test" and "make test-full": by quick.txt, and by Full. It also tests the
+// runner of the latter, tools/test-full.sh.
 package tiers

@@ -54,6 +54,16 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
+// "go test -run" passes if no test has the name.
+func TestMakefileNamesTests(t *testing.T) {
+	tests := declaredTests(t)
+	names := regexp.MustCompile(`Test[A-Z]\w+`).FindAllString(read(t, "Makefile")+read(t, "tools/matrix.sh"), -1)
+	require.NotEmpty(t, names)
+	for _, name := range names {
+		assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == name }), name)
+	}
+}
+
 func TestQuickListNamesTests(t *testing.T) {
 	tests := declaredTests(t)
 	for line := range strings.Lines(read(t, "test/tiers/quick.txt")) {
@@ -61,19 +71,8 @@ func TestQuickListNamesTests(t *testing.T) {
 		if len(words) == 0 || strings.HasPrefix(line, "#") {
 			continue
 		}
-		if words[0] == "skip" {
-			require.Len(t, words, 2, line)
-			assert.True(t, slices.ContainsFunc(tests, func(f testFunc) bool { return f.name == words[1] && f.constraint == "realpg" }),
-				"there is no test %s with the build tag realpg", words[1])
-			continue
-		}
-		dir, below := strings.CutSuffix(path.Clean(words[0]), "/...")
-		if below {
-			assert.DirExists(t, "../../"+dir)
-			continue
-		}
-		require.Contains(t, []int{2, 3}, len(words), "expected a package, a test and perhaps the name of a run: %s", line)
-		assert.True(t, slices.Contains(tests, testFunc{dir: dir, name: words[1], constraint: "lab"}),
-			"%s has no test %s with the build tag lab", dir, words[1])
+		require.Len(t, words, 2, "expected a package and a test")
+		assert.True(t, slices.Contains(tests, testFunc{dir: path.Clean(words[0]), name: words[1], constraint: "realpg"}),
+			"%s has no test %s with the build tag realpg", words[0], words[1])
 	}
 }

@@ -1,0 +1,83 @@
+name: Nightly
+
+on:
+  schedule:
+    - cron: "17 1 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+
+defaults:
+  run:
+    shell: bash
+
+jobs:
+  parts:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    container: golang:1.26-bookworm
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - id: list
+        run: |
+          names=$(.ci/run --silent test-parts | sed 's/.*/"&"/' | paste -sd ,)
+          echo "names=[$names]" >>"$GITHUB_OUTPUT"
+
+  # GitHub ends a job after six hours, so each part is a job of its own.
+  test:
+    needs: parts
+    strategy:
+      fail-fast: false
+      matrix:
+        part: ${{ fromJSON(needs.parts.outputs.names) }}
+    runs-on: ubuntu-24.04
+    container: # as in ci.yml
+      image: golang:1.26-bookworm
+      options: --privileged --init
+      volumes:
+        - /var/lib/pgsqlms-lab
+        - /var/cache/pgsqlms-lab
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - if: matrix.part == 'matrix-arm64'
+        run: apt-get update && apt-get install -y --no-install-recommends qemu-user
+      - if: startsWith(matrix.part, 'matrix-postgresql-')
+        uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: .ci/run test-full PARTS=${{ matrix.part }}
+        timeout-minutes: 345 # leaves time to save the log
+      - if: always()
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ matrix.part }}
+          overwrite: true
+          path: |
+            test-out
+            matrix-out
+
+  table:
+    needs: test
+    if: ${{ !cancelled() }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    container: golang:1.26-bookworm
+    steps:
+      - uses: actions/checkout@v6
+        with:
+          persist-credentials: false
+      - uses: actions/download-artifact@v4
+        with:
+          merge-multiple: true
+      - run: .ci/run --silent test-results | sed 's/^/    /' | tee "$GITHUB_STEP_SUMMARY"

@@ -1,0 +1,37 @@
+#!/usr/bin/env bash
+# Runs a command in a copy of this checkout, as the user nobody and with no network but the loopback interface:
+# tools/unprivileged.sh COMMAND...
+# Root calls it. The checkout, Go and its caches may lie where only root can go, so the user gets copies.
+set -euo pipefail
+
+go=${GO:-go}
+PATH=$PATH:/usr/sbin:/sbin
+as_nobody=(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups)
+umask 022
+home=$(mktemp -d /tmp/pgsqlms-user.XXXXXX)
+trap 'rm -rf "$home"' EXIT
+
+mkdir "$home/src"
+git ls-files -z --cached --others --exclude-standard | tar -c --null --ignore-failed-read -T - | tar -x -C "$home/src"
+# Tests read earlier releases from the history. A pack works for any kind of checkout, whoever owns it.
+git -C "$home/src" -c init.defaultBranch=main init --quiet
+if [ "$(git rev-parse --is-shallow-repository)" = false ]; then
+	git bundle create --quiet "$home/history" HEAD --tags
+	git -C "$home/src" fetch --quiet --no-auto-gc --tags "$home/history" HEAD
+	git -C "$home/src" reset --quiet FETCH_HEAD
+fi
+
+"$go" list -deps -test ./... >/dev/null # downloads the modules
+modules=$("$go" env GOMODCACHE)
+GOMODCACHE=$home/go/pkg/mod GOPROXY=file://$modules/cache/download "$go" list -deps -test ./... >/dev/null
+
+goroot=$("$go" env GOROOT)
+if ! "${as_nobody[@]}" test -x "$goroot/bin/go"; then
+	cp -RL "$goroot" "$home/goroot"
+	goroot=$home/goroot
+fi
+chown -R nobody: "$home"
+
+cd "$home/src"
+unshare --net sh -ec 'ip link set lo up; exec "$@"' sh "${as_nobody[@]}" \
+	env -i HOME="$home" USER=nobody PATH="$goroot/bin:/usr/local/bin:/usr/bin:/bin" GOPROXY=off "$@"
