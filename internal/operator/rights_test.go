@@ -56,7 +56,8 @@ func TestAnotherUserGetsWhatPacemakerKnows(t *testing.T) {
 	require.NoError(t, err)
 	state, err := filepath.Abs(operatortest.CapturePath("healthy.mon.xml"))
 	require.NoError(t, err)
-	nowhere := t.TempDir() // so that no query of PostgreSQL takes time, which would count as a server that does not answer
+	nowhere := t.TempDir()                   // so that no query of PostgreSQL takes time, which would count as a server that does not answer
+	require.NoError(t, os.Chmod(nowhere, 0)) // closed even if the system user runs the test
 	environ := tools(t, strings.NewReplacer(`name="pgdata"`, `name="system_user" value="nobody"/><nvpair id="p" name="pgdata"`,
 		`"/usr/lib/`, `"`+nowhere+"/", `"/var/`, `"`+nowhere+"/", `"/etc/`, `"`+nowhere+"/").Replace(string(cib)))
 	w := operatortest.FakeTools{T: t, Dir: command.Variable(environ, "HA_SBIN_DIR")}
