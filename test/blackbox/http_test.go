@@ -30,8 +30,7 @@ func TestHTTPAtSystemdsSocket(t *testing.T) {
 // With a source, the process that reads the requests runs none of Pacemaker's tools. Without an answer from there, no path is 200.
 func TestHTTPWithASource(t *testing.T) {
 	tools, shelves := t.TempDir(), t.TempDir()
-	cib, err := filepath.Abs("../../internal/crm/testdata/healthy.cib.xml")
-	require.NoError(t, err)
+	cib := ownCIB(t)
 	for tool, script := range map[string]string{"cibadmin": "exec cat " + cib, "crm_node": "echo n1"} {
 		require.NoError(t, os.WriteFile(filepath.Join(tools, tool), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
@@ -52,6 +51,21 @@ func TestHTTPWithASource(t *testing.T) {
 	require.NoError(t, err)
 	require.Empty(t, made, "any user can name a resource")
 	require.Equal(t, 503, codeOf(t, front("http", filepath.Join(tools, "missing")), "/patroni"))
+}
+
+// ownCIB writes a healthy cluster's CIB that names neither the user nor the paths of this machine's PostgreSQL.
+func ownCIB(t *testing.T) (file string) {
+	t.Helper()
+	text, err := os.ReadFile("../../internal/crm/testdata/healthy.cib.xml")
+	require.NoError(t, err)
+	owner, err := systemUser()
+	require.NoError(t, err)
+	dir := t.TempDir()
+	own := strings.NewReplacer(`"/usr/lib/`, `"`+dir+"/", `"/var/`, `"`+dir+"/", "=/etc/", "="+dir+"/",
+		`name="pgdata"`, `name="system_user" value="`+owner.Username+`"/><nvpair id="p" name="pgdata"`)
+	file = filepath.Join(dir, "cib.xml")
+	require.NoError(t, os.WriteFile(file, []byte(own.Replace(string(text))), 0o644))
+	return file
 }
 
 // socket listens, and can be passed on.
