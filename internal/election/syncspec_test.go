@@ -6,6 +6,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/wal"
 )
 
 // The primary is p, the others are a, b and c.
@@ -50,4 +52,12 @@ func TestAnEarlierPrimarysRuleDoesNotStandForGoingOnAlone(t *testing.T) {
 	kept, changed := r.Keep(r.Sync[0], AloneRule("n3"), 0, nil)
 	assert.True(t, changed)
 	assert.True(t, kept.Alone())
+}
+
+func TestAStandbyStaysInTheRecordUntilAnotherHasItsCommits(t *testing.T) {
+	both, one := Rule{Primary: "a", Need: 1, Of: names("b", "c")}, Rule{Primary: "a", Need: 1, Of: names("b")}
+	for flushed, want := range map[wal.LSN]Rule{499: both, 500: one} {
+		kept, _ := Record{Node: "a", Sync: []Rule{both}}.Keep(one, one, 500, map[string]wal.LSN{"b": flushed, "c": 500})
+		assert.Equal(t, []Rule{want}, kept.Sync, "b has flushed %s", flushed)
+	}
 }

@@ -32,6 +32,7 @@ type fetcher struct {
 	paused        bool
 	onFetch       func() error
 	votesAtResume []string
+	skipped       []wal.Timeline
 }
 
 func (f *fetcher) WALPosition(context.Context) (datadir.WALPosition, error) {
@@ -60,11 +61,15 @@ func (f *fetcher) ResumeReceiver() error {
 	return nil
 }
 
-func (*fetcher) HaltReceiver(context.Context) (bool, error)       { return false, nil }
-func (*fetcher) RestartReceiver(context.Context) (bool, error)    { return false, nil }
-func (*fetcher) History(t wal.Timeline) (wal.History, error)      { return wal.History{Timeline: t}, nil }
-func (*fetcher) UnreadSender() (string, error)                    { return "", nil }
-func (*fetcher) SkipTimeline(context.Context, wal.Timeline) error { return nil }
+func (*fetcher) HaltReceiver(context.Context) (bool, error)    { return false, nil }
+func (*fetcher) RestartReceiver(context.Context) (bool, error) { return false, nil }
+func (*fetcher) History(t wal.Timeline) (wal.History, error)   { return wal.History{Timeline: t}, nil }
+func (*fetcher) UnreadSender() (string, error)                 { return "", nil }
+
+func (f *fetcher) SkipTimeline(_ context.Context, t wal.Timeline) error {
+	f.skipped = append(f.skipped, t)
+	return nil
+}
 
 func (*fetcher) EndsWithShutdown(context.Context, wal.Position) (bool, error) { return true, nil }
 
@@ -147,6 +152,18 @@ func TestNoPromotionBeforeFetchedWALIsReplayed(t *testing.T) {
 			expectRefusal(t, c.refusal, f.prepare(t))
 		}))
 	}
+}
+
+func TestAPromotionSkipsTheTimelineOfAnAbsentCandidate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFetcher(t, "a:0", "1#500", "d")
+		record, err := election.ParseRecord(f.cluster.Record)
+		require.NoError(t, err)
+		absent := election.Vote{Node: "a", Position: wal.Position{Timeline: 1, LSN: 500}}
+		f.cluster.Record = record.Promoting(absent, election.Rule{}).String()
+		require.NoError(t, f.prepare(t))
+		assert.Contains(t, f.skipped, wal.Timeline(2))
+	})
 }
 
 func expectRefusal(t *testing.T, refusal string, err error) {

@@ -107,6 +107,7 @@ func TestSwitchoverToANodeOffTheClustersTimelines(t *testing.T) {
 func TestSwitchoverFromPAF(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.New(map[string]string{})
+		assert.Error(t, decide(a, switchover), "its WAL does not end with a shutdown checkpoint")
 		a.DB.(*agenttest.FakeInstance).OnEndsWithShutdown = func(_ context.Context, end wal.Position) (bool, error) {
 			return end == candidate.Position, nil
 		}

@@ -279,6 +279,7 @@ func TestRepairKeepsOldData(t *testing.T) {
 	require.Empty(t, repair.Superfluous(there[2:], journal, 2, history))
 	journal[0].Diverged = &past.Divergence{Left: operatortest.At(2, 0x1742228), Bytes: 1}
 	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 2, history), "what is in /d.1 is nowhere else")
+	require.NotContains(t, repair.Superfluous(there, journal, 1, history), "/d.5", "the newest always stays")
 	require.Empty(t, repair.Superfluous(there, nil, 2, history), "without a journal nobody knows whose they are")
 	journal[0].Diverged.Left.LSN++
 	require.Equal(t, []string{"/d.2", "/d.4"}, repair.Superfluous(there, journal, 1, history), "the primary lacks WAL of /d.1 from before its fork")

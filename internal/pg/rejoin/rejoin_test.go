@@ -349,3 +349,14 @@ func TestCopiesHaveTheirModes(t *testing.T) {
 	}
 	require.FileExists(t, filepath.Join(to, "conf.d/read-only/file"))
 }
+
+func TestOnlyWhatARejoinHasKeptIsRemovedAsOldData(t *testing.T) {
+	w := newRejoinDir(t)
+	kept, anothers := w.dir+keptSuffix+"1", w.dir+"2"+keptSuffix+"1"
+	w.makeData(kept)
+	w.makeData(anothers)
+	require.Error(t, w.data.RemoveOldData(anothers))
+	require.DirExists(t, anothers)
+	require.NoError(t, w.data.RemoveOldData(kept))
+	require.NoDirExists(t, kept)
+}

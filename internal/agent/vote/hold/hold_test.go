@@ -253,3 +253,27 @@ func TestTheEndOfAHoldShortensNoQuestionToAHost(t *testing.T) {
 	end()
 	<-question.Done()
 }
+
+// besidePrimary is besideStandby with a primary on its timeline.
+type besidePrimary struct{ besideStandby }
+
+func (besidePrimary) FirstServer(context.Context) (remote.Server, error) {
+	return remote.Server{Address: "a:5432", Timeline: 2, Primary: true}, nil
+}
+
+func TestAnExpiredHoldStaysBesideAReplacedPrimary(t *testing.T) {
+	for record, stays := range map[string]bool{
+		"serial=4 timeline=2 node=a sync=a:1:b,c":              false,
+		"serial=6 timeline=3 node=c from=2@0/200 sync=c:1:a,b": true,
+	} {
+		t.Run(record, agenttest.InBubble(func(t *testing.T) {
+			a, cluster := agenttest.WithoutServer(t)
+			a.DB, cluster.Record = besidePrimary{besideStandby{a.DB}}, record
+			a.Wire()
+			require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now().Add(-hold.Timeout)}))
+			own, _ := a.Receiver.Current()
+			a.Receiver.Expire(own)
+			require.Equal(t, stays, a.Receiver.StaysHalted())
+		}))
+	}
+}
