@@ -16,24 +16,31 @@ import (
 	"strings"
 )
 
-// The package that says which guard is off exists only in the overlay. A name that was given to the linker also
-// reaches a process whose environment was cleared.
+// The package that says which guard is off exists only in the overlay. A process whose environment was cleared
+// learns it from the linker, or from the name of its binary.
 const (
 	offVariable   = "PGSQLMS_GUARD_OFF"
+	offSuffix     = ".test.without-"
 	switchFile    = "internal/guardoff/guardoff.go"
 	switchPackage = "pgsqlms/internal/guardoff"
 	switchSource  = `package guardoff
 
-import ("cmp"; "os")
+import ("cmp"; "os"; "strings")
 
 var linked string
 
-var Name = cmp.Or(linked, os.Getenv("` + offVariable + `"))
+var binary, _ = os.Executable()
+
+var _, named, _ = strings.Cut(binary, "` + offSuffix + `")
+
+var Name = cmp.Or(linked, named, os.Getenv("` + offVariable + `"))
 `
 )
 
-// linkedOff is the flag of "go build" for a program in which the guard is always off.
-func linkedOff(guard string) string { return "-ldflags=-X=" + switchPackage + ".linked=" + guard }
+// linkedOff is the word of GOFLAGS for a program in which the guard is always off. -w shortens the linking.
+func linkedOff(guard string) string {
+	return "'-ldflags=-w -X=" + switchPackage + ".linked=" + guard + "'"
+}
 
 // writeOverlay writes into dir what "go build -overlay" needs to make the guards switchable, and returns that flag.
 func writeOverlay(root, dir string, guards []Guard) (string, error) {

@@ -1,7 +1,9 @@
 package guards
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -27,7 +29,7 @@ func NewProver(root, scratch string, guards []Guard) (*Prover, error) {
 
 // Build writes the test binary of a package. In it, the guard that PGSQLMS_GUARD_OFF names is off.
 func (p *Prover) Build(ctx context.Context, dir, binary string, flags ...string) error {
-	args := append([]string{"test", "-c", "-vet=off", p.overlay, "-o", binary}, flags...)
+	args := append([]string{"test", "-c", "-vet=off", "-ldflags=-w", p.overlay, "-o", binary}, flags...)
 	cmd := command(ctx, p.root, "go", append(args, "./"+dir)...)
 	if output, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("cannot build the tests of %s: %w\n%s", dir, err, output)
@@ -68,14 +70,16 @@ func (p *Prover) Prove(ctx context.Context, jobs int, limit time.Duration, repor
 	if err != nil {
 		return err
 	}
-	built := map[suite]bool{}
+	// What the binaries share is compiled first. Each is then built while other tests run, which mostly wait.
+	shared, builds := []string{"build", "-o", os.DevNull, p.overlay}, map[suite]func() error{}
 	for _, t := range trials {
-		if !built[t.suite] {
-			built[t.suite] = true
-			if err := p.Build(ctx, t.suite.dir, p.binary(t.suite), "-tags="+t.suite.tag); err != nil {
-				return err
-			}
-		}
+		shared = append(shared, "./"+t.suite.dir)
+		builds[t.suite] = sync.OnceValue(func() error {
+			return p.Build(ctx, t.suite.dir, p.binary(t.suite), "-tags="+t.suite.tag)
+		})
+	}
+	if output, err := command(ctx, p.root, "go", shared...).CombinedOutput(); err != nil {
+		return fmt.Errorf("cannot build with the edits: %w\n%s", err, output)
 	}
 	var running sync.WaitGroup
 	var reporting sync.Mutex
@@ -84,6 +88,9 @@ func (p *Prover) Prove(ctx context.Context, jobs int, limit time.Duration, repor
 		slots <- struct{}{}
 		running.Go(func() {
 			defer func() { <-slots }()
+			if builds[t.suite]() != nil {
+				return
+			}
 			with := p.run(ctx, t, "", limit)
 			for _, c := range t.claims {
 				without := p.run(ctx, t, c.Guard.Name, limit)
@@ -97,7 +104,10 @@ func (p *Prover) Prove(ctx context.Context, jobs int, limit time.Duration, repor
 		})
 	}
 	running.Wait()
-	return ctx.Err()
+	for _, build := range builds {
+		err = errors.Join(err, build())
+	}
+	return cmp.Or(ctx.Err(), err)
 }
 
 func (p *Prover) binary(s suite) string {
@@ -107,8 +117,14 @@ func (p *Prover) binary(s suite) string {
 // run runs the test with one guard off, or none.
 func (p *Prover) run(ctx context.Context, t *trial, off string, limit time.Duration) run {
 	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.name), "/", "$/^") + "$"
-	args := []string{p.binary(t.suite), "-test.v", "-test.timeout=" + limit.String(), "-test.run=" + pattern}
+	args := []string{
+		p.binary(t.suite), "-test.v", "-test.failfast", "-test.timeout=" + limit.String(), "-test.run=" + pattern,
+	}
 	if t.suite.sandboxed() {
+		args[0] = strings.TrimSuffix(args[0], ".test") + offSuffix + off // PostgreSQL runs the binary as a hook
+		if err := os.Link(p.binary(t.suite), args[0]); err != nil && !errors.Is(err, os.ErrExist) {
+			return run{missing, err.Error()}
+		}
 		args = append([]string{filepath.Join(p.root, "tools/in-sandbox.sh")}, args...)
 	}
 	// The binary's own timeout does not cover TestMain, which may compile the agent.

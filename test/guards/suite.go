@@ -36,5 +36,5 @@ func suiteOf(root string, t Test) (suite, error) {
 	return suite{}, fmt.Errorf("%s has no test %s", t.Dir, function)
 }
 
-// sandboxed says whether the tests run in the lab's tree, where they have an environment of their own.
+// sandboxed says whether the tests run in the lab's tree, which has PostgreSQL.
 func (s suite) sandboxed() bool { return s.tag == "realpg" }

@@ -1,0 +1,5 @@
+package main
+
+import "pgsqlms/door"
+
+func main() { print(door.Opens("wrong")) }

@@ -1,0 +1,3 @@
+module pgsqlms
+
+go 1.25.0
