@@ -75,7 +75,7 @@ func (w *world) settle() {
 			switch args[len(args)-1] {
 			case "follow-new-primary":
 				if slices.Contains(procList(pid, "environ"), "PGSQLMS_LOG_DIR="+w.output()) {
-					_ = syscall.Kill(pid, syscall.SIGKILL)
+					killSession(pid)
 					busy = true
 				}
 			case w.log():
@@ -84,6 +84,16 @@ func (w *world) settle() {
 		}
 		if !busy {
 			return
+		}
+	}
+}
+
+// killSession kills a background process, and the tools that it would have ended itself.
+func killSession(leader int) {
+	_ = syscall.Kill(leader, syscall.SIGKILL)
+	for _, pid := range everyProcess() {
+		if session, err := unix.Getsid(pid); err == nil && session == leader {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
 		}
 	}
 }
