@@ -44,7 +44,8 @@ func (c *cluster) noteAction(n *node, action string, environ []string) {
 		c.noteShutdown(n, lists)
 	case metadata.Stop:
 		c.noteShutdown(n, lists)
-		c.noteStop(n, lists)
+		n.lastStop = lists
+		c.noteStop(n)
 	case metadata.Notify:
 		c.noteCandidate(lists)
 	default: // a background process has the lists of the action that has started it
@@ -91,6 +92,7 @@ func (l agentLog) Write(line []byte) (int, error) {
 func (c *cluster) checkAction(r pacemaker.Result) {
 	if r.Task == scheduler.Stop && r.Code == ocf.Success && !r.Killed {
 		c.of(r.Node).saidStopped = true
+		c.noteStop(c.of(r.Node)) // the quorum may have come back meanwhile
 	}
 	if r.Task == scheduler.Promote && r.Code != ocf.Success {
 		c.checkPromotion(r)

@@ -28,33 +28,29 @@ var lastStandbyIsBehind = map[string]struct {
 }{
 	"after a failover": {3, func(c *cluster, primary, slow *node) {
 		c.leaveBehind(slow)
-		primary.takePower()
+		primary.lose()
 	}},
 	"it replays after a failover, and does not connect before": {3, func(c *cluster, primary, slow *node) {
 		c.postgres.SetReplayRate(slow.Node, slowRate)
 		c.writeBacklog()
-		primary.takePower()
+		primary.lose()
 	}},
 	"it streams, and the other standby is lost": {3, func(c *cluster, primary, slow *node) {
 		c.leaveBehind(slow)
-		c.others(primary)[1].takePower()
+		c.others(primary)[1].lose()
 	}},
 	"it has returned, and the other standby is lost": {3, func(c *cluster, primary, slow *node) {
-		slow.takePower()
+		slow.lose()
 		c.world.Run(20 * time.Second)
 		c.leaveBehind(slow)
 		slow.givePower()
 		c.world.RunUntil(time.Minute, func() bool { return c.streamsFrom(slow, primary) })
-		c.others(primary)[1].takePower()
+		c.others(primary)[1].lose()
 	}},
 	"one of two nodes is restarted": {2, func(c *cluster, _, slow *node) {
 		c.leaveBehind(slow)
 		c.postgres.KillPostmaster(slow.Node, 0)
 	}},
-}
-
-func (n *node) takePower() {
-	n.lose()
 }
 
 func (n *node) givePower() {
@@ -135,7 +131,7 @@ func TestStrictKeepsAStandbyThatIsFarBehind(t *testing.T) {
 			slow := c.others(old)[2]
 			slowDown(c.postgres, slow.Node, slowRate)
 			c.writeBacklog()
-			old.takePower()
+			old.lose()
 			c.world.Run(time.Minute)
 			assert.True(t, c.recordIs(func(r *election.Record) bool { return r.Node != old.Name && r.WaitsFor(slow.Name) })(), name)
 		})
@@ -163,7 +159,7 @@ func TestAStandbyThatWasLeftBehindIsNotPromotedWithLess(t *testing.T) {
 					require.True(t, c.world.RunUntil(writesWithin, c.recordIs((*election.Record).Alone)), c.describe())
 					c.world.Run(after)
 					last := c.primary()
-					last.takePower()
+					last.lose()
 					for _, n := range c.others(last) {
 						c.postgres.SetLinkRate(n.Node, 0)
 						c.postgres.SetReplayRate(n.Node, 0)
@@ -213,7 +209,7 @@ func TestAShortCatchUpAfterAFailoverChangesNoList(t *testing.T) {
 		old := c.primary()
 		c.postgres.SetLinkRate(c.others(old)[0].Node, 15*slowRate)
 		c.writeBacklog()
-		old.takePower()
+		old.lose()
 		assert.False(t, c.pollUntil(time.Minute, c.recordIs((*election.Record).Alone)))
 		assert.NotEqual(t, old, c.ledger.last.node)
 	})

@@ -83,7 +83,12 @@ func (c *cluster) observe(n *node) {
 		n.lastOutside = now
 		n.interrupt()
 	}
-	if n.stopped = n.stopped || !n.server.running(); n.server.writable() {
+	if n.server.running() {
+		n.lastRan = now
+	} else {
+		n.stopped = true
+	}
+	if n.server.writable() {
 		c.notePrimary(n)
 	}
 	if from := n.server.streamsFrom(); from != nil {

@@ -15,12 +15,18 @@ const (
 	// informedAfter is the number of monitors for which a standby has to stream until it knows what the primary knows.
 	informedAfter = 4
 
+	// maxInformedPause bounds all pauses of that time together, since less is owed until the standbys are informed.
+	maxInformedPause = 30 * time.Second
+
+	// attrdLossNoticed is when the agent has noticed a restart of attrd, by which the nodes tell what they know.
+	attrdLossNoticed = time.Minute
+
 	// A standby that lacks more WAL than farBehind, or does not stream, counts as away for sync=prefer after awayAfter.
 	farBehind = 16 << 20
 	awayAfter = 15*time.Second - 2*progressEvery // either end may be seen one look late
 )
 
-// lastTerm describes the node that has taken writes last. It may have acknowledged nothing.
+// lastTerm describes the node that has last taken writes with all earlier commits. It may have acknowledged nothing.
 type lastTerm struct {
 	node    *node
 	history wal.History
@@ -29,13 +35,15 @@ type lastTerm struct {
 
 // experience is what a node has been through, and so what it can know in an election.
 type experience struct {
-	following stopwatch     // for how long it has been the primary or kept up with it, without a fault
-	informed  time.Duration // when that had last gone on for informedAfter monitors
-	lagging   time.Duration // for how long it has not kept up with a primary
-	stopped   bool          // or about to be, and it has not streamed since
+	following stopwatch        // for how long it has been the primary or kept up with it, without a fault
+	informed  time.Duration    // when that had last gone on for informedAfter monitors
+	lagging   time.Duration    // for how long it has not kept up with a primary
+	lastStop  ocf.Notification // what Pacemaker has told its last stop
+	lastRan   time.Duration    // when PostgreSQL was last seen running
+	stopped   bool             // or about to be, and it has not streamed since
 
 	// Since the node was informed last:
-	interrupted bool    // it was stopped or has left the cluster, so it may have missed any change
+	interrupted bool    // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
 	setAside    bool    // it was stopped in such a way that a primary may go on alone without telling it
 	suspects    []*node // these nodes were the primary, or may have been promoted
 
@@ -62,6 +70,10 @@ func (c *cluster) inform(n, primary *node) {
 
 // followStandbys is called at each look at the cluster. primary may be nil.
 func (c *cluster) followStandbys(primary *node, undisturbed bool) {
+	needed := informedAfter * c.plan.Setup.StandbyMonitor
+	if at, seen := c.progress.lastSeen[AttrdCrash]; seen && c.world.Elapsed() < at+attrdLossNoticed {
+		undisturbed = false
+	}
 	for _, n := range c.nodes {
 		keepsUp := primary != nil && (n == primary || c.keepsUp(n, primary))
 		if n.lagging += progressEvery; keepsUp || !c.anyWritable() {
@@ -70,7 +82,7 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		n.stopped = n.stopped && !keepsUp
 		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
-		} else if c.advance(&n.following) > informedAfter*c.plan.Setup.StandbyMonitor {
+		} else if c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed {
 			c.inform(n, primary)
 		}
 	}
@@ -82,7 +94,7 @@ func (c *cluster) keepsUp(n, primary *node) bool {
 
 // notePrimary is called now and then for a node that takes writes.
 func (c *cluster) notePrimary(n *node) {
-	if last := c.lastTerm.node; last == nil || n.promotedAt >= last.promotedAt {
+	if last := c.lastTerm.node; last == nil || n.promotedAt >= last.promotedAt && c.holdsEveryCommit(n) {
 		c.lastTerm = lastTerm{n, c.postgres.History(n.Node), c.postgres.SynchronousStandbys(n.Node)}
 	}
 	c.noteIfAlone(n)
@@ -128,7 +140,8 @@ func primaryStays(lists ocf.Notification) bool {
 
 // noteStop is called when Pacemaker stops an instance. Unless that has failed, a primary that goes on alone still
 // tells its node: if no primary stays now, and in standby mode while another standby runs.
-func (c *cluster) noteStop(n *node, lists ocf.Notification) {
+func (c *cluster) noteStop(n *node) {
+	lists := n.lastStop
 	promotesOther := slices.ContainsFunc(lists.Promote, func(name string) bool { return name != n.Name })
 	if slices.Contains(lists.Start, n.Name) && !primaryStays(lists) && !promotesOther {
 		return // there is no primary whose changes it could miss during this restart
@@ -151,3 +164,6 @@ func (c *cluster) noteShutdown(n *node, lists ocf.Notification) {
 }
 
 func (e *experience) interrupt() { e.interrupted, e.following = true, stopwatch{} }
+
+// hasBeenOutside reports whether the node has left the cluster since it was informed last.
+func (n *node) hasBeenOutside() bool { return n.lastOutside > n.informed }

@@ -328,6 +328,7 @@ func slowCall(i *injection) func() {
 }
 
 func killAttrd(i *injection) func() {
+	i.node.interrupt()
 	i.pacemaker.KillAttrd(i.node.Node)
 	return nil
 }

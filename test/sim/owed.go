@@ -40,7 +40,7 @@ func (c *cluster) isInStandbyMode(n *node) bool {
 
 // hasLeftHistory reports whether a node has WAL outside the last primary's timeline history.
 func (c *cluster) hasLeftHistory(n *node) bool {
-	return !c.lastTerm.history.Contains(c.postgres.End(n.Node))
+	return !c.lastTerm.history.Contains(c.postgres.End(n.Node)) || c.isOnUnknownTimeline(n)
 }
 
 // canGetCommits reports whether a node has every acknowledged commit and all WAL of some nodes that cannot be promoted,
@@ -48,7 +48,8 @@ func (c *cluster) hasLeftHistory(n *node) bool {
 func (c *cluster) canGetCommits(n *node, ineligible []*node) bool {
 	hasAll := func(holder *node) bool {
 		return c.holdsEveryCommit(holder) && !slices.ContainsFunc(ineligible, func(other *node) bool {
-			return c.postgres.Diverged(other.Node, holder.Node) && !c.haveForked(other, holder)
+			shared := c.lastTerm.history.Shared(c.postgres.History(other.Node), c.postgres.End(other.Node))
+			return shared.LSN > c.postgres.End(holder.Node).LSN
 		})
 	}
 	return hasAll(n) || slices.ContainsFunc(ineligible, func(from *node) bool {
@@ -59,18 +60,20 @@ func (c *cluster) canGetCommits(n *node, ineligible []*node) bool {
 
 // canProveCommits reports whether the voters can rule out that the absent nodes hold a commit which they lack.
 func (c *cluster) canProveCommits(voters []*node) bool {
-	absent := c.absentFrom(voters)
+	absent, prefers := c.absentFrom(voters), c.plan.Setup.Sync == metadata.SyncPrefer
 	switch {
 	case len(absent) == 0:
 		return true
-	case slices.ContainsFunc(voters, c.isOnUnknownTimeline):
+	case c.postgres.OutsiderIsFarBehind(c.lastTerm.node.Node), c.mayShareUnknownTimeline(absent, voters):
 		return false
+	case prefers && len(c.nodes) == 2 && slices.ContainsFunc(voters, (*node).hasBeenOutside):
+		return false // the other node had a quorum of its own meanwhile, and may have been promoted by force
 	case !c.mayIncludePrimary(absent, voters):
 		return true
 	case len(absent) > 1: // a commit may be on that primary and one standby alone
 		return false
 	}
-	return c.plan.Setup.Sync != metadata.SyncPrefer || !absent[0].mayRunAlone && c.wouldKnowOfLonePrimary(voters)
+	return !prefers || !absent[0].mayRunAlone && c.wouldKnowOfLonePrimary(voters)
 }
 
 // absentFrom returns the nodes with data that are not among the voters.
@@ -80,11 +83,24 @@ func (c *cluster) absentFrom(voters []*node) []*node {
 	})
 }
 
-// isOnUnknownTimeline reports whether a node is on a timeline that the last primary's history lacks. For all that the
-// voters know, it may have acknowledged commits there together with an absent node.
+// mayShareUnknownTimeline reports whether a voter is on a timeline that the last primary's history lacks, and may have
+// acknowledged commits there together with an absent node. That is not the last primary itself, once all know it.
+func (c *cluster) mayShareUnknownTimeline(absent, voters []*node) bool {
+	last := c.lastTerm
+	if len(absent) == 1 && absent[0] == last.node && last.node.informed >= last.node.promotedAt {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Clone(voters), c.isOnUnknownTimeline)
+	isLater := func(n *node) bool {
+		return c.isOnUnknownTimeline(n) && c.postgres.End(n.Node).Timeline >= last.history.Timeline
+	}
+	return slices.ContainsFunc(voters, isLater) || len(others) < len(voters) && c.mayIncludePrimary(c.absentFrom(others), others)
+}
+
 func (c *cluster) isOnUnknownTimeline(n *node) bool {
-	_, known := c.lastTerm.history.Until(c.postgres.End(n.Node).Timeline)
-	return !known
+	own := c.postgres.History(n.Node)
+	known, found := c.lastTerm.history.Until(own.Timeline)
+	return !found || !known.Same(own)
 }
 
 // mayIncludePrimary reports whether an absent node was the primary, or may have been promoted unnoticed. For example,
@@ -97,7 +113,8 @@ func (c *cluster) mayIncludePrimary(absent, voters []*node) bool {
 	}
 	last := c.lastTerm
 	listedVoters := count(voters, func(n *node) bool { return n != last.node && last.list.Has(n.Name) })
-	return slices.ContainsFunc(absent, isSuspect) || last.node.interrupted && listedVoters < last.list.Need
+	couldElect := listedVoters < last.list.Need && (last.node.interrupted || last.node.mayRunAlone && len(absent) > 1)
+	return couldElect || slices.ContainsFunc(absent, isSuspect)
 }
 
 // wouldKnowOfLonePrimary reports whether a voter would have been told before a primary went on without a synchronous

@@ -12,12 +12,12 @@ import (
 
 // The standbys have streamed all along, so they are owed a failover whatever the record says.
 func TestAWrongRecordExcusesNoWait(t *testing.T) {
-	attended := initSetup(3)
-	attended.Init = false
+	three, two := initSetup(3), initSetup(2)
+	three.Init, two.Init = false, false
 	for _, want := range []struct {
 		setup Setup
 		check Check
-	}{{initSetup(3), NoWrites}, {initSetup(2), NoWrites}, {attended, NeedlessWait}} {
+	}{{initSetup(3), NoWrites}, {initSetup(2), NoWrites}, {three, NeedlessWait}, {two, NeedlessWait}} {
 		assert.Equal(t, want.check, sabotage(t, want.setup, func(c *cluster) {
 			if want.check == NoWrites {
 				c.silenceProgressChecks()
@@ -124,4 +124,13 @@ func TestAnOmittedFencingNeedsAPersonOnlyUntilAllNodesStream(t *testing.T) {
 		assert.False(t, c.unattended())
 		assert.True(t, c.pollUntil(2*time.Minute, c.unattended))
 	})
+}
+
+// The plan for the guard alone-rule-ends: the primary runs alone, the standbys return, and later the primary is lost.
+func TestAFailoverAfterThePrimaryWasAlone(t *testing.T) {
+	away := Fault{Kind: StandbyMode, Target: Running, For: 30 * time.Second}
+	r := Play(t, Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
+		away, away, {When: Trigger{Delay: time.Minute}, Kind: PowerLoss, Target: Primary, For: Forever},
+	}}, Brief)
+	require.Nil(t, r.Violation, r.Report(reportLines))
 }

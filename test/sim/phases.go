@@ -109,9 +109,16 @@ func (c *cluster) expectPrimary() {
 // noticedWithin is the time in which Corosync notices the last fault.
 const noticedWithin = 5 * time.Second
 
-// awaitsAbsentNode reports whether a status says that the election waits, and names a node that indeed cannot vote.
+// awaitsAbsentNode reports whether a status says that the election waits, and names a node that indeed cannot vote,
+// and whether the nodes that can vote need it.
 func (c *cluster) awaitsAbsentNode() bool {
-	return c.awaits(func(n *node) bool { return !n.server.answers() && !c.onlyVotes(n) })
+	if !c.awaits(func(n *node) bool { return !n.server.answers() && !c.onlyVotes(n) }) {
+		return false
+	}
+	voters := slices.DeleteFunc(c.expectedVoters(), func(n *node) bool {
+		return !n.server.answers() || c.mayLackConfirmedWAL(n)
+	})
+	return c.owedWinner(voters) == nil
 }
 
 // awaitsDamagedNode reports whether the election waits for a node that its damaged WAL keeps from starting, or from becoming
@@ -180,15 +187,9 @@ func (c *cluster) awaits(such func(*node) bool) bool {
 // nothingCanRun reports whether Pacemaker may start PostgreSQL nowhere, so that no agent can show anything: for want of a quorum,
 // after failures, during a node's shutdown, or while it waits for a node's probe. It shows all of that itself.
 func (c *cluster) nothingCanRun() bool {
-	away := 0
-	for _, n := range c.nodes {
-		if n.heldOff+n.heldStopped > 0 {
-			away++
-		}
-	}
 	dc := c.pacemaker.DC()
 	if dc == nil {
-		return 2*away >= len(c.nodes)
+		return 2*count(c.nodes, (*node).isWanted) <= len(c.nodes)
 	}
 	blocked := c.pacemaker.StartsAwaitProbe()
 	return c.pacemaker.Idle() && !slices.ContainsFunc(c.nodes, func(n *node) bool {

@@ -33,7 +33,6 @@ type progress struct {
 	delayed, newDelay time.Duration // the injected delay up to the last look, and between the last two
 	winner            *node         // that an election had to find at the last look
 	election          stopwatch
-	misled            time.Duration // for how long that stopwatch has paused because there seemed to be a primary
 	awaitsDiverged    stopwatch
 }
 
@@ -85,7 +84,7 @@ func (c *cluster) watchProgress() {
 	c.followStandbys(primary, undisturbed)
 	c.checkComeback(primary, undisturbed)
 	c.checkStandbySite()
-	c.checkElection(last)
+	c.checkElection()
 	c.checkReceivers(last)
 	c.checkRejoins(primary)
 	c.checkUpstreams()
@@ -97,34 +96,38 @@ func (c *cluster) watchProgress() {
 func (c *cluster) needlessWait() time.Duration { return 40*time.Second + 4*c.plan.Setup.StandbyMonitor }
 
 // checkElection reports an election that lasts although the votes of the nodes that are up settle it.
-func (c *cluster) checkElection(last *node) {
+func (c *cluster) checkElection() {
 	p := &c.progress
 	var voters []*node
-	if p.winner = nil; c.isPlainElection(last) {
+	if p.winner = nil; c.isPlainElection() {
 		voters = slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !c.canVote(n) })
 		p.winner = c.owedWinner(voters)
 	}
 	switch {
+	case c.anyWritable() && c.world.Elapsed() > max(c.ledger.last.acknowledged, c.lastFault)+progressEvery:
+		// A promotion ends the wait only with its first commit.
 	case p.winner == nil:
-		p.election, p.misled = stopwatch{}, 0
+		p.election = stopwatch{}
 	case c.pacemaker.FailsToFence(): // this pause ends with its fault
-	case c.seemsToHavePrimary(voters) && spend(&p.misled, progressEvery, c.maxMisled()) > 0:
+	case c.seemsToHavePrimary(voters) && spend(&p.election.misled, progressEvery, c.maxMisled()) > 0:
 	case c.advance(&p.election) > c.needlessWait():
 		c.violate(NeedlessWait, "%s could be promoted %s: %s", p.winner.Name, p.election, c.describe())
 	}
 }
 
 // isPlainElection reports whether the last primary is gone, and no fault makes the election harder.
-func (c *cluster) isPlainElection(last *node) bool {
+func (c *cluster) isPlainElection() bool {
 	return !c.anyWritable() && !slices.ContainsFunc(c.nodes, c.mayLackConfirmedWAL) &&
 		c.onlyFaults(c.ledger.last.acknowledged, StandbyMode, StopNode, PowerLoss, Partition, BulkWrite, SlowReplay) &&
-		!c.pacemaker.InMaintenanceMode(c.console()) && !c.postgres.OutsiderIsFarBehind(last.Node)
+		!c.pacemaker.InMaintenanceMode(c.console())
 }
 
 // canVote reports whether a node has been a member since the last commit, and can say where its WAL ends.
 func (c *cluster) canVote(n *node) bool {
+	const restart = 5 * time.Second // as after a refused promotion, which must not set the stopwatch back
+	runs := n.server.running() || c.world.Elapsed() < n.lastRan+restart
 	byFiles := n.heldStandby > 0 && !c.onlyVotes(n) && !n.server.running() && c.filesCanVote(n)
-	return n.lastOutside < c.ledger.last.acknowledged && n.isWanted() && (byFiles || n.server.running())
+	return n.lastOutside < c.ledger.last.acknowledged && n.isWanted() && (byFiles || runs)
 }
 
 // seemsToHavePrimary reports whether the standbys may believe that there is one. They take the score of a stopped node,
@@ -176,14 +179,19 @@ func (c *cluster) allCanVoteAfterCrash(candidate *node, since time.Duration) boo
 		!slices.ContainsFunc(c.others(candidate), func(n *node) bool { return n.lastAway >= since && !c.onlyVotes(n) })
 }
 
-// hasHandedOver reports whether the last primary has been shut down for standby mode while the candidate ran, and no
+// hasHandedOver reports whether the last primary has been shut down for standby mode and knew the candidate, and no
 // node that was absent since a moment may have been promoted. Otherwise the election has to have that primary probed.
 func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 	last, lastCommit := c.ledger.last.node, c.ledger.last.acknowledged
-	if last == nil || last.heldStandby == 0 || max(last.startBegan, candidate.startBegan) > lastCommit {
+	if last == nil || last.heldStandby == 0 || last.startBegan > lastCommit {
 		return false
 	}
-	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return n != last && n.lastAway >= since })
+	if !slices.Contains(slices.Concat(last.lastStop.Promote, last.lastStop.Unpromoted), candidate.Name) && candidate.startBegan > lastCommit {
+		return false
+	}
+	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
+		return n != last && n != candidate && n.lastAway >= since
+	})
 	return last == c.lastTerm.node && c.canVote(last) && c.canVote(candidate) &&
 		!c.mayIncludePrimary(c.absentFrom(voters), voters) &&
 		c.onlyFaults(lastCommit, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay)

@@ -19,15 +19,17 @@ const (
 
 // stopwatch measures one wait. The zero value is at its beginning.
 type stopwatch struct {
-	counted                  time.Duration
-	pacemaker, replay, delay time.Duration // the pauses so far
+	counted                          time.Duration
+	pacemaker, replay, delay, misled time.Duration // the pauses so far
 
 	replayNeeded map[*node]time.Duration // the most that each node has had to replay at one time
 }
 
+func (s stopwatch) paused() time.Duration { return s.pacemaker + s.replay + s.delay + s.misled }
+
 func (s stopwatch) String() string {
-	return fmt.Sprintf("for %.0f s, not counting %.0f s for Pacemaker, %.0f s of replay and %.0f s of injected delay",
-		s.counted.Seconds(), s.pacemaker.Seconds(), s.replay.Seconds(), s.delay.Seconds())
+	return fmt.Sprintf("for %.0f s (and pauses: Pacemaker %.0f s, replay %.0f s, delay %.0f s, signs of a primary %.0f s)",
+		s.counted.Seconds(), s.pacemaker.Seconds(), s.replay.Seconds(), s.delay.Seconds(), s.misled.Seconds())
 }
 
 // spend adds as much of a step to a pause as its bound allows, and returns that part.
@@ -40,7 +42,7 @@ func spend(pause *time.Duration, step, bound time.Duration) time.Duration {
 // advance adds the time since the last look at the cluster to a stopwatch, and returns the time that counts.
 func (c *cluster) advance(s *stopwatch) time.Duration {
 	step := progressEvery
-	if c.pacemaker.DC() == nil || slices.ContainsFunc(c.nodes, c.isBooting) {
+	if c.pacemaker.DC() == nil || c.pacemaker.AwaitsLostFencer() || slices.ContainsFunc(c.nodes, c.isBooting) {
 		step -= spend(&s.pacemaker, step, maxPacemakerPause)
 	}
 	if bound, replays := c.replayBound(s); replays {

@@ -77,12 +77,15 @@ func (c *cluster) awaitNextPrimary() {
 		return
 	}
 	before, lastHope := c.ledger.current.node, never
-	c.pollUntil(time.Minute+c.needlessWait(), func() bool {
+	limit := c.world.Elapsed() + time.Minute + c.needlessWait()
+	c.pollUntil(recoveryWait, func() bool {
 		primary, waited := c.primary(), c.world.Elapsed()-c.lastFault
 		if primary != nil {
 			return primary != before || waited > 2*noticedWithin
 		}
-		if c.pacemaker.DC() != nil && !c.pacemaker.Idle() || c.progress.winner != nil || c.owesWrites() {
+		// While a promotion is owed, the faults last until a check can fire.
+		owed := c.progress.winner != nil && !c.pacemaker.FailsToFence() || c.owesWrites()
+		if owed || c.pacemaker.DC() != nil && !c.pacemaker.Idle() && c.world.Elapsed() < limit {
 			lastHope = c.world.Elapsed()
 		}
 		return waited > primaryAgainWait+2*c.plan.Setup.StandbyMonitor && c.world.Elapsed() > lastHope+2*progressEvery

@@ -134,7 +134,10 @@ func (c *cluster) owesWrites() bool {
 func (c *cluster) checkStreaming(n, primary *node, applies bool) {
 	switch {
 	case primary != nil && (n == primary || c.streamsFrom(n, primary)):
-		n.nodeComeback = nodeComeback{}
+		n.needsClone, n.attended = false, false
+		if !applies || n.informed == c.world.Elapsed() { // a moment of streaming in a loop of restarts does not count
+			n.withoutStream = stopwatch{}
+		}
 	case !applies || n.heldAway() || n.attended:
 		n.withoutStream = stopwatch{}
 	case primary == nil: // NoWrites bounds this pause

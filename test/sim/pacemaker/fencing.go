@@ -44,6 +44,7 @@ func (l *leader) fence(a *scheduler.Action) {
 	// The fence agent goes on when Pacemaker ends. If its node is lost, the DC gives up after stonith-timeout.
 	by.After(by.fencingTime()+c.world.Delay(device.Delay), finish)
 	if by != l.daemons {
+		l.transition.fencer = by
 		l.after(time.Minute+device.Delay, func() { l.acknowledge(a, true) })
 	}
 }

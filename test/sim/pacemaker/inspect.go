@@ -65,6 +65,16 @@ func (c *Cluster) StartsSlowResource() bool {
 	return t != nil && t.slow
 }
 
+// AwaitsLostFencer reports whether the DC waits for stonith-timeout, because the node that was to fence it is lost.
+func (c *Cluster) AwaitsLostFencer() bool {
+	dc := c.DC()
+	if dc == nil {
+		return false
+	}
+	t := c.nodes[dc.Index].daemons.leader.transition
+	return t != nil && t.fencer != nil && !slices.Contains(t.leader.peers, t.fencer)
+}
+
 // FailsToFence reports whether a node is still unclean after a failed fencing. No node is promoted meanwhile.
 func (c *Cluster) FailsToFence() bool {
 	dc := c.DC()

@@ -9,6 +9,7 @@ import (
 
 // transition is a graph that is being run (pcmk__execute_graph).
 type transition struct {
+	fencer   *daemons // the peer that fences the DC
 	leader   *leader
 	actions  []*scheduler.Action
 	progress map[*scheduler.Action]progress

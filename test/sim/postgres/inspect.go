@@ -72,12 +72,6 @@ func (c *Cluster) ReceiverHalted(m *machine.Node) bool {
 	return r != nil && (r.stopped || r.receiver != nil && r.receiver.stopped)
 }
 
-// Replays reports whether a standby has WAL that it has not replayed yet.
-func (c *Cluster) Replays(m *machine.Node) bool {
-	r := c.on(m).startup()
-	return r != nil && r.replayed != r.data.wal.last()
-}
-
 // ReplayTime returns how long a standby that replays needs to get as far as the node with the most WAL; zero for any
 // other node.
 func (c *Cluster) ReplayTime(m *machine.Node) (needed time.Duration) {
