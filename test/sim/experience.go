@@ -149,7 +149,10 @@ func (c *cluster) noteStop(n *node) {
 	otherRuns := slices.ContainsFunc(c.others(n), func(other *node) bool {
 		return !other.heldAway() && other.server.streamsFrom() != nil
 	})
-	isTold := (!primaryStays(lists) || n.heldStandby > 0 && otherRuns) && !c.hasFailed(n, n)
+	primaryIsMember := slices.ContainsFunc(c.joinedNodes(c.pacemaker.State(n.Node)), func(member *node) bool {
+		return slices.Contains(lists.Promoted, member.Name)
+	})
+	isTold := (!primaryStays(lists) || !primaryIsMember || n.heldStandby > 0 && otherRuns) && !c.hasFailed(n, n)
 	if c.pacemaker.Quorate(n.Node) && !c.pacemaker.ShutsDown(n.Node) && !isTold {
 		n.setAside = true
 	}
@@ -158,8 +161,11 @@ func (c *cluster) noteStop(n *node) {
 
 // noteShutdown is called when a demotion or a stop begins. A primary votes for all running standbys at its shutdown.
 func (c *cluster) noteShutdown(n *node, lists ocf.Notification) {
-	if c.postgres.IsPrimary(n.Node) {
-		c.suspect(lists.Unpromoted)
+	if n == c.lastTerm.node && n.startBegan < n.promotedAt || c.postgres.IsPrimary(n.Node) {
+		isStopped := func(name string) bool {
+			return slices.Contains(lists.Stop, name) && !slices.Contains(lists.Start, name)
+		}
+		c.suspect(slices.DeleteFunc(slices.Concat(lists.Active, lists.Unpromoted), isStopped))
 	}
 }
 

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"slices"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -90,5 +91,11 @@ func (rk *Keeper) holdsUpPrimary(s crm.State) bool {
 		return true
 	}
 	lastStandby := len(action.Without(n.Unpromoted, n.Stop...)) == 0
-	return len(rk.Req.StayingPrimaries()) > 0 && (lastStandby || !node.Standby)
+	// The transition may name a primary that is lost. For example, n2 is off, and then the primary n1 fails. n3 is
+	// stopped for want of a quorum, which returns with n2 during that stop. Their election needs n3 to go on counting.
+	primaryStays := slices.ContainsFunc(rk.Req.StayingPrimaries(), func(name string) bool {
+		primary, _ := s.Node(name)
+		return primary.Online && !primary.Unclean
+	})
+	return primaryStays && (lastStandby || !node.Standby)
 }

@@ -31,12 +31,14 @@ func TestWhenAStopTakesANodeOutOfTheMajority(t *testing.T) {
 		standbys string
 		counts   bool
 	}{
-		"the quorum is lost":               {func(s *crm.State) { failed(s); s.Quorum = false }, "b", true},
-		"the node shuts down":              {func(s *crm.State) { s.Nodes[1].Shutdown = true }, "b", true},
-		"standby mode":                     {standbyMode, "b c", true},
-		"standby mode of the last standby": {standbyMode, "b", false},
-		"standby mode after a failure":     {func(s *crm.State) { failed(s); standbyMode(s) }, "b c", false},
-		"a ban":                            {func(*crm.State) {}, "b c", false},
+		"the quorum is lost":                     {func(s *crm.State) { failed(s); s.Quorum = false }, "b", true},
+		"the node shuts down":                    {func(s *crm.State) { s.Nodes[1].Shutdown = true }, "b", true},
+		"standby mode":                           {standbyMode, "b c", true},
+		"standby mode of the last standby":       {standbyMode, "b", false},
+		"standby mode after a failure":           {func(s *crm.State) { failed(s); standbyMode(s) }, "b c", false},
+		"the quorum is back without the primary": {func(s *crm.State) { s.Nodes[0].Online = false }, "b", true},
+		"the primary is about to be fenced":      {func(s *crm.State) { s.Nodes[0].Unclean = true }, "b", true},
+		"a ban":                                  {func(*crm.State) {}, "b c", false},
 	} {
 		a, cluster := counting(t)
 		cluster.ClusterState = agenttest.ThreeNodes(c.state)
