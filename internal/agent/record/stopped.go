@@ -95,7 +95,7 @@ func (rk *Keeper) holdsUpPrimary(s crm.State) bool {
 	// stopped for want of a quorum, which returns with n2 during that stop. Their election needs n3 to go on counting.
 	primaryStays := slices.ContainsFunc(rk.Req.StayingPrimaries(), func(name string) bool {
 		primary, _ := s.Node(name)
-		return primary.Online && !primary.Unclean
+		return primary.Online && primary.IsKnown()
 	})
 	return primaryStays && (lastStandby || !node.Standby)
 }

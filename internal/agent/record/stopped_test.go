@@ -38,6 +38,7 @@ func TestWhenAStopTakesANodeOutOfTheMajority(t *testing.T) {
 		"standby mode after a failure":           {func(s *crm.State) { failed(s); standbyMode(s) }, "b c", false},
 		"the quorum is back without the primary": {func(s *crm.State) { s.Nodes[0].Online = false }, "b", true},
 		"the primary is about to be fenced":      {func(s *crm.State) { s.Nodes[0].Unclean = true }, "b", true},
+		"the primary has rebooted":               {func(s *crm.State) { s.Nodes[0].Pending = true }, "b", true},
 		"a ban":                                  {func(*crm.State) {}, "b c", false},
 	} {
 		a, cluster := counting(t)
