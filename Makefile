@@ -113,7 +113,7 @@ test-parts: ## list the parts of test-full
 	@$(call full,list)
 
 .PHONY: test-results
-test-results: ## show the table of test-full for this commit, and fail unless all parts have passed
+test-results: ## show the table of test-full for this commit, and fail unless all chosen parts have passed
 	@$(call full,table)
 
 .PHONY: guards
@@ -163,22 +163,22 @@ help: ## show this
 		/^##@ / { printf "\n%s\n", substr($$0, 5) } \
 		/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
-##@ Parts of test and test-full
+##@ Single steps
 
 GO_DIRS = cmd internal metadata test
 
 .PHONY: fmt-check
-fmt-check:
-	@files=$$(gofmt -l $(GO_DIRS)); test -z "$$files" || \
+fmt-check: ## check that the Go files are formatted
+	@files=$$(gofmt -l $(GO_DIRS)) || exit; test -z "$$files" || \
 		{ echo "not formatted, run \"make fmt\":" $$files >&2; exit 1; }
 
 # Without shellcheck and pyflakes, which actionlint would use where they are installed: the result is the same on every machine.
 .PHONY: workflow-check
-workflow-check: $(ACTIONLINT)
+workflow-check: $(ACTIONLINT) ## check the GitHub workflows
 	$(ACTIONLINT) -shellcheck= -pyflakes= .github/workflows/*.yml
 
 .PHONY: tidy-check
-tidy-check:
+tidy-check: ## check that go.mod is tidy
 	$(GO) mod tidy -diff
 
 # TEST_TIMEOUT ends a package whose test hangs in spite of its own bound; its lab goes with it.
@@ -195,7 +195,7 @@ unprivileged: root host-tools ## "go test ./..." as an ordinary user, without ne
 
 # In the black-box tests, the detector would see only the fakes: the agent is a program of its own there.
 .PHONY: race
-race: ## "go test ./..." with the race detector; needs a C compiler
+race: ## "go test ./..." with the race detector, except the black box; needs a C compiler
 	CGO_ENABLED=1 PGSQLMS_FULL= $(GO) test -race -count=1 -timeout $(TEST_TIMEOUT) $$($(GO) list ./... | grep -v /test/blackbox)
 
 .PHONY: grafana
@@ -211,7 +211,7 @@ realpg: root build ## tests with a real PostgreSQL, in the lab's tree (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh
 
 .PHONY: realpg-quick
-realpg-quick: root build ## those that protect commits and user data, as test/tiers/quick.txt names them (root)
+realpg-quick: root build ## most of those that protect commits and user data, as test/tiers/quick.txt names them (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh quick
 
 .PHONY: lab-quick

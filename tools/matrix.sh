@@ -35,7 +35,7 @@ play() {
 	*-faults) bin/faults -suite "${1%-faults}" -name "${1%-faults}" -mode sync -brief ${FAULTSFLAGS:-} ;;
 	logical) tests lab,matrix ./test/topology/logical . ;;
 	paf) tests lab,matrix ./test/mixed '^TestFromPAFAndBack$' ;;
-	older) tests lab,matrix ./test/mixed '^(TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent)$' ;;
+	older) tests lab,matrix ./test/mixed '^(TestUpgradeAndDowngrade|TestUnequalNodesBesideAnOlderAgent|TestASecondInitEndsTheDependenceOnTheVirtualIP)$' ;;
 	pacemaker) tests lab,matrix ./test/mixed '^TestPacemakerIsUpgradedNodeByNode$' ;;
 	release) GO="$go" tools/release-twice.sh ;;
 	arm64) GO="$go" tools/arm64.sh ;;
@@ -50,6 +50,7 @@ failed=0
 for slice in "$@"; do
 	began=$(date +%s)
 	if play "$slice" >"$out/$slice.log" 2>&1; then result=passed; else result="failed, see $out/$slice.log" failed=1; fi
+	[ "$result" = passed ] || tail -n 200 "$out/$slice.log"
 	printf '| %-18s | %s | %d s |\n' "$slice" "$result" "$(($(date +%s) - began))" | tee -a "$out/table.md"
 done
 exit $failed

@@ -13,11 +13,12 @@ die() {
 	exit 2
 }
 
-# sources prints the commit, and a hash of what differs from it.
+# sources prints the commit, and a hash of what differs from it. The input that a failing fuzz test saves is left out.
 sources() {
 	local commit changes
 	commit=$(git rev-parse --verify HEAD) || die "results are kept for a commit, and git finds none here"
-	changes=$(git diff --no-ext-diff --binary HEAD && git ls-files -z --others --exclude-standard | xargs -0r sha256sum --) ||
+	changes=$(git diff --no-ext-diff --binary HEAD &&
+		git ls-files -z --others --exclude-standard -x '**/testdata/fuzz/' | xargs -0r sha256sum --) ||
 		die "cannot tell what differs from the commit"
 	echo "${commit:0:12}${changes:+-dirty-$(sha256sum <<<"$changes" | cut -c 1-8)}"
 }
@@ -33,7 +34,7 @@ choose() {
 			found=yes
 			[[ " ${chosen[*]} " == *" $name "* ]] || chosen+=("$name")
 		done
-		[ -n "$found" ] || die "no part matches $pattern, expected some of: ${names[*]}"
+		[ -n "$found" ] || die "no part matches $pattern; \"make test-parts\" lists them"
 	done
 }
 
@@ -44,8 +45,12 @@ run() {
 	local log began=$SECONDS result=passed
 	log=$out/$1.$(($(count "$1" failed) + 1)).log
 	echo "$1: ${commands[$1]} >$log"
-	bash -c "${commands[$1]}" >"$log" 2>&1 9>&- || result=failed
-	[ "$(sources)" = "$tested" ] || die "the sources have changed while $1 ran, so its result is not kept"
+	set -m # a process group of its own, so that an interruption reaches all of the part
+	bash -c "${commands[$1]}" >"$log" 2>&1 9>&- &
+	set +m
+	wait $! || result=failed
+	[ "$(sources)" = "$tested" ] ||
+		die "the sources have changed while $1 ran, so its result is not kept:" $'\n'"$(git status --short)"
 	echo "$result $((SECONDS - began))" >>"$out/$1.result"
 	[ "$result" = passed ] || tail -n 30 "$log"
 }
@@ -62,6 +67,7 @@ table() {
 		printf "$row" "$name" "$result" "$seconds" "$note"
 		total[$result]=$((${total[$result]} + 1))
 	done
+	[[ $tested != *-dirty-* ]] || echo "uncommitted changes have results of their own; see git status"
 	echo "$tested, ${#chosen[@]} of ${#names[@]} parts:" \
 		"${total[passed]} passed, ${total[failed]} failed, ${total['not run']} not run"
 	[ "${total[passed]}" = "${#chosen[@]}" ]
@@ -86,14 +92,16 @@ fi
 tested=$(sources)
 out=test-out/$tested
 if [ "$mode" = run ]; then
+	[ "$(git rev-parse --is-shallow-repository)" = false ] ||
+		die "this clone is shallow, so earlier releases would not be tested; run git fetch --unshallow --tags"
 	mkdir -p "$out"
 	exec 9>test-out/lock
 	flock --nonblock 9 || die "another run uses this checkout"
 	# A result must mean the same in each run, so nothing of the caller's narrows a part, or has it test another agent.
 	unset MAKEFLAGS FAULTSFLAGS FUZZTIME GUARDS KEEP N RUNS SCENARIOS SEED FOR SIMFLAGS OUT
-	unset PGSQLMS_AGENT PGSQLMS_BINDIR PGSQLMS_SUITE
+	unset PGSQLMS_AGENT PGSQLMS_BINDIR PGSQLMS_SUITE RAPID_CHECKS
 	export PGSQLMS_FULL=1
-	trap 'table || true; exit 130' INT TERM HUP
+	trap 'kill -- -${!:-} 2>/dev/null || true; wait; table || true; exit 130' INT TERM HUP
 	for part in "${chosen[@]}"; do
 		[ "$(count "$part" passed)" != 0 ] || run "$part"
 	done

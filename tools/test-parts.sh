@@ -6,6 +6,7 @@ set -euo pipefail
 for target in fmt-check lint workflow-check tidy-check grafana unit unprivileged fuzz race realpg guards; do
 	echo "$target make $target"
 done
+echo 'properties make unit RAPID_SEED=0 PGSQLMS_FULL='
 echo 'seeds make sim FOR=1h'
 tools/lab-test.sh list | sed 's/.*/& make lab-test LABS=&/'
 echo 'cookbook make cookbook'

@@ -34,4 +34,5 @@ chown -R nobody: "$home"
 
 cd "$home/src"
 unshare --net sh -ec 'ip link set lo up; exec "$@"' sh "${as_nobody[@]}" \
-	env -i HOME="$home" USER=nobody PATH="$goroot/bin:/usr/local/bin:/usr/bin:/bin" GOPROXY=off "$@"
+	env -i HOME="$home" USER=nobody PATH="$goroot/bin:/usr/local/bin:/usr/bin:/bin" GOPROXY=off \
+	RAPID_SEED="${RAPID_SEED:-1}" "$@"

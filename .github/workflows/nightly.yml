@@ -50,6 +50,8 @@ jobs:
         with:
           fetch-depth: 0
           persist-credentials: false
+      - if: matrix.part == 'unit'
+        run: apt-get update && apt-get install -y --no-install-recommends systemd bash-completion zsh fish
       - if: matrix.part == 'matrix-arm64'
         run: apt-get update && apt-get install -y --no-install-recommends qemu-user
       - if: startsWith(matrix.part, 'matrix-postgresql-')
@@ -66,6 +68,7 @@ jobs:
           path: |
             test-out
             matrix-out
+            **/testdata/fuzz
 
   table:
     needs: test

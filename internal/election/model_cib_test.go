@@ -5,7 +5,6 @@ import (
 	"flag"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/wal"
+	"pgsqlms/test/tiers"
 )
 
 // This file models up to five nodes with an unreliable CIB: a write may be lost or reach only the primary's minority, and
@@ -492,14 +492,11 @@ func (w *lossyWorld) recover() bool {
 	return false
 }
 
-// fullRun is set by `make test-full`.
-var fullRun = os.Getenv("PGSQLMS_FULL") == "1"
-
 var lossyWorlds = flag.Uint64("worlds", scaled(1000), "how many worlds with a CIB that loses writes are played of each kind")
 
 // scaled is how many of a full run's random cases this run plays.
 func scaled(cases uint64) uint64 {
-	if fullRun {
+	if tiers.Full() {
 		return cases
 	}
 	return cases / 10
@@ -635,7 +632,7 @@ func TestEachSafeguardIsNeeded(t *testing.T) {
 		t.Run(string(s), func(t *testing.T) {
 			t.Parallel()
 			from := losingSeeds[s]
-			if fullRun {
+			if tiers.Full() {
 				from = 0
 			}
 			seed, found := firstLoss(from, Prefer, s)

@@ -141,7 +141,7 @@ func appendLine(text *string, line string) { *text = strings.TrimSpace(*text + "
 func Select(all []Guard, names []string) ([]Guard, error) {
 	for _, name := range names {
 		if !slices.ContainsFunc(all, func(g Guard) bool { return g.Name == name || g.List == name }) {
-			return nil, fmt.Errorf("there is no guard or list %s", name)
+			return nil, fmt.Errorf("there is no guard or list %s; a list is a file in test/guards/lists, without .txt", name)
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(all), func(g Guard) bool {

@@ -18,15 +18,15 @@ const proofTimings = 16
 
 // TestSavedPlans plays the plans in testdata, each of which ends with a violation if its guard is taken out.
 func TestSavedPlans(t *testing.T) {
-	timings := 1
+	runs := 1
 	if _, proving := os.LookupEnv("PGSQLMS_GUARD_OFF"); proving { // it is empty in the run with all guards
-		timings = proofTimings
+		runs = proofTimings
 	}
 	for _, name := range savedPlans(t) {
 		t.Run(name, func(t *testing.T) {
 			plan, err := ReadPlan(filepath.Join("testdata", name+".json"))
 			require.NoError(t, err)
-			for range timings {
+			for range runs {
 				r := Play(t, plan, Brief)
 				require.Nil(t, r.Violation, r.Report(reportLines))
 				require.Equal(t, len(plan.Faults), r.Injected)

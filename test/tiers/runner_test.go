@@ -70,6 +70,18 @@ func TestAnInterruptedRunContinues(t *testing.T) {
 	}
 }
 
+func TestAnInterruptionEndsThePart(t *testing.T) {
+	newCheckout(t).expect("export B1='kill $PPID; sleep 60; echo late >>ran'; exec "+runAll, 130, "a b1")
+}
+
+func TestAFailingFuzzTestDoesNotEndTheRun(t *testing.T) {
+	newCheckout(t).expect("B1='mkdir -p p/testdata/fuzz/F; touch p/testdata/fuzz/F/1; false' "+runAll, 1, "a b1 b2")
+}
+
+func TestAShallowCloneIsRefused(t *testing.T) {
+	assert.Contains(t, newCheckout(t).expect("git rev-parse HEAD >head; mv head .git/shallow; "+runAll, 2, ""), "is shallow")
+}
+
 func TestResultsBelongToTheirSources(t *testing.T) {
 	c := newCheckout(t)
 	for _, change := range []string{"true", "echo 1 >new", "echo 2 >new", commit, "echo 3 >new", "echo 4 >new", "rm new"} {
