@@ -366,6 +366,13 @@ func (s State) Settled() bool {
 // IsKnown reports whether Pacemaker knows what runs on the node: it is neither unclean nor pending.
 func (n Node) IsKnown() bool { return !n.Unclean && !n.Pending }
 
+// HasLeft reports whether Pacemaker does not run on a node, and takes a resource for stopped there. Corosync may still
+// run, as after "systemctl stop pacemaker": the node is then shown as online and pending.
+func (s State) HasLeft(resource, node string) bool {
+	n, found := s.Node(node)
+	return found && (!n.Online || n.Pending) && !n.Unclean && s.IsStopped(resource, node)
+}
+
 // IsStopped reports whether a resource neither runs on a node nor is being started or stopped there.
 func (s State) IsStopped(resource, node string) bool {
 	i, runs := s.On(resource, node)

@@ -69,6 +69,29 @@ func recordIs(ctx context.Context, l *lab.Lab, primary string, standbys ...strin
 	return err
 }
 
+// Commits wait for one standby alone when Pacemaker is stopped there, and Corosync is not. The other standby returns.
+func TestAStandbyReplacesOneWithoutPacemaker(t *testing.T) {
+	ctx, l := labWithoutReboots(t, lab.Config{Name: labName() + "p", Nodes: 3, Init: true})
+	primary, err := l.Primary(ctx)
+	require.NoError(t, err)
+	standbys := slices.DeleteFunc([]string{"n1", "n2", "n3"}, func(node string) bool { return node == primary })
+	returning, stopped := standbys[0], standbys[1]
+	awaitList := func(of, standby string) {
+		t.Helper()
+		require.NoError(t, awaitErr(ctx, of+" waits for "+standby, func() error { return listIs(ctx, l, of, standby) }))
+	}
+	require.NoError(t, l.StopCluster(ctx, returning))
+	awaitList(primary, stopped)
+
+	// A standby can still tell the primary to go on alone while it shuts down. A primary that hands over cannot.
+	primary, stopped = stopped, primary
+	require.NoError(t, l.StopPacemaker(ctx, stopped))
+	require.NoError(t, l.StartCluster(ctx, returning))
+	awaitList(primary, returning)
+	_, err = l.SQL(ctx, primary, "create table committed ()")
+	require.NoError(t, err)
+}
+
 // Two nodes: the standby is lost, and writes go on. The primary is lost as well, and the other one is not promoted without it. When both are
 // back, the loss of the primary costs nothing again.
 func TestTwoNodesWithoutOne(t *testing.T) {

@@ -340,12 +340,15 @@ func kill(sig unix.Signal, ps ...process) error {
 // StopCluster stops a node's Pacemaker cleanly, then its corosync, as an
 // administrator does before maintenance.
 func (l *Lab) StopCluster(ctx context.Context, node string) error {
-	for _, daemon := range []string{"pacemakerd", "corosync"} {
-		if err := l.stopDaemon(ctx, node, daemon); err != nil {
-			return err
-		}
+	if err := l.StopPacemaker(ctx, node); err != nil {
+		return err
 	}
-	return nil
+	return l.stopDaemon(ctx, node, "corosync")
+}
+
+// StopPacemaker shuts Pacemaker down on a node, and leaves Corosync running.
+func (l *Lab) StopPacemaker(ctx context.Context, node string) error {
+	return l.stopDaemon(ctx, node, "pacemakerd")
 }
 
 func (l *Lab) stopDaemon(ctx context.Context, node, daemon string) error {

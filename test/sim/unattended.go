@@ -107,9 +107,11 @@ func (c *cluster) isAsConfigured() bool {
 func (n *node) isWanted() bool { return n.heldOff+n.heldStopped == 0 }
 
 // canHaveQuorum reports whether the faults leave enough nodes. One of two keeps its quorum, but cannot gain one alone.
+// It is not enough while Corosync keeps the quorum on the other node, too.
 func (c *cluster) canHaveQuorum() bool {
-	keepsQuorum := func(n *node) bool { return n.isWanted() && c.pacemaker.Quorate(n.Node) }
-	return 2*count(c.nodes, (*node).isWanted) > len(c.nodes) || len(c.nodes) == 2 && count(c.nodes, keepsQuorum) > 0
+	wanted := count(c.nodes, (*node).isWanted)
+	differs := func(n *node) bool { return n.isWanted() != c.pacemaker.Quorate(n.Node) }
+	return 2*wanted > len(c.nodes) || len(c.nodes) == 2 && wanted == 1 && !slices.ContainsFunc(c.nodes, differs)
 }
 
 // awaitsProbe reports whether no instance is started because a fault has left only Corosync running on a node.

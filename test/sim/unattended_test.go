@@ -127,3 +127,50 @@ func beginClone(t *testing.T, c *cluster, n *node) {
 	})
 	assert.True(t, c.runUntil(time.Second, func() bool { return c.postgres.IsHalfReplaced(n.Node) }))
 }
+
+// stopOnlyPacemaker is "systemctl stop pacemaker", after which Corosync goes on, and the node is shown as pending.
+func (c *cluster) stopOnlyPacemaker(n *node) {
+	n.heldStopped++
+	c.pacemaker.StopPacemaker(n.Node)
+	c.wait(30 * time.Second)
+}
+
+// Corosync keeps the quorum on the old primary's node, which could be promoted again by its older CIB.
+func TestOneOfTwoGoesOnAloneOnlyWhenCorosyncIsStoppedToo(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+		c.stopOnlyPacemaker(c.nodes[0])
+		isAlone := func() bool { return !c.ledger.last.Synchronous }
+		assert.False(t, c.runUntil(2*time.Minute, isAlone))
+		c.pacemaker.KillCorosync(c.nodes[0].Node)
+		assert.True(t, c.runUntil(time.Minute, isAlone))
+	}))
+}
+
+// The primary cannot go on alone, so it must not write that into the record of the standby that is stopped last.
+func TestAFailoverAfterPacemakerWasStoppedOnAllStandbys(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		standbys := c.nodes[1:]
+		for _, n := range standbys {
+			c.stopOnlyPacemaker(n)
+		}
+		assert.NotContains(t, c.pacemaker.Record(c.nodes[0].Node), "alone=")
+		c.nodes[0].lose()
+		for _, n := range standbys {
+			c.startAgain(n)
+		}
+		assert.True(t, c.runUntil(2*time.Minute, c.anyWritable), c.describe())
+	}))
+}
+
+// Commits wait for n3 alone when its Pacemaker is stopped, and n2 returns.
+func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		c.nodes[1].lose()
+		c.wait(30 * time.Second)
+		c.stopOnlyPacemaker(c.nodes[2])
+		c.nodes[1].givePower()
+		c.wait(30 * time.Second)
+		assert.Greater(t, c.ledger.last.acknowledged, c.world.Elapsed()-time.Second, c.describe())
+		assert.True(t, c.ledger.last.Synchronous)
+	}))
+}

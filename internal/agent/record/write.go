@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/parallel"
@@ -124,10 +125,22 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 
 // CheckAllCopies returns an error unless every node of the partition has the record in its own copy of the CIB. An older agent
 // relies on that copy alone.
+//
+// A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
+// the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two
+// nodes, sync is set to prefer, and n1 goes on alone and is lost. n2 would then be promoted by its older CIB.
 func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
 	members, err := rk.CRM.Members(ctx)
 	if err != nil {
 		return err
+	}
+	s, err := rk.CRM.State(ctx)
+	if err != nil {
+		return err
+	}
+	running := slices.DeleteFunc(slices.Clone(members), func(node string) bool { return s.HasLeft(rk.Req.Instance, node) })
+	if 2*len(running) > s.Members() {
+		members = running
 	}
 	return parallel.Each(members, func(node string) error { return rk.CheckCopy(ctx, node, record) })
 }

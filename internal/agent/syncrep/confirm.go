@@ -67,13 +67,14 @@ func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, reco
 		if name == primary || node.Remote {
 			continue
 		}
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: !node.Online}
+		left := s.HasLeft(sy.Req.Instance, name) // it comes back broken
+		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: left || !node.Online}
 		// A node that `pgsqlms remove` has taken out never votes, and no probe updates what it has published.
 		removed := p.Away && sy.onlyVotes(name)
 		if k, found := known[name]; found && !removed {
 			p.Knowledge = &k
 		} else {
-			p.HasCopy = p.Away && !node.Online || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil
+			p.HasCopy = left || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil
 		}
 		peers = append(peers, p)
 	}

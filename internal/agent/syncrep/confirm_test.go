@@ -90,3 +90,15 @@ func TestARemovedNodeDoesNotCountForTheMajority(t *testing.T) {
 		assert.Equal(t, removed, confirmed)
 	}
 }
+
+// Only Corosync runs on c. If that is so on a, too, older agents there could elect a primary without the record.
+func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
+	for _, majority := range []bool{true, false} {
+		a, c, _ := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", nil)
+		c.Behind, c.ClusterState = "c", agenttest.ThreeNodes(func(s *crm.State) {
+			stoppedOn(s, "a", "c")
+			s.Nodes[0].Pending, s.Nodes[2].Pending = !majority, true
+		})
+		assert.Equal(t, majority, a.Records.CheckAllCopies(t.Context(), c.Record) == nil)
+	}
+}

@@ -102,6 +102,8 @@ func (sy *Keeper) standbySet(
 		away := false
 		switch {
 		case !node.IsKnown():
+			left := s.HasLeft(sy.Req.Instance, node.Name) && !slices.Contains(ready, node.Name)
+			away = left && hasLasted(node.Name, stoppedWait)
 		case !node.Online, sy.awaitsClone(s, node.Name):
 			away = true
 		case s.IsStopped(sy.Req.Instance, node.Name):
@@ -148,11 +150,20 @@ func (sy *Keeper) awayNodesWillKnow(ctx context.Context, s crm.State) bool {
 	if !s.Fencing || !s.Settled() {
 		return false
 	}
-	online := 0
+	online, staying, onlyCorosync := 0, 0, false
 	for _, n := range s.Nodes {
-		if n.Online && !n.Remote {
-			online++
+		if !n.Online || n.Remote {
+			continue
 		}
+		online++
+		if s.HasLeft(sy.Req.Instance, n.Name) {
+			onlyCorosync = true
+		} else if !n.Shutdown {
+			staying++
+		}
+	}
+	if onlyCorosync { // such a node keeps its quorum, so wait_for_all does not hold it back
+		return staying*2 > s.Members()
 	}
 	if online*2 > s.Members() {
 		return true
