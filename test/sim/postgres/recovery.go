@@ -164,6 +164,9 @@ func (r *recovery) replay() (done bool) {
 			return false
 		}
 		takes := timeFor(records[len(records)-1].volume-r.replayed.volume, r.node.replayRate)
+		if takes*time.Duration(r.node.Slowdown) > time.Second { // a slow replay shows its progress after each record
+			records, takes = records[:1], timeFor(records[0].volume-r.replayed.volume, r.node.replayRate)
+		}
 		if takes < time.Millisecond {
 			if r.apply(records); r.source == finishing {
 				return false
