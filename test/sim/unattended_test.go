@@ -174,3 +174,14 @@ func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
 		assert.True(t, c.ledger.last.Synchronous)
 	}))
 }
+
+// The agent cannot ask which walsender serves the lost standby. PostgreSQL alone would wait for wal_sender_timeout.
+func TestAPrimaryWithoutAFreeConnectionHandsOverBesideALostStandby(t *testing.T) {
+	r := Play(t, Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
+		{When: Trigger{Delay: 10 * time.Second}, Kind: NoConnections, Target: Primary, For: Forever},
+		{Kind: PowerLoss, Target: Standby, For: Forever},
+		{When: Trigger{Delay: 10 * time.Second}, Kind: StandbyMode, Target: Primary, For: Forever},
+	}}, Brief)
+	require.Nil(t, r.Violation, r.Report(reportLines))
+	assert.Less(t, r.LongestGap, 20*time.Second, r.Report(reportLines))
+}

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 )
 
@@ -37,14 +38,15 @@ const (
 
 // shutdownWait tracks the processes and programs that a shutdown waits for.
 type shutdownWait struct {
-	began       time.Time
-	senders     map[int]query.WALSender // by PID
-	nodes       []string                // of the cluster
-	members     []string                // of this partition; none while that is not known
-	startsAgain bool                    // the same action starts the instance again, so its WAL stays available
-	leastWait   time.Duration           // only a lost node's walsender is ended before this
-	activities  map[int]activity
-	attempts    map[int]int // to end a process, by PID
+	began        time.Time
+	checkpointed time.Time               // when the shutdown checkpoint was first seen; only read if the senders are unknown
+	senders      map[int]query.WALSender // by PID
+	nodes        []string                // of the cluster
+	members      []string                // of this partition; none while that is not known
+	startsAgain  bool                    // the same action starts the instance again, so its WAL stays available
+	leastWait    time.Duration           // only a lost node's walsender is ended before this
+	activities   map[int]activity
+	attempts     map[int]int // to end a process, by PID
 }
 
 // activity is the title of a process when it was last checked, and since when it has had that title.
@@ -106,8 +108,11 @@ func (s *Server) members(ctx context.Context) []string {
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
 func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
-	if len(w.senders) > 0 && time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
-		w.members = s.members(ctx)
+	if time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
+		s.noteCheckpoint(ctx, w)
+		if len(w.senders) > 0 || !w.checkpointed.IsZero() {
+			w.members = s.members(ctx)
+		}
 	}
 	workers, err := s.DB.Workers()
 	if err != nil {
@@ -132,6 +137,19 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	}
 }
 
+// noteCheckpoint notes that a primary whose walsenders are unknown has written all of its WAL.
+func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) {
+	if len(w.senders) > 0 || !w.checkpointed.IsZero() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, externalReceiverTimeout) // the disk may hang
+	defer cancel()
+	control, err := command.Within(ctx, 0, func() (datadir.ControlData, error) { return s.DB.Control(ctx) })
+	if err == nil && control.State == datadir.StateShutDown {
+		w.checkpointed = time.Now()
+	}
+}
+
 // isOverdue records what a worker is doing, and reports whether the shutdown has waited long enough for it.
 func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	last, known := w.activities[worker.PID]
@@ -146,6 +164,8 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	switch {
 	case w.servesLostNode(worker):
 		return idle >= externalReceiverTimeout
+	case w.mayServeLostNode(worker, now, idle):
+		return true
 	case waited < w.leastWait:
 		return false
 	case worker.Kind == pg.Archiver:
@@ -163,6 +183,14 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 func (w *shutdownWait) servesLostNode(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
 	return known && len(w.members) > 0 && slices.Contains(w.nodes, sender.Name) && !slices.Contains(w.members, sender.Name)
+}
+
+// mayServeLostNode is servesLostNode for a server that did not name its walsenders, as when it had no free connection.
+// The time counts from the shutdown checkpoint, because a healthy standby receives nothing while it waits for that.
+func (w *shutdownWait) mayServeLostNode(worker pg.Worker, now time.Time, idle time.Duration) bool {
+	silent := !w.checkpointed.IsZero() && min(idle, now.Sub(w.checkpointed)) >= blockerTimeout
+	isLost := func(node string) bool { return !slices.Contains(w.members, node) }
+	return worker.Kind == pg.Walsender && silent && len(w.members) > 0 && slices.ContainsFunc(w.nodes, isLost)
 }
 
 // isExternal reports whether a walsender is known to serve a client that is not a standby of the cluster. An unknown one may

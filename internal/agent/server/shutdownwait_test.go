@@ -65,6 +65,20 @@ func TestAShutdownDoesNotWaitForAFencedStandby(t *testing.T) {
 	assert.False(t, overdue("barman", []string{"a"}, false), "no node")
 }
 
+func TestAnUnknownWALSenderIsEndedOnlyBesideALostNode(t *testing.T) {
+	now := time.Now()
+	overdue := func(checkpointed time.Time, members ...string) bool {
+		wait := &shutdownWait{began: now.Add(-30 * time.Second), checkpointed: checkpointed, nodes: []string{"a", "b"},
+			members: members, leastWait: time.Minute, activities: map[int]activity{}}
+		return wait.isOverdue(pg.Worker{PID: 1, Kind: pg.Walsender}, now)
+	}
+	assert.True(t, overdue(now.Add(-blockerTimeout), "a"))
+	assert.False(t, overdue(time.Time{}, "a"), "the checkpoint is still being written")
+	assert.False(t, overdue(now.Add(-time.Second), "a"), "it has just been written")
+	assert.False(t, overdue(now.Add(-blockerTimeout), "a", "b"), "no node is lost")
+	assert.False(t, overdue(now.Add(-blockerTimeout)), "the members are not known")
+}
+
 func TestAnArchiverThatMakesProgressGetsMoreTime(t *testing.T) {
 	began := time.Now()
 	wait := &shutdownWait{began: began, activities: map[int]activity{}, attempts: map[int]int{}}
