@@ -21,7 +21,7 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.v.InPlace {
+	if r.begun = true; r.v.InPlace {
 		return r.rebuildInPlace(ctx)
 	}
 	if err := r.rebuildBeside(ctx); err != nil {

@@ -320,8 +320,12 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	if w.v.unchanged || w.v.prevented && w.v.Way == found.plan.Way { // the plan changed, or another rejoin was faster: this does not count as an attempt
 		entry.Repair, entry.Diverged = nil, nil
 	} else {
+		// While the work directory of an interrupted repair is left, that repair has not ended. The next attempt would
+		// otherwise take the directory for that of a person's rejoin, and leave the node alone.
+		stillInterrupted := found.DataDirState.Unfinished && !w.begun
+		ended := ctx.Err() == nil && w.v.Cleared && !stillInterrupted
 		entry.Repair = &past.Repair{
-			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ctx.Err() == nil && w.v.Cleared, Streams: w.v.Outcome == procedure.OutcomeDone,
+			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ended, Streams: w.v.Outcome == procedure.OutcomeDone,
 			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "", Timeline: found.Upstream.End.Timeline, SourceLost: w.v.sourceLost,
 		}
 	}

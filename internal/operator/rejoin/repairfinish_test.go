@@ -72,6 +72,19 @@ func TestARepairNotesThatItHasLostItsSource(t *testing.T) {
 	require.True(t, past.Repairs(journal)[0].Repair.SourceLost, w.out.String())
 }
 
+// The primary changes just as the repair is resumed after a power loss.
+func TestARepairStaysInterruptedWhileItsWorkDirectoryIsLeft(t *testing.T) {
+	for _, left := range []bool{false, true} {
+		w, r, found := newRepairFixture(t)
+		found.DataDirState.Unfinished = left
+		w.Write("mon", w.promoted("n2"))
+		r.attempt(t.Context(), found)
+		journal, err := r.journal.Read()
+		require.NoError(t, err)
+		assert.Equal(t, !left, past.Repairs(journal)[0].Repair.Ended, w.out.String())
+	}
+}
+
 // The source was lost with WAL that the rewound data need. Only a new copy helps, which repair=rewind allows to finish its own work.
 func TestDataThatNeverBecameConsistentAreNotRewound(t *testing.T) {
 	for name, unfinished := range map[string]func(*repairSurvey){

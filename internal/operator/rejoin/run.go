@@ -44,6 +44,7 @@ type rejoiner struct {
 	meter console.Meter
 	work  Work
 	stage checkpointStage
+	begun bool          // the work on the data has begun, which takes over an earlier work directory
 	clean bool          // the data need no crash recovery before pg_rewind
 	ready bool          // the new data are in place
 	last  survey.Answer // the last answer of the instance with the new data
