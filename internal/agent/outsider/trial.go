@@ -61,11 +61,14 @@ func (f *Fetcher) ForgetTrial() { f.State.Update(func(s *State) { s.TrialResult.
 // Try has the leader of a waiting election start a trial, if one is due. It returns the notice to show: why the last one has failed, or
 // else the usual one.
 func (f *Fetcher) Try(ctx context.Context, me election.Vote, o election.Outcome, usual nodestatus.Notice) (_ nodestatus.Notice, err error) {
-	if !o.Fetch.Needed() || o.Leader != me.Node || f.Fetchable() {
+	if !o.Fetch.Needed() || o.Leader != me.Node {
 		return usual, nil
 	}
-	last := f.State.Get().TrialResult
-	if !system.Within(f.Host, last.At, trialPause) {
+	last, pause := f.State.Get().TrialResult, trialPause
+	if last.Failure == "" { // renewed in time, since the election may still wait for something else that expires
+		pause = trialValidity / 2
+	}
+	if !system.Within(f.Host, last.At, pause) {
 		f.State.Update(func(s *State) { s.Trial = Trial{o.Fetch, me.Position, o.PositionAfterCatchUp()} })
 		err = f.Launcher.Start(ctx, background.TryOutsiders)
 	}
