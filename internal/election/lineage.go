@@ -235,8 +235,10 @@ func (c *tally) furthestLSN(line wal.History) (reach wal.LSN) {
 //
 // A node that votes, and is on no timeline that branches off at the position of its promotion, was not promoted. A node
 // that does not vote may have been, and the others may have followed either it or a node that was promoted by hand. Its
-// vote is then needed, unless only one timeline is possible and that one contains all known WAL. If no acknowledged
-// commits are at stake, it is enough that only one timeline is possible.
+// vote is then needed, unless only one timeline is possible and that one contains all known WAL, or all WAL with which
+// the absent node has won its election. For example, n1 is lost, n2 is promoted, n3 follows it, and then n2 is lost.
+// n1 returns with WAL that it has never sent. The election of n2 has proved that no commit in that WAL was
+// acknowledged. If no acknowledged commits are at stake, it is enough that only one timeline is possible.
 func (c *tally) recordedLineage() wal.History {
 	r := c.q.Record
 	for n, a := range slices.Backward(r.Next) {
@@ -265,7 +267,7 @@ func (c *tally) timelineOfAbsentAttempt(n int) (wal.History, bool) {
 		return wal.History{}, false
 	}
 	single := len(branches) == 1 && !branches[0].guessed
-	whole := single && branches[0].from == c.furthestLSN(a.History)
+	whole := single && (branches[0].from == a.At.LSN || branches[0].from == c.furthestLSN(a.History))
 	if c.guarded && !whole {
 		c.awaited = append(c.awaited, a.Rule.Primary)
 		return wal.History{}, false
