@@ -118,7 +118,7 @@ func (d doubt) suspects() (found []string) {
 	if d.record.SettledBy(d.unbroken) {
 		return found
 	}
-	couldElect := d.record.SettledBy(union(d.absent, d.outsiders))
+	couldElect := d.absentCouldElect()
 	for _, node := range d.absent {
 		promoted := sameName(node, d.record.Node) ||
 			slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return sameName(a.Rule.Primary, node) })
@@ -127,6 +127,22 @@ func (d doubt) suspects() (found []string) {
 		}
 	}
 	return union(found)
+}
+
+// Unnoticed returns the absent nodes that may have been promoted without any voter's knowledge. For example, commits wait
+// for ANY 1 (n2), so n2 is elected by its own vote. It is lost before n1 and n3 return. Their election allows for that
+// promotion, and proves that it has acknowledged no commit.
+func (o Outcome) Unnoticed() []string {
+	d := o.doubt
+	if d.record == nil || !d.absentCouldElect() {
+		return nil
+	}
+	return except(d.absent, d.record.Node)
+}
+
+// absentCouldElect reports whether the absent nodes were enough for an election of their own.
+func (d doubt) absentCouldElect() bool {
+	return !d.record.SettledBy(d.unbroken) && d.record.SettledBy(union(d.absent, d.outsiders))
 }
 
 // wasBlocked reports whether the unbroken voters that have stored no vote for a candidate settle the record. It was not promoted then: see

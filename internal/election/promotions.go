@@ -39,8 +39,9 @@ func (g GivenUp) Explains(node string, left wal.Position) bool {
 }
 
 // UnrecordedPromotions returns those that the election of me gives up although the record may lack them, as after a power loss before
-// the CIB was saved. They are those of absent nodes for which a standby has stored a vote. A primary that hands over votes for every node.
-func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]Knowledge) (all []GivenUp) {
+// the CIB was saved. They are those of absent nodes for which a standby has stored a vote; a primary that hands over votes for every node.
+// They are also those of unnoticed, which the election has allowed for: see Outcome.Unnoticed.
+func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]Knowledge, unnoticed []string) (all []GivenUp) {
 	if r == nil {
 		return nil
 	}
@@ -49,7 +50,7 @@ func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]Kn
 	for _, node := range except(voters, r.Node) {
 		votedFor = votedFor.with(known[node].VotedFor)
 	}
-	for _, node := range votedFor.without(voters...).Nodes() {
+	for _, node := range union(votedFor.without(voters...).Nodes(), unnoticed) {
 		all = append(all, unrecordedPromotion(node, me.Position.Timeline))
 	}
 	return all

@@ -133,9 +133,28 @@ func TestAPromotionNamesAbsentNodesThatAStandbyHasVotedFor(t *testing.T) {
 	givenUp := r.UnrecordedPromotions(me, []Vote{{Node: "n1"}}, map[string]Knowledge{
 		"n1": {VotedFor: CandidateTerms{"n2": 1, "n3": 1, "n4": 1}}, // the primary, at its shutdown
 		"n2": {VotedFor: CandidateTerms{"n1": 1, "n2": 2, "n3": 1}},
-	})
+	}, nil)
 	begun := r.WithPromotion(Promotion{To: "n2", GivenUp: givenUp})
 	p := recordOf(t, begun.Promoted("n2", r.History.After(4, 0x2000000), Rule{Primary: "n2"}).String()).Past[0]
 	assert.Len(t, p.GivenUp, 1)
 	assert.True(t, p.GaveUpUnrecorded("n3", 1))
+}
+
+// n2 needs no other vote while commits wait for it alone.
+func TestAPromotionNamesAbsentNodesThatCouldElectThemselves(t *testing.T) {
+	for list, named := range map[string]bool{"n2": true, "n2,n3": false} {
+		r := recordOf(t, "serial=5 timeline=1 node=n1 sync=n1:1:"+list)
+		vote := func(node string) Vote {
+			at := wal.Position{Timeline: 1, LSN: 0x2000000}
+			return Vote{Node: node, Position: at, History: r.History, Serial: 5, Knowledge: &Knowledge{Version: r.Version()}}
+		}
+		q := Question{
+			Candidate: vote("n1"), Others: []Vote{vote("n3")}, Record: r, Guard: true,
+			Setup: Setup{SyncMode: Strict, Nodes: []string{"n1", "n2", "n3"}},
+		}
+		o := Decide(q)
+		require.Equal(t, "n1", o.Winner, list)
+		p := Promotion{GivenUp: r.UnrecordedPromotions(q.Candidate, q.Others, nil, o.Unnoticed())}
+		assert.Equal(t, named, p.GaveUpUnrecorded("n2", 1), list)
+	}
 }

@@ -76,7 +76,7 @@ func (v *Voter) Approve(ctx context.Context, status query.Status) error {
 	}
 	next := record.Promoting(a.me, rule)
 	entry := v.promotionEntry(a.me, record, a.lost)
-	entry.GivenUp = record.UnrecordedPromotions(a.me, a.votes, e.known)
+	entry.GivenUp = record.UnrecordedPromotions(a.me, a.votes, e.known, a.unnoticed)
 	next = next.Skipping(a.me.Position.Timeline, last).InTerm(term).WithPromotion(entry)
 
 	// 6. Write the record. Then check that the votes still hold, and that no WAL has arrived meanwhile.
@@ -213,7 +213,8 @@ type approval struct {
 	lost  election.Loss   // what the election says that this node lacks
 	fetch election.Fetch  // what this node must fetch first
 
-	question election.Question // of the election that this node has won
+	question  election.Question // of the election that this node has won
+	unnoticed []string          // see election.Outcome.Unnoticed
 
 	hasAllWAL bool // the old primary was shut down cleanly, and this node has reached the end of its WAL
 	alone     bool // the promotion needs no synchronous standby; see beginsAlone

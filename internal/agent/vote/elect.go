@@ -46,7 +46,10 @@ func (v *Voter) elect(
 	case o.Winner == me.Node:
 		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
 		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
-		return approval{me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch, question: q, hasAllWAL: hasAllWAL}, nil
+		return approval{
+			me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch,
+			question: q, unnoticed: o.Unnoticed(), hasAllWAL: hasAllWAL,
+		}, nil
 	case o.Winner != "":
 		err := v.Scores.PreferWinner(ctx, o.Winner, me.Node)
 		if o.AlreadyPrimary {
