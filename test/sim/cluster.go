@@ -77,6 +77,7 @@ type node struct {
 	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
 	lostData      bool             // with a disk, and has not caught up since
 	wasHealthy    bool             // at the beginning of the monitor that runs
+	hadMostWAL    bool             // at the beginning of its last promotion
 }
 
 // server is PostgreSQL on one node.

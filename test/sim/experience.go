@@ -89,7 +89,8 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 }
 
 func (c *cluster) keepsUp(n, primary *node) bool {
-	return c.streamsFrom(n, primary) && c.postgres.End(n.Node).LSN+farBehind >= c.postgres.End(primary.Node).LSN
+	isNear := c.postgres.End(n.Node).LSN+farBehind >= c.postgres.End(primary.Node).LSN
+	return isNear && c.streamsFrom(n, primary) && !c.postgres.CatchesUp(n.Node)
 }
 
 // notePrimary is called now and then for a node that takes writes.

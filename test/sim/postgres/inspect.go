@@ -60,6 +60,11 @@ func (c *Cluster) StreamsFrom(m *machine.Node) *machine.Node {
 	return w.sender.node.Node
 }
 
+// CatchesUp reports whether a standby's walsender is in state catchup, in which the standby acknowledges no commit.
+func (c *Cluster) CatchesUp(m *machine.Node) bool {
+	return c.StreamsFrom(m) != nil && c.on(m).receiver().sender.state == senderCatchup
+}
+
 // SeemsToStream reports whether pg_stat_wal_receiver shows streaming, although the other end may be gone.
 func (c *Cluster) SeemsToStream(m *machine.Node) bool {
 	w := c.on(m).receiver()
