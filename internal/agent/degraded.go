@@ -41,6 +41,7 @@ func (a *agent) monitorRefused(ctx context.Context, o judge.Observation, code oc
 		a.Scores.KeepOwn(wait)
 	} else {
 		a.Standby.MonitorRefused(wait)
+		a.followRecordWithoutAnswer(ctx)
 	}
 	a.Status.ShowText(ctx, "")
 	return a.Status.Degrade(code, why)

@@ -84,5 +84,12 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 	if _, err := a.Voter.Nominate(wait, vote.NominateOptions{Patient: true, VerifyScores: a.Standby.ScoresDue()}); err != nil {
 		a.Log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
+	a.followRecordWithoutAnswer(ctx)
 	return ocf.Success, nil
+}
+
+func (a *agent) followRecordWithoutAnswer(ctx context.Context) {
+	if attributesLost := a.Standby.FollowRecordWithoutAnswer(ctx); attributesLost {
+		a.resetPublished()
+	}
 }

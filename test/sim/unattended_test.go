@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/pg/rejoin"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
+	"pgsqlms/test/sim/postgres"
 )
 
 // TestAClusterMadeByInitComesBack keeps a node away until the end, so that the others must have a primary without it.
@@ -173,6 +174,31 @@ func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
 		assert.Greater(t, c.ledger.last.acknowledged, c.world.Elapsed()-time.Second, c.describe())
 		assert.True(t, c.ledger.last.Synchronous)
 	}))
+}
+
+// Commits wait for n2 alone when the agent can no longer query it, and n3 returns.
+func TestTheListGrowsBesideAStandbyThatCannotBeQueried(t *testing.T) {
+	for name, silence := range map[string]func(*cluster, *machine.Node){
+		"replays": func(c *cluster, n *machine.Node) {
+			c.postgres.Load(c.nodes[0].Node, 500<<20)
+			c.wait(10 * time.Second)
+			c.postgres.SetReplayRate(n, 2<<20)
+			c.of(n).harmEnded = c.world.Elapsed()
+			c.postgres.KillPostmaster(n, 0)
+		},
+		"refuses": func(c *cluster, n *machine.Node) { c.postgres.Deny(n, postgres.TooManyConnections) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+				c.nodes[2].lose()
+				c.wait(30 * time.Second)
+				silence(c, c.nodes[1].Node)
+				c.nodes[2].givePower()
+				isListed := func() bool { return c.postgres.SynchronousStandbys(c.nodes[0].Node).Has("n3") }
+				assert.True(t, c.pollUntil(time.Minute, isListed), c.describe())
+			}))
+		})
+	}
 }
 
 // The agent cannot ask which walsender serves the lost standby. PostgreSQL alone would wait for wal_sender_timeout.

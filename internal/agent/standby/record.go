@@ -7,6 +7,12 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
+// FollowRecordWithoutAnswer is followRecord for a standby that cannot be queried, as during a long replay. A primary
+// changes its list only when this node has stored the record, and until then commits may wait for this very node.
+func (sb *Monitor) FollowRecordWithoutAnswer(ctx context.Context) (attributesLost bool) {
+	return sb.followRecord(ctx, query.Status{})
+}
+
 // followRecord stores the record if it may have changed, and has the primary confirm that it is current.
 func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attributesLost bool) {
 	if !sb.Req.Recurring() {
