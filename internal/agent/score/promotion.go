@@ -78,7 +78,9 @@ func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	if wasPromoted && refused { // a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
-	if restarted := wasPromoted || k.Req.StoppedNext() && k.Req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
+	// Beside a fencing, the list of stops that a start gets names only the fenced node.
+	wasRunning := k.Req.StoppedNext() || slices.Contains(n.Unpromoted, self)
+	if restarted := wasPromoted || wasRunning && k.Req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.NotificationShare)

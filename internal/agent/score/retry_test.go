@@ -17,6 +17,7 @@ func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
 	}{
 		"nobody else has a score":          {[]string{"promoted_uname=b"}, primary, held, election.ScoreFirstStart},
 		"a standby is restarted":           {[]string{"stop_uname=b"}, election.ScoreBest, held, election.ScoreFirstStart},
+		"it is restarted beside a fencing": {[]string{"stop_uname=c", "unpromoted_uname=b"}, primary, held, election.ScoreFirstStart},
 		"it is restarted beside a primary": {[]string{"stop_uname=b", "promoted_uname=c"}, election.ScoreBest, held, election.ScoreBest},
 		"the promotion was refused":        {[]string{"promoted_uname=b"}, election.ScoreBest, held, election.ScoreBest},
 		"another node has one":             {[]string{"promoted_uname=b"}, primary, election.ScoreBest, primary},
