@@ -96,11 +96,12 @@ demo: root host-tools build ## show failovers and switchovers on a real cluster,
 .PHONY: check
 check: fmt-check lint unit ## the linter and "go test ./..."; needs no root
 
-# The lab's tree, which mostly waits for the network and the disk, is made beside the stages that do not need it.
+# The lab's tree is made beside the stages that do not need it. The cluster, which mostly waits, runs beside the last one.
 .PHONY: test
 test: root host-tools build ## check, the guards with a real PostgreSQL, and a failover, a switchover and a restore (root, 6 min)
 	@bin/lab tree & tree=$$!; trap 'kill $$tree 2>/dev/null' EXIT; $(MAKE) --no-print-directory check && wait $$tree
-	@$(MAKE) --no-print-directory realpg-quick lab-quick
+	@$(MAKE) --no-print-directory -o build lab-quick & lab=$$!; \
+		$(MAKE) --no-print-directory -o build realpg-quick; realpg=$$?; wait $$lab && exit $$realpg
 
 full = set -f; GO="$(GO)" exec tools/test-full.sh $(1) tools/test-parts.sh $(PARTS)
 
@@ -211,7 +212,7 @@ realpg: root build ## tests with a real PostgreSQL, in the lab's tree (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh
 
 .PHONY: realpg-quick
-realpg-quick: root build ## most of those that protect commits and user data, as test/tiers/quick.txt names them (root)
+realpg-quick: root build ## those that test/guards/lists names (root)
 	GO="$(GO)" TEST_TIMEOUT="$(TEST_TIMEOUT)" tools/realpg.sh quick
 
 .PHONY: lab-quick

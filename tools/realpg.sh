@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Runs the tests that need a real PostgreSQL (build tag realpg) in the lab's Debian tree: tools/realpg.sh [quick] [FLAG...]
-# "quick" runs only those of test/tiers/quick.txt. Flags, such as -test.v, go to each test binary.
+# "quick" runs only those that test/guards/lists names. Flags, such as -test.v, go to each test binary.
 #
 # The tests mostly wait, and many change the machine that they run on. So they run in small batches, each in a sandbox of its own,
 # REALPG_JOBS of them at a time.
@@ -13,11 +13,11 @@ binaries=$(mktemp -d)
 trap 'rm -rf "$binaries"' EXIT
 chmod 755 "$binaries" # tests run their own binary as other users
 
+tests=$("$tools/tagged-tests.sh" realpg)
 if [ "${1:-}" = quick ]; then
-	tests=$(grep '^\./' "$tools/../test/tiers/quick.txt")
+	of_guards=$(awk '$1 == "test" { sub("/.*", "", $3); print "./" $2, $3 }' "$tools"/../test/guards/lists/*)
+	tests=$(grep -Fx "$of_guards" <<<"$tests")
 	shift
-else
-	tests=$("$tools/tagged-tests.sh" realpg)
 fi
 flags="$*"
 export TEST_TIMEOUT tools binaries flags

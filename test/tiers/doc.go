@@ -1,3 +1,3 @@
-// Package tiers divides the tests between "make test" and "make test-full": by quick.txt, and by Full. It also tests the
-// runner of the latter, tools/test-full.sh.
+// Package tiers tells a test whether it runs in "make test-full". It also tests the runner of that command,
+// tools/test-full.sh.
 package tiers

@@ -74,16 +74,3 @@ func TestEachLongTestHasAPart(t *testing.T) {
 		}
 	}
 }
-
-func TestQuickListNamesTests(t *testing.T) {
-	tests := declaredTests(t)
-	for line := range strings.Lines(read(t, "test/tiers/quick.txt")) {
-		words := strings.Fields(line)
-		if len(words) == 0 || strings.HasPrefix(line, "#") {
-			continue
-		}
-		require.Len(t, words, 2, "expected a package and a test")
-		assert.True(t, slices.Contains(tests, testFunc{dir: path.Clean(words[0]), name: words[1], constraint: "realpg"}),
-			"%s has no test %s with the build tag realpg", words[0], words[1])
-	}
-}
