@@ -144,6 +144,7 @@ func (r *reader) nagiosWarns() {
 	const socket = "/var/run/postgresql/.s.PGSQL.5432"
 	r.as("n1", "mv "+socket+" "+socket+".away")
 	r.awaitNagios(1, "PGSQLMS WARNING - n1 is the primary")
+	r.asked("n1", 0, "degraded", "crm_mon --output-as xml") // or the monitor's result could arrive after the cleanup
 	r.as("n1", `printf 'GET /primary HTTP/1.0\r\n\r\n' | RUNTIME_DIRECTORY=$(mktemp -d) pgsqlms http | grep '^HTTP/1.0 200 '`)
 	r.as("n1", "mv "+socket+".away "+socket+"; crm_resource --cleanup -r "+lab.Resource)
 	r.awaitNagios(0, "PGSQLMS OK - n1 is the primary")
