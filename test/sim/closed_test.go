@@ -47,6 +47,27 @@ func TestACalmWaitForAClosedStandby(t *testing.T) {
 	}
 }
 
+// n2 is closed, and lacks WAL that only the banned n3 has. After the fetch it is restarted, and its replay outlasts the
+// notification. A failed promotion would have that replay begin once more.
+func TestACandidateStepsBackWhileItsRestartReplays(t *testing.T) {
+	setup := DefaultSetup()
+	setup.LongTransactions, setup.Ranks.Banned = true, []string{"n3"}
+	assert.Empty(t, sabotage(t, setup, func(c *cluster) {
+		n1, n2 := c.nodes[0], c.nodes[1]
+		c.postgres.Load(n1.Node, 200<<20)
+		c.wait(10 * time.Second)
+		n2.harms++
+		c.cut(&split{side: []*node{n1}, other: []*node{n2}, data: true})
+		c.postgres.KillPostmaster(n2.Node, 0)
+		c.wait(20 * time.Second)
+		c.postgres.SetReplayRate(n2.Node, 4<<20)
+		n1.lose()
+		assert.True(t, c.runUntil(5*time.Minute, c.anyWritable), c.describe())
+		c.result.Timeline = c.world.Entries
+		assert.NotContains(t, c.result.Report(math.MaxInt), "promote on n2: 1")
+	}))
+}
+
 // pg_rewind takes the source's insert LSN for the minimum recovery point. If the source never flushes that WAL, the rewound data cannot
 // become consistent on any later timeline.
 func TestANodeComesBackWhoseRewindNeedsLostWAL(t *testing.T) {

@@ -153,6 +153,8 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 		return false, nil
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
+	case errors.Is(err, context.DeadlineExceeded) && s.Req.Action != metadata.Start: // only a start follows the replay
+		return false, fmt.Errorf("postmaster %d was %w when the time for %s ran out", launch.postmaster.Pid(), errNotReady, s.Req.Action)
 	case errors.Is(err, context.DeadlineExceeded):
 		return false, fmt.Errorf("postmaster %d was %w after %s, and replays nothing", launch.postmaster.Pid(), errNotReady, s.Req.Timeout)
 	case err != nil:

@@ -24,6 +24,9 @@ const (
 
 	// fetchShare is the share of an attempt that fetching may take.
 	fetchShare = 0.7
+
+	// restartShare is the share of the remaining time that a restart of the standby may take.
+	restartShare = 0.8
 )
 
 // CatchUpState is the CatchUpRunner's part of the state file.
@@ -95,7 +98,11 @@ func (r *CatchUpRunner) Run(ctx context.Context, job CatchUpJob) error {
 		return err
 	}
 	r.Log.Warnf("%v: the standby is started again, without restore_command", err)
-	if err := r.Server.RestartStandbyWithoutArchive(ctx); err != nil {
+	// A long replay goes on without this action, which needs the rest of its time to step back. Pacemaker would
+	// otherwise fail the promotion, and restart that replay.
+	restarting, cancel := timing.Part(ctx, restartShare)
+	defer cancel()
+	if err := r.Server.RestartStandbyWithoutArchive(restarting); err != nil {
 		return err
 	}
 	if err := r.Receiver.HaltForVote(ctx); err != nil {
