@@ -39,7 +39,7 @@ func (c *cluster) noteAction(n *node, action string, environ []string) {
 	case metadata.Start:
 		n.startBegan, n.saidStopped = c.world.Elapsed(), false
 	case metadata.Promote:
-		n.hadMostWAL = c.holdsAllOf(n, c.nodes)
+		n.lackedWAL = !c.holdsAllOf(n, c.nodes)
 		c.noteIfAlone(n)
 	case metadata.Demote:
 		c.noteShutdown(n, lists)

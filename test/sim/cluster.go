@@ -8,6 +8,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/wal"
 	"pgsqlms/test/sim/host"
 	"pgsqlms/test/sim/machine"
 	"pgsqlms/test/sim/pacemaker"
@@ -76,8 +77,10 @@ type node struct {
 	startedFor    *node            // its successor
 	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
 	lostData      bool             // with a disk, and has not caught up since
+	walHasShrunk  bool             // and has not caught up since
+	lastEnd       wal.LSN          // of its WAL
 	wasHealthy    bool             // at the beginning of the monitor that runs
-	hadMostWAL    bool             // at the beginning of its last promotion
+	lackedWAL     bool             // of another node, at the beginning of its last promotion
 }
 
 // server is PostgreSQL on one node.

@@ -80,13 +80,16 @@ func (i *injection) replaceData() {
 	}
 }
 
-// noteCaughtUp ends the loss of a node that has all of the primary's commits again, and whose agent has stored that.
+// observeWAL notes if a node has less WAL than it has had.
+func (c *cluster) observeWAL(n *node) {
+	end := c.postgres.End(n.Node).LSN
+	n.walHasShrunk, n.lastEnd = n.walHasShrunk || end < n.lastEnd, end
+}
+
+// noteCaughtUp ends the loss of a node that has kept up with the primary for long enough that its agent must know.
 func (c *cluster) noteCaughtUp(n *node) {
-	last := c.ledger.last
-	if n.lostData && last.node != nil && n.server.holds(last.Commit) && n.host.Stored().Held <= c.postgres.End(n.Node).LSN &&
-		c.streamsAsMember(n) && n.host.Stored().Record != nil && n.startBegan > c.progress.lastLoss() {
-		n.lostData = false
-	}
+	n.walHasShrunk = false
+	n.lostData = n.lostData && n.startBegan <= c.progress.lastLoss()
 }
 
 // lastLoss returns when a fault of these kinds last went on.
@@ -99,15 +102,15 @@ func (p *progress) lastLoss() (at time.Duration) {
 
 // awaitsLostData reports whether the election waits for a node that has lost a disk or WAL. Only sync_guard=false ends that.
 func (c *cluster) awaitsLostData() bool {
-	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL)
+	hasRemedy := func(n *node) bool { return c.locksInWAL(c.pacemaker.DC(), n) }
+	return c.primary() == nil && c.awaits(c.mayLackConfirmedWAL) && !slices.ContainsFunc(c.nodes, hasRemedy)
 }
 
-// mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and no monitor has seen it catch up.
+// mayLackConfirmedWAL reports whether a node has lost a disk or cannot read WAL that it has flushed, and has not caught up since.
 // Such WAL lies behind a damaged page, or came from a primary from which the node has diverged although no history shows it.
 func (c *cluster) mayLackConfirmedWAL(n *node) bool {
 	hasDiverged := func(other *node) bool { return c.hidesDivergence(n, other) }
-	return n.lostData ||
-		n.host.Stored().Held > c.postgres.End(n.Node).LSN && (n.damagedAt != never || slices.ContainsFunc(c.others(n), hasDiverged))
+	return n.lostData || n.walHasShrunk && (n.damagedAt != never || slices.ContainsFunc(c.others(n), hasDiverged))
 }
 
 // furthest returns the node with the most WAL.

@@ -71,7 +71,7 @@ func (c *cluster) observeAll() {
 func (c *cluster) observe(n *node) {
 	now := c.world.Elapsed()
 	c.observeReach(n)
-	c.noteCaughtUp(n)
+	c.observeWAL(n)
 	member := n.Running() && c.pacemaker.IsUp(n.Node) && c.pacemaker.Quorate(n.Node)
 	present := member && n.server.answers()
 	if !present || n.SystemDisk.Hung() { // a vote is stored before it is given

@@ -61,6 +61,7 @@ func (c *cluster) informAll() {
 func (c *cluster) inform(n, primary *node) {
 	n.informed, n.interrupted, n.setAside, n.stopped = c.world.Elapsed(), false, false, false
 	n.suspects = append(n.suspects[:0], primary)
+	c.noteCaughtUp(n)
 	if n != primary && c.mayBeSynchronous(n) {
 		for _, other := range c.nodes {
 			other.mayRunAlone = false

@@ -9,7 +9,8 @@ import (
 
 // This file decides whether the cluster owes its clients a promotion. It goes by the ledger, and by what has happened
 // to PostgreSQL and Pacemaker. It reads nothing that the agent has stored or published, so a wrong or unreadable record
-// excuses no wait. Each exception stands in docs/data-safety.md, under "No node is promoted".
+// excuses no wait. Each exception stands in docs/data-safety.md, under "No node is promoted", or for outsiders in
+// docs/topologies.md.
 
 // owedWinner returns a node that an election among these voters has to find, or nil if the election may wait.
 func (c *cluster) owedWinner(voters []*node) *node {

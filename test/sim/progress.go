@@ -168,7 +168,7 @@ func (c *cluster) holdsAllOf(n *node, others []*node) bool {
 func (c *cluster) checkPromotion(r pacemaker.Result) {
 	c.observeAll()
 	n, before := c.of(r.Node), c.world.Elapsed()-r.Took-noticedWithin
-	isRightNode := n.hadMostWAL && c.holdsAllOf(n, c.nodes) && n.server.answers() && !c.isDelayed(n)
+	isRightNode := !n.lackedWAL && c.holdsAllOf(n, c.nodes) && n.server.answers() && !c.isDelayed(n)
 	if isRightNode && (c.allCanVoteAfterCrash(n, before) || c.hasHandedOver(n, before)) {
 		c.violate(NeedlessRefusal, "on %s: %s", n.Name, r.Reason)
 	}
