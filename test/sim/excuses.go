@@ -227,7 +227,7 @@ func (c *cluster) hasLostNewPrimary(standby, old *node) bool {
 // It cannot tell that from the primary of another site.
 func (c *cluster) tookUnfencedPrimaryForOutsider() bool {
 	return !c.anyWritable() && slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.followedUnfenced && c.knowledgeOf(n).FollowsOutside
+		return n.followedUnfenced && n.host.Stored().FollowsOutside
 	})
 }
 

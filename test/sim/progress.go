@@ -146,12 +146,6 @@ func (c *cluster) maxMisled() time.Duration {
 	return time.Minute + 5*c.plan.Setup.StandbyMonitor + 30*time.Second
 }
 
-// knowledgeOf returns what a node has published of its stored record and votes.
-func (c *cluster) knowledgeOf(n *node) election.Knowledge {
-	k, _ := election.ParseKnowledge(c.pacemaker.Private(c.console(), n.Node, "stored-"+c.resource))
-	return k
-}
-
 // score returns a node's promotion score, or zero if it has none.
 func (c *cluster) score(dc *machine.Node, n *node) int {
 	score, _ := strconv.Atoi(c.pacemaker.Private(dc, n.Node, crm.ScoreAttribute(c.resource)))
