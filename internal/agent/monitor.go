@@ -30,6 +30,7 @@ func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 
 func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 	if !a.Req.Recurring() {
+		a.List.ForgetContactIfRestarted(ctx)
 		a.resetPublished()
 		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
 			a.Status.PublishVersionAgain(ctx)
@@ -109,7 +110,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		return err
 	})
 	if lost {
-		a.resetPublished()
+		a.noteAttributesLost()
 	}
 	if err == nil && a.Req.Recurring() {
 		a.removeStaleBans(ctx)
@@ -144,7 +145,7 @@ func (a *agent) monitorRole(ctx context.Context, status query.Status) (ocf.ExitC
 	a.Ballots.AllowPromotion(ctx)
 	attributesLost, err := a.Standby.Monitor(ctx, status)
 	if attributesLost {
-		defer a.resetPublished()
+		defer a.noteAttributesLost()
 	}
 	if err != nil {
 		return reason.Refuse(err)
@@ -187,6 +188,12 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
 	}
 	return ocf.RunningPromoted, nil
+}
+
+// noteAttributesLost is for a monitor that has noticed a restart of attrd.
+func (a *agent) noteAttributesLost() {
+	a.List.ForgetContact()
+	a.resetPublished()
 }
 
 // resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a

@@ -90,6 +90,6 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 
 func (a *agent) followRecordWithoutAnswer(ctx context.Context) {
 	if attributesLost := a.Standby.FollowRecordWithoutAnswer(ctx); attributesLost {
-		a.resetPublished()
+		a.noteAttributesLost()
 	}
 }

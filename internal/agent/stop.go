@@ -37,6 +37,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		a.Ballots.RenewHandover(ctx)
 	}
 	a.withdraw(ctx)
+	a.Divergence.AfterStop(ctx)
 	return ocf.Success, nil
 }
 

@@ -176,6 +176,41 @@ func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
 	}))
 }
 
+// Corosync has kept the quorum meanwhile, so n2 may have returned, and have been promoted by force.
+func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+		c.nodes[1].lose()
+		c.wait(30 * time.Second)
+		c.stopOnlyPacemaker(c.nodes[0])
+		c.startAgain(c.nodes[0])
+		assert.False(t, c.runUntil(2*time.Minute, c.anyWritable))
+		assert.True(t, c.awaits(func(n *node) bool { return n == c.nodes[1] }), c.describe())
+	}))
+}
+
+// A start that is killed bans its node, and cannot leave the repair process.
+func TestAKilledStartOfTheOnlyNodeIsRepeated(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+		n1, killed := c.nodes[0], false
+		c.nodes[1].lose()
+		c.wait(30 * time.Second)
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if call.Process.Name == metadata.Start && !killed {
+				killed = true
+				call.Process.Kill()
+			}
+			return 0
+		}
+		for range 2 { // the first crash ends with a restart in place
+			n1.harmEnded = c.world.Elapsed()
+			c.postgres.KillPostmaster(n1.Node, 0)
+			c.wait(10 * time.Second)
+		}
+		require.True(t, killed)
+		assert.True(t, c.runUntil(time.Minute, c.anyWritable), c.describe())
+	}))
+}
+
 // Commits wait for n2 alone when the agent can no longer query it, and n3 returns.
 func TestTheListGrowsBesideAStandbyThatCannotBeQueried(t *testing.T) {
 	for name, silence := range map[string]func(*cluster, *machine.Node){

@@ -2,6 +2,7 @@ package diverge
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/agent/system"
@@ -35,6 +36,21 @@ func (j *Judge) AfterFailedStart(ctx context.Context) {
 	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
 	j.startRepair(ctx)
+}
+
+// AfterStop starts the repair process if failures ban this node, and no primary is left. For example, n2 is off, and
+// the start of n1 is killed. No agent runs anywhere then that could have the start repeated.
+func (j *Judge) AfterStop(ctx context.Context) {
+	n, self := j.Req.Notify, j.Req.Node()
+	goesOn := len(j.Req.StayingPrimaries()) > 0 || len(n.Promote) > 0 || slices.Contains(n.Start, self)
+	if j.Conf.Repair == metadata.RepairOff || !n.Present() || goesOn {
+		return
+	}
+	query, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	if s, err := j.CRM.State(query); err == nil && s.IsBannedByFailures(j.Req.Instance, self) {
+		j.startRepair(ctx)
+	}
 }
 
 // RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.

@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
 
@@ -15,6 +16,30 @@ func (sy *Keeper) NoteContact() {
 		sy.State.Update(func(st *State) { st.KnowsLastPromotion, st.Outranked = true, false })
 	}
 }
+
+// ForgetContact notes that Pacemaker may have been down on this node, which may therefore have missed a promotion.
+func (sy *Keeper) ForgetContact() {
+	if sy.State.Get().KnowsLastPromotion {
+		sy.State.Save(func(st *State) { st.KnowsLastPromotion = false })
+	}
+}
+
+// ForgetContactIfRestarted is ForgetContact for a probe, and must precede the publication of the version. A probe follows
+// each start of Pacemaker, which loses this node's attributes, but also each cleanup. For example, n2 is lost, and the
+// start of n1 fails. After the cleanup n1 must not wait for n2, since it has missed nothing.
+func (sy *Keeper) ForgetContactIfRestarted(ctx context.Context) {
+	if !sy.State.Get().KnowsLastPromotion {
+		return
+	}
+	ctx, cancel := timing.Part(ctx, contactShare)
+	defer cancel()
+	if _, found, err := sy.CRM.Private(ctx, sy.Req.Node(), crm.VersionAttribute(sy.Req.Instance)); err != nil || !found {
+		sy.ForgetContact()
+	}
+}
+
+// contactShare is the share of a probe's time for that question.
+const contactShare = 0.2
 
 // RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or Pacemaker was
 // stopped may have missed that the other one was promoted or continued alone, and is lost by now. If Corosync kept running, it

@@ -61,5 +61,5 @@ func (s State) KeptByStop(noOtherPrimary bool) State {
 
 // Republish makes the next monitor prepare the list again, after Pacemaker has been down on this node.
 func (sy *Keeper) Republish() {
-	sy.State.Update(func(st *State) { st.ListReady, st.ListReadyFor, st.KnowsLastPromotion = false, "", false })
+	sy.State.Update(func(st *State) { st.ListReady, st.ListReadyFor = false, "" })
 }
