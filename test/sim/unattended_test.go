@@ -188,6 +188,22 @@ func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
 	}))
 }
 
+// One WAL file takes longer than the start's timeout, and than the monitors wait for the next file.
+func TestAVerySlowReplayIsNotBegunAgain(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		n := c.nodes[1]
+		c.postgres.Load(c.nodes[0].Node, 40<<20)
+		c.wait(10 * time.Second)
+		c.postgres.SetReplayRate(n.Node, 100<<10)
+		n.harmEnded = c.world.Elapsed()
+		c.postgres.KillPostmaster(n.Node, 0)
+		c.wait(5 * time.Second)
+		started := c.postgres.Started(n.Node)
+		assert.True(t, c.pollUntil(15*time.Minute, n.server.answers), c.describe())
+		assert.Equal(t, started, c.postgres.Started(n.Node))
+	}))
+}
+
 // A start that is killed bans its node, and cannot leave the repair process.
 func TestAKilledStartOfTheOnlyNodeIsRepeated(t *testing.T) {
 	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {

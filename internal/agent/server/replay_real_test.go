@@ -33,6 +33,9 @@ func TestRealStartSucceedsWhileTheReplayGoesOn(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, replaying)
 	require.False(t, a.Server.Replay.HasEnded(t.Context()))
+	now, err := a.DB.Recovery()
+	require.NoError(t, err)
+	require.NotZero(t, now.BytesRead, "which shows the progress within a file")
 }
 
 // The end-of-recovery checkpoint gets as much time as one WAL file.

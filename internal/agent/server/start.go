@@ -21,6 +21,9 @@ const (
 	// replayWait is how long a start waits for the replay to end. A failover takes a few seconds, too.
 	replayWait = 5 * time.Second
 
+	// slowReplayWait is how long it waits for a replay that stays at its first WAL file.
+	slowReplayWait = 3 * replayWait
+
 	// replayCheckInterval is the pause between two checks of which file is being replayed.
 	replayCheckInterval = 200 * time.Millisecond
 )
@@ -194,7 +197,10 @@ func (s *Server) replayProgress(wait time.Duration) func() bool {
 		if first == "" {
 			first = file
 		}
-		return time.Since(began) >= wait && file != "" && file != first
+		if file == "" || time.Since(began) < wait {
+			return false
+		}
+		return file != first || time.Since(began) >= slowReplayWait && s.Replay.ReadsOn()
 	}
 }
 

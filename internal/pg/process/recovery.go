@@ -1,10 +1,13 @@
 package process
 
 import (
+	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
 	"syscall"
+
+	"pgsqlms/internal/pg/textparse"
 )
 
 // Recovery is what /proc shows of a server's recovery. That needs no connection.
@@ -15,6 +18,8 @@ type Recovery struct {
 	// Receiver is set if a WAL receiver runs, which is started only at the end of the local WAL. Streams is set if that has been
 	// sent WAL, and has not come to the end of the timeline.
 	Receiver, Streams bool
+	// BytesRead is how much the startup process has read, of WAL and of data files; zero if the kernel does not say.
+	BytesRead uint64
 }
 
 // Recovery returns what the startup process and the WAL receiver are doing at this moment.
@@ -31,7 +36,17 @@ func (t *Table) Recovery() (Recovery, error) {
 	if r.Receiver {
 		r.Streams = t.streams(found.receiver)
 	}
+	if r.BytesRead = bytesRead(base); r.BytesRead == 0 { // where root may not look, as in a container
+		_ = t.asRunner(func() error { r.BytesRead = bytesRead(base); return nil })
+	}
 	return r, nil
+}
+
+// bytesRead returns rchar of /proc/PID/io, see proc(5).
+func bytesRead(base string) uint64 {
+	text, _ := os.ReadFile(filepath.Join(base, "io"))
+	n, _ := strconv.ParseUint(strings.TrimSpace(strings.Join(textparse.Labelled(string(text))["rchar"], "")), 10, 64)
+	return n
 }
 
 // streams reports whether a WAL receiver streams. Its title says so only after it has flushed new WAL, and it has no file open at the

@@ -23,9 +23,17 @@ func (i *instance) Recovery() (pg.Recovery, error) {
 		}
 		return pg.Recovery{
 			Startup: r.pid, Waits: r.archiveRecovery && r.writes == 0 && r.source != finishing,
-			Receiver: r.receiver != nil, Streams: r.receiver != nil && r.receiver.streaming,
+			Receiver: r.receiver != nil, Streams: r.receiver != nil && r.receiver.streaming, BytesRead: r.bytesRead(),
 		}
 	})
+}
+
+// bytesRead grows all the time while a replay goes on. The model's bulk records stand for many small ones.
+func (r *recovery) bytesRead() uint64 {
+	if r.replaying && !r.stopped && !r.node.DataDisk.Hung() {
+		r.lastRead = r.node.World.Elapsed()
+	}
+	return uint64(r.lastRead)
 }
 
 func (i *instance) ReplayEnd(ctx context.Context, c datadir.ControlData, from wal.Position) (wal.Position, error) {

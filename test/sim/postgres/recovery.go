@@ -34,9 +34,10 @@ type recovery struct {
 	replayed        *record // nil until pg_control has been read
 	lastCheckpoint  *record // that was replayed
 	replaying       bool
-	hasSnapshot     bool    // see closed.go
-	awaited         *record // the commit for whose delay a timer is set
-	replaceAfter    *record // when that is replayed, a delayed standby's WAL receiver gets the changed settings
+	lastRead        time.Duration // when the replay was last seen at work
+	hasSnapshot     bool          // see closed.go
+	awaited         *record       // the commit for whose delay a timer is set
+	replaceAfter    *record       // when that is replayed, a delayed standby's WAL receiver gets the changed settings
 
 	source      source
 	sleeps      int // counts the sleeps, to tell their timers apart

@@ -21,7 +21,7 @@ import (
 // the node votes with the WAL in its files, and is not promoted.
 
 const (
-	// StallTimeout is how long the replay may stay at one WAL file, which usually has 16 MB.
+	// StallTimeout is how long the replay may stay at one WAL file without reading anything.
 	StallTimeout = 2 * time.Minute
 
 	// WatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
@@ -47,6 +47,8 @@ type State struct {
 	ReplayFirstSeen    time.Time `json:"began,omitzero"`
 	ReplayBytesAtFirst uint64    `json:"leftOnce,omitempty"`
 
+	BytesRead uint64 `json:"replayRead,omitempty"` // by the startup process, at the last call of ReadsOn
+
 	ReplayEndedPID int `json:"replayEndedOf,omitempty"` // the startup process that was seen at the end of its local WAL
 
 	ReadTo    string `json:"readTo,omitempty"`   // how far the WAL of such a server has been read
@@ -64,7 +66,7 @@ func (r *Tracker) Record() {
 func (r *Tracker) Forget() {
 	r.State.Update(func(m *State) {
 		m.ReplayFile, m.ReplayFileSince, m.ReplayBytesAtFirst, m.ReplayFirstSeen = "", time.Time{}, 0, time.Time{}
-		m.ReplayEndedPID, m.ReadTo, m.ReadToPID = 0, "", 0
+		m.ReplayEndedPID, m.ReadTo, m.ReadToPID, m.BytesRead = 0, "", 0, 0
 	})
 }
 
@@ -85,8 +87,19 @@ func (r *Tracker) IsCrashRecovery(ctx context.Context) bool {
 	return err == nil && control.State != datadir.StateArchiveRecovery
 }
 
-// Advances reports whether a starting server has moved on to another file since the last check, or has stayed at one for less
-// than StallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
+// ReadsOn reports whether the startup process has read more since the last call, and does not merely wait for WAL. With
+// a cold cache and slow storage, one WAL file can take many minutes, and a restart would begin that replay again.
+func (r *Tracker) ReadsOn() (readsOn bool) {
+	now, _ := r.DB.Recovery()
+	r.State.Update(func(m *State) {
+		readsOn = !now.Waits && m.BytesRead != 0 && now.BytesRead > m.BytesRead
+		m.BytesRead = now.BytesRead
+	})
+	return readsOn
+}
+
+// Advances reports whether a starting server has moved on to another file, or has read on, within
+// StallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
 func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 	file, err := r.DB.Replaying()
 	if err != nil {
@@ -96,7 +109,7 @@ func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 	if file == "" { // no WAL file is open during the end-of-recovery checkpoint
 		return system.Within(r.Host, m.ReplayFileSince, StallTimeout) || r.RestartedWithin(StallTimeout)
 	}
-	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() {
+	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() && !r.ReadsOn() {
 		return system.Within(r.Host, m.ReplayFileSince, StallTimeout)
 	}
 	now := r.Host.Now()
