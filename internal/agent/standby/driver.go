@@ -50,17 +50,18 @@ func (sb *Monitor) MonitorRefused(ctx context.Context) {
 }
 
 // ClearTrouble handles a standby that streams. If it did not before, this clears its status and withdraws its vote, because from now
-// on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, so that vote stays.
+// on it receives more WAL than the vote says. A WAL receiver that is halted for a vote only seems to stream, so that vote stays,
+// and so does the reason for which a promotion was given up.
 func (sb *Monitor) ClearTrouble(ctx context.Context) {
 	o := Observation{Event: Streams, Leftovers: sb.Voter.HasCandidacy() || sb.Status.ShowsMoreThanWarning()}
 	if _, d := Step(sb.State.Get(), o); d.Action != Clear {
 		return
 	}
-	if sb.Status.ShowsMoreThanWarning() {
-		sb.Status.ShowText(ctx, "")
-	}
 	if _, halted := sb.Receiver.Current(); halted {
 		return
+	}
+	if sb.Status.ShowsMoreThanWarning() {
+		sb.Status.ShowText(ctx, "")
 	}
 	sb.Voter.EndCandidacy(ctx)
 	sb.step(o) // last, so that the next monitor repeats this if the action is killed

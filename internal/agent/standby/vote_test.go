@@ -49,11 +49,15 @@ func TestAHaltedReceiverEndsNoCandidacy(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) { m.NotStreaming, m.Voted = true, true })
 	require.NoError(t, a.Receiver.Write(hold.Marker{Since: time.Now()}))
 
+	a.Status.ShowText(t.Context(), "waits for WAL")
+
 	a.Standby.ClearTrouble(t.Context())
+	assert.NotEmpty(t, cluster.Status["a"])
 	assert.NotEmpty(t, cluster.Attributes[ballot])
 	assert.True(t, a.Remembered().NotStreaming, "the first monitor after the hold looks where it streams from")
 
 	a.Receiver.File().Remove()
 	a.Standby.ClearTrouble(t.Context())
 	assert.Empty(t, cluster.Attributes[ballot])
+	assert.Empty(t, cluster.Status["a"])
 }
