@@ -263,6 +263,20 @@ func TestARejoinIsDoneWhenItsNodeIsPromoted(t *testing.T) {
 	require.NoError(t, w.r.awaitStreaming(t.Context()))
 }
 
+func TestARejoinClearsAFailCountThatArrivesLate(t *testing.T) {
+	for _, banned := range []bool{false, true} {
+		w, _, _ := newRepairFixture(t)
+		var state crm.State
+		if banned {
+			state.Counts = []crm.FailureMargin{{Resource: "pgsqld", Node: "n1"}}
+		}
+		w.Write("calls", "")
+		w.r.crm = showing{w.r.crm, state}
+		require.NoError(t, w.r.checkStart(t.Context()))
+		assert.Equal(t, banned, strings.Contains(w.Calls(), "crm_resource"), w.Calls())
+	}
+}
+
 // showing is a cluster that shows one state.
 type showing struct {
 	Cluster

@@ -114,6 +114,14 @@ func (r *rejoiner) checkStart(ctx context.Context) error {
 	if f, failed := state.NewFailure(crm.State{}, r.v.Node, r.found.Resource.Name); failed {
 		return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 	}
+	// A fail count goes through attrd, and can arrive after the cleanup that has removed its failed action.
+	if name := r.found.Resource.Name; state.IsBannedByFailures(name, r.v.Node) {
+		bounded, cancel := command.WithTimeout(ctx, cli.ConstraintWait)
+		defer cancel()
+		if r.crm.Cleanup(bounded, name, r.v.Node) == nil {
+			r.say("a failure was counted after the cleanup, and is cleared, too")
+		}
+	}
 	return nil
 }
 
