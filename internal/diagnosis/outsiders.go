@@ -104,11 +104,15 @@ func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
 		return nil
 	}
 	text := fmt.Sprintf("%s not archived, the first for %s", console.Plural(b.Files, "file"), console.Duration(b.Since))
-	if fails {
+	todo := "read PostgreSQL's log on " + v.Name + ", and check with ps there what hangs below its archiver"
+	switch {
+	case b.Empty:
+		text, todo = text+": archive_command is empty", "set archive_command, or turn archive_mode off and run pgsqlms restart --pending"
+	case fails:
 		text += ": archive_command fails"
 	}
 	found := Report(text, "all WAL archived: a shutdown waits for it, and if this node is lost, the archive may lack what no standby has kept",
-		"read PostgreSQL's log on "+v.Name+", and check with ps there what hangs below its archiver")
+		todo)
 	if b.Since > archiveLate {
 		found[0].Level = LevelError
 	}

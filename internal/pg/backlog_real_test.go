@@ -33,3 +33,17 @@ func TestRealBacklogThatCannotBeCounted(t *testing.T) {
 	require.True(t, query.IsTimeout(err), err)
 	require.ErrorContains(t, counts("RAISE insufficient_privilege"), "42501")
 }
+
+// PostgreSQL counts no failure then, and its shutdown does not wait.
+func TestRealAnEmptyArchiveCommandIsNoHang(t *testing.T) {
+	s := newPrimary(t)
+	s.configure("archive_mode = on")
+	s.start()
+	s.write()
+	s.sql("SELECT pg_switch_wal()")
+	s.wait("a file that waits", func() bool {
+		b, err := s.report().Backlog.Get()
+		return err == nil && b.Empty && b.Fails && b.Files > 0
+	})
+	s.stop(Fast)
+}

@@ -13,7 +13,8 @@ type Backlog struct {
 	Off   bool // archive_mode is off
 	Files int
 	Since time.Duration // how long the oldest file has waited
-	Fails bool          // archive_command fails, so a shutdown does not wait for it
+	Fails bool          // archive_command fails or is empty, so a shutdown does not wait for it
+	Empty bool          // it is empty, as when archiving is being turned off and the restart is pending
 
 	Oldest string // the oldest waiting segment; empty if there is none
 }
@@ -27,7 +28,8 @@ var ErrArchiveFails = errors.New("archive_command fails")
 // archiverSQL asks whether archiving is on and failing. It needs no privileges, and its cost does not depend on the number of
 // files.
 const archiverSQL = `
-SELECT pg_catalog.current_setting('archive_mode') <> 'off', last_failed_time > COALESCE(last_archived_time, '-infinity')
+SELECT pg_catalog.current_setting('archive_mode') <> 'off', last_failed_time > COALESCE(last_archived_time, '-infinity'),
+       pg_catalog.concat(pg_catalog.current_setting('archive_command'), pg_catalog.current_setting('archive_library', true)) = ''
 FROM pg_catalog.pg_stat_archiver`
 
 const backlogSQL = `
@@ -38,7 +40,7 @@ WHERE name LIKE '%.ready'`
 
 // backlog queries a primary's archive backlog. On a timeout the connection may be closed.
 func (c *Conn) backlog(ctx context.Context) (Backlog, error) {
-	archiver, err := c.Single(ctx, archiverSQL, 2)
+	archiver, err := c.Single(ctx, archiverSQL, 3)
 	if err != nil || !archiver.Bool(0) {
 		return Backlog{Off: err == nil}, err
 	}
@@ -52,7 +54,8 @@ func (c *Conn) backlog(ctx context.Context) (Backlog, error) {
 	case ctx.Err() != nil:
 		err = fmt.Errorf("counting the files that wait takes more than %s, so they may be very many (%w)", backlogWait, ctx.Err())
 	}
-	if b.Fails = archiver.Bool(1); err != nil && b.Fails {
+	b.Empty = archiver.Bool(2)
+	if b.Fails = archiver.Bool(1) || b.Empty; err != nil && b.Fails {
 		err = fmt.Errorf("%w; %w", ErrArchiveFails, err)
 	}
 	return b, err
