@@ -156,10 +156,8 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 		return false, nil
 	case replaying, errors.Is(err, errArchiveHangs):
 		return replaying, err
-	case errors.Is(err, context.DeadlineExceeded) && s.Req.Action != metadata.Start: // only a start follows the replay
-		return false, fmt.Errorf("postmaster %d was %w when the time for %s ran out", launch.postmaster.Pid(), errNotReady, s.Req.Action)
 	case errors.Is(err, context.DeadlineExceeded):
-		return false, fmt.Errorf("postmaster %d was %w after %s, and replays nothing", launch.postmaster.Pid(), errNotReady, s.Req.Timeout)
+		return false, s.notReadyInTime(launch.postmaster.Pid())
 	case err != nil:
 		return false, fmt.Errorf("%w (postmaster %d)", err, launch.postmaster.Pid())
 	}
@@ -168,6 +166,14 @@ func (s *Server) awaitStandby(ctx context.Context, launch Launch, wait time.Dura
 		err = errors.New("the server came up as a primary, in spite of standby.signal")
 	}
 	return false, err
+}
+
+// notReadyInTime returns the error for a postmaster that accepts no connections when the action's time is over.
+func (s *Server) notReadyInTime(pid int) error {
+	if s.Req.Action != metadata.Start { // only a start follows the replay
+		return fmt.Errorf("postmaster %d was %w when the time for %s ran out", pid, errNotReady, s.Req.Action)
+	}
+	return fmt.Errorf("postmaster %d was %w after %s, and replays nothing", pid, errNotReady, s.Req.Timeout)
 }
 
 // staysClosed returns a function for a start to poll. It reports whether the replay has ended closedWait ago.
