@@ -188,6 +188,26 @@ func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
 	}))
 }
 
+// The target cannot have gone on alone, because the old primary's instance was only demoted, and would have been told.
+func TestOneOfTwoTakesTheRoleBackFromALostTarget(t *testing.T) {
+	for name, action := range map[string]string{"before its promotion": metadata.Promote, "after it": metadata.Monitor} {
+		assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+			old, target := c.nodes[0], c.nodes[1]
+			c.wait(15 * time.Second)
+			c.inject(Fault{Kind: Switchover}, nil)
+			c.world.OnCall = func(call machine.Call) time.Duration {
+				isDue := call.Process.Name == action && (action == metadata.Promote || target.server.writable())
+				if isDue && call.Process.Node == target.Node && target.heldOff == 0 {
+					c.world.After(0, target.lose)
+				}
+				return 0
+			}
+			require.True(t, c.runUntil(time.Minute, func() bool { return !target.Running() }), name)
+			assert.True(t, c.runUntil(time.Minute, old.server.writable), c.describe())
+		}), name)
+	}
+}
+
 // One WAL file takes longer than the start's timeout, and than the monitors wait for the next file.
 func TestAVerySlowReplayIsNotBegunAgain(t *testing.T) {
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {

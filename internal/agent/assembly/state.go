@@ -22,6 +22,7 @@ import (
 	"pgsqlms/internal/agent/upstream"
 	"pgsqlms/internal/agent/vote"
 	"pgsqlms/internal/agent/vote/ballot"
+	"pgsqlms/metadata"
 )
 
 // ActionState is the content of the state file, which one action leaves for the next on this node. Each part has one owner. It
@@ -113,7 +114,9 @@ func reconcile(merged *ActionState, before, onDisk, own ActionState) {
 // Forget resets the state file after a start, a stop or a demotion.
 func (a *Parts) Forget() {
 	kept := a.remembered().keptByStart()
-	kept.SyncrepState = kept.KeptByStop(a.Req.NoOtherPrimary())
+	if a.Req.Action != metadata.Demote { // a demoted instance counts as a standby: no primary goes on alone without telling it
+		kept.SyncrepState = kept.KeptByStop(a.Req.NoOtherPrimary())
+	}
 	a.State.Reset(kept)
 }
 
