@@ -58,6 +58,7 @@ func (sb *Monitor) ClearTrouble(ctx context.Context) {
 		return
 	}
 	if _, halted := sb.Receiver.Current(); halted {
+		sb.Status.ShowWarning(ctx)
 		return
 	}
 	if sb.Status.ShowsMoreThanWarning() {
