@@ -74,9 +74,13 @@ func (a *agent) handOver(ctx context.Context) {
 func (a *agent) withdraw(ctx context.Context) {
 	defer a.Background.Wait()
 	a.Background.Go(func() { a.Scores.UnmarkSelf(ctx) })
-	if a.Conf.Repair != metadata.RepairOff { // failures may keep the instance stopped, and the other nodes have only their own version probed
-		a.Background.Go(func() { a.Status.PublishVersionAgain(ctx) })
-	}
+	a.Background.Go(func() {
+		a.List.ForgetContactIfRestarted(ctx) // this stop may follow a probe that was killed
+		// Failures may keep the instance stopped, and the other nodes have only their own version probed.
+		if a.Conf.Repair != metadata.RepairOff {
+			a.Status.PublishVersionAgain(ctx)
+		}
+	})
 	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
 		if !a.Req.RestartsWithoutPrimary() {
 			a.Records.MarkBroken(ctx)

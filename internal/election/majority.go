@@ -36,6 +36,15 @@ func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
 	return size > 0 && size == len(s.Nodes) && s.WithoutData == 0 && 2*len(counted) > size
 }
 
+// CouldUseVoteOf reports whether a node's vote may end one of the waits. Besides the nodes that a wait names, any node may
+// complete the majority which rules out that an absent node has gone on alone.
+func (o Outcome) CouldUseVoteOf(node string) bool {
+	return slices.ContainsFunc(o.Awaits, func(w Wait) bool {
+		needsMajority := w.Doubt == LaterRule && w.Rule.IsAlone() && o.doubt.record.Majority > 0
+		return needsMajority || w.Primary == node || slices.Contains(w.Of, node)
+	})
+}
+
 // awaitSecondVote keeps the record's primary from being elected by its own vote if it has only proposed to go on alone. The other nodes
 // may not know of that, and could hold an election by the record from before. With no voter in common, either record could then win.
 // That holds for an unbroken primary, too: its promotion would store the proposal, and its next election could not tell it from a fact.

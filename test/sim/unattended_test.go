@@ -208,6 +208,81 @@ func TestOneOfTwoTakesTheRoleBackFromALostTarget(t *testing.T) {
 	}
 }
 
+// n1 is lost, and then all nodes lose power during the promotion of its successor, which does not return. Only with the
+// vote of n4 do more than half of the nodes know that the successor has not gone on alone.
+func TestANodeInStandbyModeIsAskedAfterAPowerLoss(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(4), func(c *cluster) {
+		var successor *node
+		c.wait(15 * time.Second)
+		c.nodes[3].heldStandby++
+		c.pacemaker.SetStandby(c.console(), c.nodes[3].Node, true)
+		c.wait(30 * time.Second)
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if successor != nil || call.Process.Name != metadata.Promote {
+				return 0
+			}
+			successor = c.of(call.Process.Node)
+			return time.Minute
+		}
+		c.nodes[0].lose()
+		require.True(t, c.runUntil(time.Minute, func() bool { return successor != nil }))
+		c.wait(time.Second)
+		for _, n := range c.nodes[1:] {
+			n.lose()
+		}
+		for _, n := range c.others(successor) {
+			n.givePower()
+		}
+		assert.True(t, c.runUntil(2*time.Minute, c.anyWritable), c.describe())
+	}))
+}
+
+// crashWithSlowReplay kills the postmaster on a node that then needs half an hour for its replay.
+func (c *cluster) crashWithSlowReplay(n *node) {
+	c.wait(15 * time.Second)
+	c.postgres.Load(c.nodes[0].Node, 40<<20)
+	c.wait(10 * time.Second)
+	c.postgres.SetReplayRate(n.Node, 20<<10)
+	n.harmEnded = c.world.Elapsed()
+	c.postgres.KillPostmaster(n.Node, 0)
+	c.wait(2 * time.Second)
+}
+
+func TestAStandbyTakesOverFromAVerySlowCrashRecovery(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		c.crashWithSlowReplay(c.nodes[0])
+		assert.True(t, c.pollUntil(4*time.Minute, c.anyWritable), c.describe())
+	}))
+}
+
+func TestCommitsDoNotWaitForTheLastStandbysCrashRecovery(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+		c.crashWithSlowReplay(c.nodes[1])
+		c.wait(time.Minute)
+		assert.Greater(t, c.ledger.last.acknowledged, c.world.Elapsed()-time.Second, c.describe())
+	}))
+}
+
+// The stop after the killed probe publishes the attribute by which a later probe tells a cleanup from a restart.
+func TestOneOfTwoWaitsAfterAKilledFirstProbe(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
+		killed := false
+		c.nodes[1].lose()
+		c.wait(30 * time.Second)
+		c.stopOnlyPacemaker(c.nodes[0])
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if call.Process.Name == metadata.Monitor && !killed {
+				killed = true
+				call.Process.Kill()
+			}
+			return 0
+		}
+		c.startAgain(c.nodes[0])
+		assert.False(t, c.runUntil(2*time.Minute, c.anyWritable))
+		assert.True(t, killed)
+	}))
+}
+
 // One WAL file takes longer than the start's timeout, and than the monitors wait for the next file.
 func TestAVerySlowReplayIsNotBegunAgain(t *testing.T) {
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {

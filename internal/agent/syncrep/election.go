@@ -24,9 +24,9 @@ func (sy *Keeper) ForgetContact() {
 	}
 }
 
-// ForgetContactIfRestarted is ForgetContact for a probe, and must precede the publication of the version. A probe follows
-// each start of Pacemaker, which loses this node's attributes, but also each cleanup. For example, n2 is lost, and the
-// start of n1 fails. After the cleanup n1 must not wait for n2, since it has missed nothing.
+// ForgetContactIfRestarted is ForgetContact for a probe or a stop, and must precede the publication of the version. A probe
+// follows each start of Pacemaker, which loses this node's attributes, but also each cleanup. For example, n2 is lost, and
+// the start of n1 fails. After the cleanup n1 must not wait for n2, since it has missed nothing.
 func (sy *Keeper) ForgetContactIfRestarted(ctx context.Context) {
 	if !sy.State.Get().KnowsLastPromotion {
 		return
@@ -38,7 +38,7 @@ func (sy *Keeper) ForgetContactIfRestarted(ctx context.Context) {
 	}
 }
 
-// contactShare is the share of a probe's time for that question.
+// contactShare is the share of the action's time for that question.
 const contactShare = 0.2
 
 // RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or Pacemaker was

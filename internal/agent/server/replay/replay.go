@@ -73,6 +73,12 @@ func (r *Tracker) Forget() {
 // IsRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
 func (r *Tracker) IsRecorded() bool { return r.State.Get().ReplayFile != "" }
 
+// HasLasted reports whether the monitors have seen the server replay for at least this long.
+func (r *Tracker) HasLasted(d time.Duration) bool {
+	since := r.State.Get().ReplayFirstSeen
+	return !since.IsZero() && !system.Within(r.Host, since, d)
+}
+
 // InProgress reports whether the server was left replaying, and has not come to the end of its local WAL.
 func (r *Tracker) InProgress(ctx context.Context) bool {
 	return r.IsRecorded() && r.DB.PostmasterStatus() == pg.StatusStarting && !r.HasEnded(ctx)
@@ -98,8 +104,15 @@ func (r *Tracker) ReadsOn() (readsOn bool) {
 	return readsOn
 }
 
-// Advances reports whether a starting server has moved on to another file, or has read on, within
-// StallTimeout. segment is the size of a WAL segment, or zero if no time is to be estimated.
+// standbyReadsOn is ReadsOn for a standby. Clients wait for a primary, so one that stays at a WAL file has failed, and
+// another node can take over.
+func (r *Tracker) standbyReadsOn() bool {
+	standby, err := r.DB.StandbySignal()
+	return (err != nil || standby) && r.ReadsOn()
+}
+
+// Advances reports whether a starting server has moved on to another file within StallTimeout, or has read on as a
+// standby. segment is the size of a WAL segment, or zero if no time is to be estimated.
 func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 	file, err := r.DB.Replaying()
 	if err != nil {
@@ -109,7 +122,7 @@ func (r *Tracker) Advances(ctx context.Context, segment uint64) bool {
 	if file == "" { // no WAL file is open during the end-of-recovery checkpoint
 		return system.Within(r.Host, m.ReplayFileSince, StallTimeout) || r.RestartedWithin(StallTimeout)
 	}
-	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() && !r.ReadsOn() {
+	if file == m.ReplayFile && !m.ReplayFileSince.IsZero() && !r.standbyReadsOn() {
 		return system.Within(r.Host, m.ReplayFileSince, StallTimeout)
 	}
 	now := r.Host.Now()

@@ -39,9 +39,7 @@ func (b *Box) NominateWithOfflineVotes(
 	ctx context.Context, v election.Vacancy, n election.Nomination,
 ) (election.Nomination, error) {
 	me := v.Votes[0]
-	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool {
-		return !slices.ContainsFunc(n.Outcome.Awaits, func(w election.Wait) bool { return w.Primary == node || slices.Contains(w.Of, node) })
-	})
+	awaited := slices.DeleteFunc(slices.Clone(v.Members), func(node string) bool { return !n.Outcome.CouldUseVoteOf(node) })
 	if !mayRequestLSNs(v, n) || len(awaited) == 0 {
 		return n, nil
 	}
