@@ -71,7 +71,9 @@ func (r *Request) StaysDownWithoutPrimary() bool {
 }
 
 // RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary meanwhile. Any
-// other stop may leave a primary waiting for this node: a restart can be aborted.
+// other stop may leave a primary waiting for this node: a restart can be aborted. A primary that this transition demotes
+// or fences does not count, because Pacemaker does that before it stops an instance.
 func (r *Request) RestartsWithoutPrimary() bool {
-	return slices.Contains(r.Notify.Start, r.Node()) && r.NoOtherPrimary()
+	primaries := slices.Concat(r.StayingPrimaries(), r.Notify.Promote)
+	return slices.Contains(r.Notify.Start, r.Node()) && len(Without(primaries, r.Node())) == 0
 }

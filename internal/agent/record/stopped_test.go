@@ -54,6 +54,19 @@ func TestWhenAStopTakesANodeOutOfTheMajority(t *testing.T) {
 	}
 }
 
+// After a power loss during that promotion, the election would otherwise wait for the fenced primary.
+func TestAFailedCandidateCountsOnWhileThePrimaryIsFenced(t *testing.T) {
+	for candidate, counts := range map[string]bool{"b": true, "c": false} {
+		a, cluster := counting(t)
+		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
+			s.Failures = []crm.Failure{{Operation: "pgsqld_monitor_2000", Task: "monitor", Node: "b"}}
+		})
+		agenttest.NextAction(a, "stop", "master_uname=a", "demote_uname=a", "stop_uname=a b", "start_uname=b", "promote_uname="+candidate)
+		a.Records.ReleaseIfNeeded(t.Context())
+		assert.Equal(t, counts, a.Records.Stored().InMajority, candidate)
+	}
+}
+
 func TestAProbeOfAStoppedInstanceStoresTheRecord(t *testing.T) {
 	a, cluster := counting(t)
 	cluster.Record = "serial=5 timeline=1 node=a revision=3 sync=a:1:a majority=3"
