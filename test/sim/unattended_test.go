@@ -237,6 +237,30 @@ func TestANodeInStandbyModeIsAskedAfterAPowerLoss(t *testing.T) {
 	}))
 }
 
+// Commits wait for n2 alone, so it is elected by its own vote, and is cut off during that promotion. If it began a
+// timeline, n1 and n3 would go on without it, and its data would have to be rewound.
+func TestAnOnlyVoterThatIsCutOffDoesNotDiverge(t *testing.T) {
+	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
+		n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
+		n3.heldStandby++
+		c.pacemaker.SetStandby(c.console(), n3.Node, true)
+		c.wait(10 * time.Second)
+		isCutOff := false
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if call.Name == "PreferThisCIB" && !isCutOff {
+				isCutOff = true
+				c.cut(&split{side: []*node{n2}, other: []*node{n1, n3}, corosync: true})
+			}
+			return 0
+		}
+		before := c.postgres.End(n2.Node).Timeline
+		n1.lose()
+		c.wait(30 * time.Second)
+		require.True(t, isCutOff)
+		assert.Equal(t, before, c.postgres.End(n2.Node).Timeline)
+	}))
+}
+
 // crashWithSlowReplay kills the postmaster on a node that then needs half an hour for its replay.
 func (c *cluster) crashWithSlowReplay(n *node) {
 	c.wait(15 * time.Second)
