@@ -67,6 +67,14 @@ func TestAFailedCandidateCountsOnWhileThePrimaryIsFenced(t *testing.T) {
 	}
 }
 
+// Otherwise its shutdown LSN would not count, since the stopped candidate may have begun the same term.
+func TestAHandoverPrefersTheCandidatesThatAreLeft(t *testing.T) {
+	a, _ := counting(t)
+	require.NoError(t, a.Records.ConsentTo(t.Context(), []string{"a", "c"}))
+	require.NoError(t, a.Records.ConsentTo(t.Context(), []string{"c"}))
+	assert.True(t, election.Knowledge{VotedFor: a.Records.Stored().VotedFor}.Prefers("b", "c", nil))
+}
+
 func TestAProbeOfAStoppedInstanceStoresTheRecord(t *testing.T) {
 	a, cluster := counting(t)
 	cluster.Record = "serial=5 timeline=1 node=a revision=3 sync=a:1:a majority=3"

@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"maps"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
@@ -78,10 +79,11 @@ func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	return rk.ConsentTo(ctx, candidates)
 }
 
-// ConsentTo stores a vote for each of the candidates, unless there is one already.
+// ConsentTo stores a vote for each of the candidates, unless the stored votes say the same already. For example, n1 has voted for
+// n2 and n3, and the next transition stops n3. Then n1 votes for n2 again, in a later term than it has allowed n3.
 func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
 	s := rk.Stored()
-	if len(s.Voting(nil, candidates...).VotedFor) == len(s.VotedFor) || !s.Record.Synchronous() {
+	if maps.Equal(s.Voting(nil, candidates...).VotedFor, s.VotedFor) || !s.Record.Synchronous() {
 		return nil
 	}
 	record, err := rk.ReconcileBriefly(ctx)
