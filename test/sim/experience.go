@@ -77,7 +77,8 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 	}
 	for _, n := range c.nodes {
 		keepsUp := primary != nil && (n == primary || c.keepsUp(n, primary))
-		if n.lagging += progressEvery; keepsUp || !c.anyWritable() {
+		isAway := n.lagging >= awayAfter // until it has caught up, also with the next primary
+		if n.lagging += progressEvery; keepsUp || !c.anyWritable() && !isAway {
 			n.lagging = 0
 		}
 		n.stopped = n.stopped && !keepsUp
