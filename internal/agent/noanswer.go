@@ -85,9 +85,6 @@ func (a *agent) monitorReplaying(ctx context.Context, o judge.Observation) (ocf.
 		a.Log.Infof("this node replays its WAL, and has not voted: %v", err)
 	}
 	a.followRecordWithoutAnswer(ctx)
-	if a.Conf.MayPrefer() && a.Server.Replay.HasLasted(timing.Settled.Span) {
-		a.List.NoteCannotStream(ctx)
-	}
 	return ocf.Success, nil
 }
 

@@ -261,29 +261,18 @@ func TestAnOnlyVoterThatIsCutOffDoesNotDiverge(t *testing.T) {
 	}))
 }
 
-// crashWithSlowReplay kills the postmaster on a node that then needs half an hour for its replay.
-func (c *cluster) crashWithSlowReplay(n *node) {
-	c.wait(15 * time.Second)
-	c.postgres.Load(c.nodes[0].Node, 40<<20)
-	c.wait(10 * time.Second)
-	c.postgres.SetReplayRate(n.Node, 20<<10)
-	n.harmEnded = c.world.Elapsed()
-	c.postgres.KillPostmaster(n.Node, 0)
-	c.wait(2 * time.Second)
-}
-
+// The primary would need half an hour for its replay.
 func TestAStandbyTakesOverFromAVerySlowCrashRecovery(t *testing.T) {
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
-		c.crashWithSlowReplay(c.nodes[0])
+		n := c.nodes[0]
+		c.wait(15 * time.Second)
+		c.postgres.Load(n.Node, 40<<20)
+		c.wait(10 * time.Second)
+		c.postgres.SetReplayRate(n.Node, 20<<10)
+		n.harmEnded = c.world.Elapsed()
+		c.postgres.KillPostmaster(n.Node, 0)
+		c.wait(2 * time.Second)
 		assert.True(t, c.pollUntil(4*time.Minute, c.anyWritable), c.describe())
-	}))
-}
-
-func TestCommitsDoNotWaitForTheLastStandbysCrashRecovery(t *testing.T) {
-	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
-		c.crashWithSlowReplay(c.nodes[1])
-		c.wait(time.Minute)
-		assert.Greater(t, c.ledger.last.acknowledged, c.world.Elapsed()-time.Second, c.describe())
 	}))
 }
 

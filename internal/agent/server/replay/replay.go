@@ -21,7 +21,7 @@ import (
 // the node votes with the WAL in its files, and is not promoted.
 
 const (
-	// StallTimeout is how long the replay may stay at one WAL file without reading anything.
+	// StallTimeout is how long the replay may stay at one WAL file. That of a standby may take longer while it reads on.
 	StallTimeout = 2 * time.Minute
 
 	// WatchTimeout is how long a background process waits for the end of a replay. The monitors continue after that.
@@ -72,12 +72,6 @@ func (r *Tracker) Forget() {
 
 // IsRecorded reports whether a start or a monitor has seen the server replay, and no monitor has had an answer since.
 func (r *Tracker) IsRecorded() bool { return r.State.Get().ReplayFile != "" }
-
-// HasLasted reports whether the monitors have seen the server replay for at least this long.
-func (r *Tracker) HasLasted(d time.Duration) bool {
-	since := r.State.Get().ReplayFirstSeen
-	return !since.IsZero() && !system.Within(r.Host, since, d)
-}
 
 // InProgress reports whether the server was left replaying, and has not come to the end of its local WAL.
 func (r *Tracker) InProgress(ctx context.Context) bool {
