@@ -42,6 +42,9 @@ type experience struct {
 	lastRan   time.Duration    // when PostgreSQL was last seen running
 	stopped   bool             // or about to be, and it has not streamed since
 
+	// steppedAside means that it counts as away until it has caught up, also with the next primary.
+	steppedAside bool
+
 	// Since the node was informed last:
 	interrupted bool    // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
 	setAside    bool    // it was stopped in such a way that a primary may go on alone without telling it
@@ -77,10 +80,10 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 	}
 	for _, n := range c.nodes {
 		keepsUp := primary != nil && (n == primary || c.keepsUp(n, primary))
-		isAway := n.lagging >= awayAfter // until it has caught up, also with the next primary
-		if n.lagging += progressEvery; keepsUp || !c.anyWritable() && !isAway {
+		if n.lagging += progressEvery; keepsUp || !c.anyWritable() {
 			n.lagging = 0
 		}
+		n.steppedAside = !keepsUp && (n.steppedAside || c.lagsByReplay(n, primary))
 		n.stopped = n.stopped && !keepsUp
 		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
@@ -88,6 +91,12 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 			c.inform(n, primary)
 		}
 	}
+}
+
+// lagsByReplay reports whether a standby that answers has lagged for long, because it has WAL to replay.
+func (c *cluster) lagsByReplay(n, primary *node) bool {
+	return primary != nil && n.lagging >= awayAfter && n.server.answers() && c.postgres.ReplayTime(n.Node) > 0 &&
+		c.world.Data.Reaches(n.Node, primary.Node)
 }
 
 func (c *cluster) keepsUp(n, primary *node) bool {
@@ -106,7 +115,8 @@ func (c *cluster) notePrimary(n *node) {
 // noteIfAlone notes whether sync=prefer allows a primary or a candidate to do without a synchronous standby.
 func (c *cluster) noteIfAlone(primary *node) {
 	isStandby := func(n *node) bool {
-		return n != primary && c.mayBeSynchronous(n) && !n.stopped && n.lagging < awayAfter && c.couldStream(n, primary)
+		isAway := n.stopped || n.steppedAside || n.lagging >= awayAfter
+		return n != primary && c.mayBeSynchronous(n) && !isAway && c.couldStream(n, primary)
 	}
 	if c.pacemaker.Quorate(primary.Node) && !slices.ContainsFunc(c.nodes, isStandby) {
 		primary.mayRunAlone = true
