@@ -79,6 +79,7 @@ func (o Outcome) whyNoWinner() string {
 			said = append(said, fmt.Sprintf("the promotion of %s began, and only its vote can tell how it ended", w.Primary))
 		}
 	}
+	said = slices.Compact(said) // two rules may give the same reason
 	switch {
 	case len(o.Replaying) > 0:
 		said = append(said, replayingText(o.Replaying))
