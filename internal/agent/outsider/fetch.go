@@ -120,13 +120,17 @@ func (s *scan) histories(ctx context.Context) error {
 	return nil
 }
 
-// backward finds any segment of an outsider that is behind this node.
+// backward finds any segment of an outsider that is behind this node. Its steps double, and may pass all the WAL of a
+// new outsider. So it tries the segment in which the timeline began, too.
 func (s *scan) backward(ctx context.Context) (delivery, error) {
 	size, own := wal.LSN(s.archive.SegmentSize()), s.segmentAt(s.own.LSN)
 	tries := s.beforeSwitch(own)
 	for behind := wal.LSN(1); behind <= maxBehind && behind*size < own.LSN; behind *= 2 {
 		start := s.segmentAt(own.LSN - behind*size)
 		tries = append(append(tries, start), s.beforeSwitch(start)...)
+	}
+	if began := s.segmentAt(s.job.Lineage.Parent().End); 0 < began.LSN && began.LSN < own.LSN && own.LSN-began.LSN <= maxBehind*size {
+		tries = append(tries, began)
 	}
 	for _, start := range tries {
 		if segment, err := s.archive.Segment(ctx, start, false); !errors.Is(err, restored.ErrAbsent) {

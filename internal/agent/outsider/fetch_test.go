@@ -16,9 +16,10 @@ import (
 
 const size = 1000
 
-// archive has WAL of timeline 1 by the ends of its segments. fault may replace the answer to the nth request for a segment, from 1 on.
+// archive has WAL of one timeline by the ends of its segments. fault may replace the answer to the nth request for a segment, from 1 on.
 type archive struct {
 	ends    []wal.LSN
+	on      wal.Timeline // 1 if it is not set
 	history wal.Timeline
 	skipped wal.Timeline // has a placeholder
 	fault   func(a *archive, n int) error
@@ -34,7 +35,7 @@ func (a *archive) Segment(_ context.Context, start wal.Position, _ bool) (restor
 		}
 	}
 	for _, end := range a.ends {
-		if start.Timeline == 1 && end > start.LSN && end <= start.LSN+size {
+		if start.Timeline == max(1, a.on) && end > start.LSN && end <= start.LSN+size {
 			return restored.Segment{Name: fmt.Sprint(uint64(start.LSN)), End: end, Complete: end%size == 0}, nil
 		}
 	}
@@ -58,6 +59,16 @@ func failing(from, to int, err error) func(*archive, int) error {
 		}
 		return nil
 	}
+}
+
+// The steps back from 18500 reach the segments at 10000 and 2000, and the outsider has only those in between.
+func TestANewOutsiderThatIsFarBehindIsFound(t *testing.T) {
+	s := scan{
+		archive: &archive{ends: []wal.LSN{6000, 6100}, on: 2, history: 2},
+		job:     election.Fetch{Lineage: wal.History{Timeline: 1}.After(2, 5800)},
+		own:     wal.Position{Timeline: 2, LSN: 18500},
+	}
+	require.NoError(t, s.run(t.Context()))
 }
 
 // This node's WAL ends at 5500.
