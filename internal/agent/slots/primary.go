@@ -22,6 +22,7 @@ func (sl *Manager) primaryTask(status query.Status) task {
 			return err
 		}
 		ss.releaseXmin(ctx, func(name string) bool { _, streams := streaming[name]; return !streams })
+		ss.hasConsumers = sl.Conf.LogicalFailover
 		if err := ss.keep(ctx, streaming); err != nil {
 			return err
 		}
@@ -36,6 +37,9 @@ func (sl *Manager) primaryTask(status query.Status) task {
 		}
 		ss.noteInvalidated()
 		sl.noteArriving(streaming)
+		if ss.deferred {
+			sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
+		}
 		return sl.publish(ctx, ss.self, p)
 	}
 }

@@ -19,6 +19,9 @@ type session struct {
 	conn  system.Conn
 	self  string
 	slots query.MemberSlots
+
+	hasConsumers bool // it is a primary whose slots hold back the consumers of logical slots
+	deferred     bool // a slot was not created for that reason
 }
 
 // noteLimit warns once if no slot is created because max_slot_wal_keep_size sets no limit.
@@ -83,8 +86,29 @@ func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error
 			return err
 		}
 	}
-	ss.sl.Log.Infof("replication slot %s is made", name)
-	return ss.conn.MakeSlot(ctx, name)
+	return ss.create(ctx, name, from)
+}
+
+// create creates a slot for a standby that needs the WAL from an LSN on. A new slot begins at the last checkpoint, and
+// PostgreSQL lets the consumers of logical slots read up to there at once. So with consumers, the slot is created only
+// when its standby has flushed that far. Otherwise a consumer could receive commits that a failover loses.
+func (ss *session) create(ctx context.Context, name string, from wal.LSN) error {
+	made, err := ss.tryCreate(ctx, name, from)
+	if ss.deferred = ss.deferred || !made; made && err == nil {
+		ss.sl.Log.Infof("replication slot %s is made", name)
+	}
+	return err
+}
+
+func (ss *session) tryCreate(ctx context.Context, name string, from wal.LSN) (made bool, err error) {
+	if !ss.hasConsumers {
+		return true, ss.conn.MakeSlot(ctx, name)
+	}
+	made, err = ss.conn.MakeSlotUpTo(ctx, name, from)
+	if query.SQLState(err) == query.CodeLimitExceeded && from >= ss.slots.Redo {
+		return true, ss.conn.MakeSlot(ctx, name) // the last free slot: only a checkpoint in progress is overlooked
+	}
+	return made, err
 }
 
 // dropUnused drops all inactive slots of a server whose limit has been removed: each would keep WAL until the disk is full.

@@ -94,6 +94,23 @@ func (s *slotCluster) before(one, other string) bool {
 	return s.a.SQL(s.t, "SELECT '"+one+"'::pg_lsn < '"+other+"'::pg_lsn") == "t"
 }
 
+// Consumers of logical slots could read up to a new slot's position at once, and so past what the standby has.
+func TestRealANewSlotWaitsForItsStandbyIfThereAreConsumers(t *testing.T) {
+	s := newSlotCluster(t, "max_slot_wal_keep_size = '1GB'\nwal_keep_size = '1GB'\n")
+	s.a.Conf.LogicalFailover = true
+	behind, err := s.a.Server.Status(t.Context())
+	require.NoError(t, err)
+	s.write()
+	require.NoError(t, s.a.Slots.CheckNow(t.Context(), behind))
+	require.Empty(t, s.slots(s.a))
+
+	s.a.SQL(t, "SELECT pg_create_physical_replication_slot('own_' || n, true) FROM generate_series(1, 3) n") // c gets the last one
+	s.stream(s.b, s.c)
+	s.check(s.a)
+	require.Equal(t, "own_1 own_2 own_3 pgsqlms_b pgsqlms_c", s.slots(s.a))
+	require.Equal(t, "0", s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE temporary OR restart_lsn IS NULL"))
+}
+
 // Every node keeps the WAL that each other node has not received, also while that node is away, so it can stream from the next
 // primary. The agent drops no slot that it has not created.
 func TestRealSlotsFollowTheMembers(t *testing.T) {

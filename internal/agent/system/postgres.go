@@ -199,6 +199,7 @@ type Conn interface {
 	InRecovery(ctx context.Context) (bool, error)
 	LogicalSlots(ctx context.Context) (logical.State, error) // see logical.Read
 	MakeSlot(ctx context.Context, name string) error
+	MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (made bool, err error)
 	MemberSlots(ctx context.Context) (m query.MemberSlots, err error)
 	RequestCheckpoint(ctx context.Context) error
 	Status(ctx context.Context) (query.Status, error)

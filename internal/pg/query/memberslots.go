@@ -140,6 +140,16 @@ func (c *Conn) MakeSlot(ctx context.Context, name string) error {
 	return err
 }
 
+// MakeSlotUpTo is MakeSlot, but creates nothing if the slot would begin past limit. A checkpoint can move that beginning
+// at any moment, so a temporary slot is created first, and then copied. That needs two free slots.
+func (c *Conn) MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (made bool, err error) {
+	const trial = "'new_" + memberSlotPrefix + "' || pg_catalog.pg_backend_pid()"
+	tables, err := c.Query(ctx, "SELECT pg_catalog.pg_copy_physical_replication_slot(slot_name, "+Literal(name)+", false)"+
+		" FROM pg_catalog.pg_create_physical_replication_slot("+trial+", true, true) WHERE lsn <= "+Literal(limit.String())+
+		"; SELECT pg_catalog.pg_drop_replication_slot("+trial+")")
+	return err == nil && len(tables[0]) > 0, err
+}
+
 // DropSlot drops a slot that nobody uses.
 func (c *Conn) DropSlot(ctx context.Context, name string) error {
 	_, err := c.Query(ctx, "SELECT pg_catalog.pg_drop_replication_slot("+Literal(name)+")")

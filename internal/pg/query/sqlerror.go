@@ -20,6 +20,7 @@ import (
 const (
 	codeCannotConnectNow   = "57P03"
 	codeTooManyConnections = "53300"
+	CodeLimitExceeded      = "53400" // of the configuration, such as max_replication_slots
 	CodeNoPrivilege        = "42501"
 	CodeNotInState         = "55000" // object not in prerequisite state
 	codeObjectInUse        = "55006"

@@ -38,12 +38,23 @@ func (c *conn) MakeSlot(ctx context.Context, name string) error {
 	if err := c.query(ctx, "MakeSlot", name); err != nil {
 		return err
 	}
-	d := c.server.data
+	return c.server.data.makeSlot(name)
+}
+
+func (d *dataDir) makeSlot(name string) error {
 	if d.slots[name] != nil {
 		return slotError("42710", name, "already exists")
 	}
 	d.slots[name] = &slot{restart: d.checkpoint.begin}
 	return nil
+}
+
+func (c *conn) MakeSlotUpTo(ctx context.Context, name string, limit wal.LSN) (bool, error) {
+	if err := c.query(ctx, "MakeSlotUpTo", name); err != nil || c.server.data.checkpoint.begin > limit {
+		return false, err
+	}
+	err := c.server.data.makeSlot(name)
+	return err == nil, err
 }
 
 // acquire returns a slot that nobody uses (ReplicationSlotAcquire in slot.c).
