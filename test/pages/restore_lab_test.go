@@ -56,6 +56,8 @@ func TestRestoreOnHosts(t *testing.T) {
 	r.part("slot-follows", func() { c.backUpAfterFailover(withBarmanSlot) })
 	r.part("slot-back", func() {
 		c.stopArchiving()
+		// Its switchover has ended Barman's receiver, which only the next "barman cron" starts again.
+		r.asked(lab.Client, 0, "barman_receive_wal", "su - barman -c 'barman cron; barman replication-status --target=wal-streamer main'")
 		r.typeFromText("backups.md", "n1", "pcs resource update pgsqld permanent_slots= && crm_resource --wait")
 		r.as(lab.Client, "echo 'active = false' >>/etc/barman.d/main.conf")
 		r.typeFromText("backups.md", lab.Client, "barman receive-wal --stop main", "barman receive-wal --drop-slot main")
