@@ -34,7 +34,7 @@ type Numbering struct {
 	Outsiders  []string
 
 	Term      Term         // see Outcome.Term
-	ClockTerm Term         // later than any term begun by votes
+	ClockTerm Term         // later than any term begun before
 	Confirmed wal.Timeline // the one that the candidate was receiving when its record was last confirmed
 	Takeover  bool         // there is no record, and this site may be taking over from another
 
@@ -70,7 +70,7 @@ func (n Numbering) Choose() (term Term, last wal.Timeline) {
 // mayHaveMissed reports whether an absent node may have been promoted without the candidate's knowledge, and whether the term must come
 // from the clock.
 //
-// With the guard the stored votes limit the term, but see sharesOnlyOutsiders. Without, it is from the clock if any node is absent:
+// With the guard the stored votes limit the term, but see mayShareNoVoter. Without, it is from the clock if any node is absent:
 // that node may have stored a record with such a term, even if it was never promoted.
 func (n Numbering) mayHaveMissed() (missed, byClock bool) {
 	r, votes := n.Record, append([]Vote{n.Candidate}, n.Others...)
@@ -78,7 +78,7 @@ func (n Numbering) mayHaveMissed() (missed, byClock bool) {
 	informed := n.knowsLastPrimary(voters)
 	if n.Guard && r.Synchronous() {
 		rival := elected && votedForAbsent(votes)
-		return rival || !informed && r.SettledBy(append(except(n.DatabaseNodes(), voters...), n.Outsiders...)), n.sharesOnlyOutsiders()
+		return rival || !informed && n.absentCouldElect(voters), elected && n.mayShareNoVoter()
 	}
 	if informed {
 		return false, elected && !subset(n.Available, voters)
@@ -87,11 +87,20 @@ func (n Numbering) mayHaveMissed() (missed, byClock bool) {
 	return absent, absent || !slices.Contains(voters, r.LastToldToPromote())
 }
 
-// sharesOnlyOutsiders reports whether the other of two nodes may have been elected without this one, as this one is now without it. An
-// outsider stores no vote, so only the clock shows which election was the later one. An unbroken node's is the first in any case.
-func (n Numbering) sharesOnlyOutsiders() bool {
-	broken := n.Candidate.Knowledge != nil && !n.Candidate.Knowledge.Unbroken
-	return len(n.Outsiders) > 0 && broken && len(n.Others) == 0 && len(n.DatabaseNodes()) == 2
+// absentCouldElect reports whether the nodes that have not voted are enough for an election of their own.
+func (n Numbering) absentCouldElect(voters []string) bool {
+	return n.Record.SettledBy(append(except(n.DatabaseNodes(), voters...), n.Outsiders...))
+}
+
+// mayShareNoVoter reports whether the other of two nodes may have been elected without this one, as this one is now without it. No
+// stored vote orders two such elections, so only the clock shows which was the later one. An unbroken node's election is the first in
+// any case, unless that node has voted for the other.
+func (n Numbering) mayShareNoVoter() bool {
+	own := n.Candidate
+	if own.Knowledge == nil || len(n.Others) > 0 || own.Knowledge.Unbroken && !votedForAbsent([]Vote{own}) {
+		return false
+	}
+	return len(n.DatabaseNodes()) == 2 && n.absentCouldElect([]string{own.Node})
 }
 
 // knowsLastPrimary reports whether no promotion can have been missed. Either Pacemaker names an old primary that the record names, too,

@@ -401,7 +401,8 @@ var (
 	Superseded = register(ocf.Reason{
 		Name: "superseded", Code: ocf.FailedPromoted,
 		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",
-		Help: "find out why this node's fence device reported success while the node ran (stonith_admin --history NODE); then pgsqlms status",
+		Help: "if stonith_admin --history NODE shows a fencing while this node ran, find out why its fence device reported success; " +
+			"otherwise two promotions have missed each other: compare the nodes' clocks; then pgsqlms status",
 	})
 	OldPrimaryAnswers = register(ocf.Reason{
 		Name: "old-primary-answers", Code: ocf.ErrGeneric,
