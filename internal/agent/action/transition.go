@@ -72,8 +72,12 @@ func (r *Request) StaysDownWithoutPrimary() bool {
 
 // RestartsWithoutPrimary reports whether this transition starts the instance again, and no other node is the primary meanwhile. Any
 // other stop may leave a primary waiting for this node: a restart can be aborted. A primary that this transition demotes
-// or fences does not count, because Pacemaker does that before it stops an instance.
+// or fences does not count, because Pacemaker does that before it stops an instance (pcmk__promotable_restart_ordering).
 func (r *Request) RestartsWithoutPrimary() bool {
-	primaries := slices.Concat(r.StayingPrimaries(), r.Notify.Promote)
-	return slices.Contains(r.Notify.Start, r.Node()) && len(Without(primaries, r.Node())) == 0
+	return slices.Contains(r.Notify.Start, r.Node()) && len(Without(r.PrimariesAfterwards(), r.Node())) == 0
+}
+
+// PrimariesAfterwards returns the nodes that stay or become the primary in this transition.
+func (r *Request) PrimariesAfterwards() []string {
+	return slices.Concat(r.StayingPrimaries(), r.Notify.Promote)
 }

@@ -42,7 +42,7 @@ func (j *Judge) AfterFailedStart(ctx context.Context) {
 // the start of n1 is killed. No agent runs anywhere then that could have the start repeated.
 func (j *Judge) AfterStop(ctx context.Context) {
 	n, self := j.Req.Notify, j.Req.Node()
-	goesOn := len(j.Req.StayingPrimaries()) > 0 || len(n.Promote) > 0 || slices.Contains(n.Start, self)
+	goesOn := len(j.Req.PrimariesAfterwards()) > 0 || slices.Contains(n.Start, self)
 	if j.Conf.Repair == metadata.RepairOff || !n.Present() || goesOn {
 		return
 	}
