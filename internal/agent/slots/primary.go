@@ -35,28 +35,30 @@ func (sl *Manager) primaryTask(status query.Status) task {
 				p.from[name] = slot.Restart
 			}
 		}
-		ss.noteInvalidated()
-		sl.noteArriving(streaming)
-		if ss.deferred {
-			sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
-		}
+		soon := ss.warnOfInvalidated() || ss.lacksSlot(streaming)
+		sl.State.Update(func(st *State) { st.SlotsCheckSoon = soon })
 		return sl.publish(ctx, ss.self, p)
 	}
 }
 
-// noteArriving schedules an early check if a member is connected, but has no position on this timeline yet.
-func (sl *Manager) noteArriving(streaming map[string]wal.LSN) {
-	last := sl.Scores.Last()
-	for _, node := range last.Ready {
-		if _, known := streaming[query.MemberSlot(node)]; !known && slices.Contains(last.Nodes, node) {
-			sl.State.Update(func(st *State) { st.SlotsCheckSoon = true })
+// lacksSlot reports whether a connected member's slot has to wait for a later check: the member has no position on this timeline
+// yet, or it is too far behind for a new slot (see create).
+func (ss *session) lacksSlot(streaming map[string]wal.LSN) bool {
+	for name := range streaming {
+		if _, exists := ss.slots.ByName[name]; !exists && ss.slots.Bounded() {
+			return true
 		}
 	}
+	last := ss.sl.Scores.Last()
+	return slices.ContainsFunc(last.Ready, func(node string) bool {
+		_, known := streaming[query.MemberSlot(node)]
+		return !known && slices.Contains(last.Nodes, node)
+	})
 }
 
-// noteInvalidated warns about invalidated slots that are in use, and schedules an early check. No position is published for such
+// warnOfInvalidated warns about invalidated slots that are in use, and reports whether there is one. No position is published for such
 // a slot, so its standby stops using it, and a later check recreates it.
-func (ss *session) noteInvalidated() {
+func (ss *session) warnOfInvalidated() bool {
 	var names []string
 	for name, slot := range ss.slots.ByName {
 		if slot.Active && slot.Lost {
@@ -68,7 +70,7 @@ func (ss *session) noteInvalidated() {
 		ss.sl.Log.Warnf("a standby streams by a replication slot that was invalidated, and keeps no WAL: %s; it is re-created",
 			strings.Join(names, ", "))
 	}
-	ss.sl.State.Update(func(st *State) { st.SlotsCheckSoon = len(names) > 0 })
+	return len(names) > 0
 }
 
 // neededFrom returns the flush positions of the members that stream, by slot name. begin is where the primary's timeline began.

@@ -21,7 +21,6 @@ type session struct {
 	slots query.MemberSlots
 
 	hasConsumers bool // it is a primary whose slots hold back the consumers of logical slots
-	deferred     bool // a slot was not created for that reason
 }
 
 // noteLimit warns once if no slot is created because max_slot_wal_keep_size sets no limit.
@@ -94,7 +93,7 @@ func (ss *session) keepOne(ctx context.Context, name string, from wal.LSN) error
 // when its standby has flushed that far. Otherwise a consumer could receive commits that a failover loses.
 func (ss *session) create(ctx context.Context, name string, from wal.LSN) error {
 	made, err := ss.tryCreate(ctx, name, from)
-	if ss.deferred = ss.deferred || !made; made && err == nil {
+	if made && err == nil {
 		ss.sl.Log.Infof("replication slot %s is made", name)
 	}
 	return err
