@@ -190,8 +190,9 @@ func (s *Server) staysClosed(ctx context.Context) func() bool {
 	}
 }
 
-// replayProgress returns a function for a start to poll. It reports whether wait is over and the server has moved on to another
-// WAL file, so that the start may return. It is always false outside the start action, and when a person runs that.
+// replayProgress returns a function for a start to poll. It reports whether the start may return: wait is over and the server has
+// moved on to another WAL file, or slowReplayWait is over and it still reads on in the first one. It is always false outside the
+// start action, and when a person runs that.
 func (s *Server) replayProgress(wait time.Duration) func() bool {
 	began, checkedAt, first := time.Now(), time.Time{}, ""
 	return func() bool {

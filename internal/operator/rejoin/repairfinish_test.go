@@ -272,7 +272,7 @@ func TestARejoinClearsAFailCountThatArrivesLate(t *testing.T) {
 		}
 		w.Write("calls", "")
 		w.r.crm = showing{w.r.crm, state}
-		require.NoError(t, w.r.checkStart(t.Context()))
+		require.NoError(t, w.r.superviseStart(t.Context()))
 		assert.Equal(t, banned, strings.Contains(w.Calls(), "crm_resource"), w.Calls())
 	}
 }
@@ -290,11 +290,11 @@ func TestARejoinRemovesItsConstraintAgainIfThatComesBack(t *testing.T) {
 	w.Write("constraint", "")
 	back := showing{w.r.crm, crm.State{Bans: []crm.Ban{{ID: w.r.v.constraint()}}}}
 	w.r.crm = back
-	require.NoError(t, w.r.checkStart(t.Context()))
+	require.NoError(t, w.r.superviseStart(t.Context()))
 	require.FileExists(t, filepath.Join(w.Dir, "constraint"), "in a minority")
 	back.state.Quorum = true
 	w.r.crm = back
-	require.NoError(t, w.r.checkStart(t.Context()))
+	require.NoError(t, w.r.superviseStart(t.Context()))
 	require.NoFileExists(t, filepath.Join(w.Dir, "constraint"))
 }
 

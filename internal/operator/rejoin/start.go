@@ -90,7 +90,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 		if r.Call.Now().Sub(compared) > settleWait { // it reads the WAL
 			fatal, compared = r.refuseRemovedWAL(ctx), r.Call.Now()
 		}
-		if fatal = cmp.Or(fatal, r.checkStart(ctx)); fatal != nil {
+		if fatal = cmp.Or(fatal, r.superviseStart(ctx)); fatal != nil {
 			return nil, fatal
 		}
 		return missing, nil
@@ -101,9 +101,10 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	return err
 }
 
-// checkStart returns the action that has failed here, if Pacemaker shows one. It removes the constraint again if that has come back with
-// the CIB of a returning node, but not in a minority, whose CIB could then replace the majority's.
-func (r *rejoiner) checkStart(ctx context.Context) error {
+// superviseStart returns the action that has failed here, if Pacemaker shows one, and removes what keeps Pacemaker from trying the
+// start. That is a late fail count, or the constraint, if it has come back with the CIB of a returning node. The constraint stays in
+// a minority, whose CIB could otherwise replace the majority's.
+func (r *rejoiner) superviseStart(ctx context.Context) error {
 	state, err := r.state(ctx)
 	if err != nil {
 		return nil //nolint:nilerr // the next check asks again
