@@ -63,7 +63,8 @@ table() {
 	for name in "${chosen[@]}"; do
 		result='not run' seconds=- note='' failures=$(count "$name" failed)
 		[ ! -s "$out/$name.result" ] || read -r result seconds < <(tail -n 1 "$out/$name.result")
-		[ "$failures" = 0 ] || note="  failures: $failures, see $out/$name.$failures.log"
+		[ -z "${kept[$name]:-}" ] || note='  from an earlier run'
+		[ "$failures" = 0 ] || note+="  failures: $failures, see $out/$name.$failures.log"
 		printf "$row" "$name" "$result" "$seconds" "$note"
 		total[$result]=$((${total[$result]} + 1))
 	done
@@ -78,7 +79,7 @@ mode=$1
 parts=$("$2") || die "$2 cannot list the parts"
 shift 2
 names=() chosen=()
-declare -A commands
+declare -A commands kept
 while read -r name command; do
 	names+=("$name")
 	commands[$name]=$command
@@ -103,7 +104,7 @@ if [ "$mode" = run ]; then
 	export PGSQLMS_FULL=1
 	trap 'kill -- -${!:-} 2>/dev/null || true; wait; table || true; exit 130' INT TERM HUP
 	for part in "${chosen[@]}"; do
-		[ "$(count "$part" passed)" != 0 ] || run "$part"
+		if [ "$(count "$part" passed)" = 0 ]; then run "$part"; else kept[$part]=yes; fi
 	done
 fi
 table

@@ -56,7 +56,7 @@ func TestAFailedPartRunsAgainAndStaysInTheTable(t *testing.T) {
 	c := newCheckout(t)
 	out := c.expect("B1='echo the cause; false' "+runAll, 1, "a b1 b2")
 	assert.Regexp(t, `(?s)the cause\n.*\nb1 +failed .*2 passed, 1 failed, 0 not run\n$`, out)
-	assert.Regexp(t, `b1 +passed .*failures: 1`, c.expect(runAll, 0, "b1"))
+	assert.Regexp(t, `a +passed +\d+  from an earlier run\nb1 +passed +\d+  failures: 1`, c.expect(runAll, 0, "b1"))
 	assert.Equal(t, "the cause\n", c.expect("cat test-out/*/b1.1.log", 0, ""))
 	c.expect(runAll, 0, "")
 }
