@@ -34,7 +34,7 @@ type Numbering struct {
 	Outsiders  []string
 
 	Term      Term         // see Outcome.Term
-	ClockTerm Term         // later than any term begun before
+	ClockTerm Term         // later than any term begun before, if the clocks are right
 	Confirmed wal.Timeline // the one that the candidate was receiving when its record was last confirmed
 	Takeover  bool         // there is no record, and this site may be taking over from another
 

@@ -401,8 +401,8 @@ var (
 	Superseded = register(ocf.Reason{
 		Name: "superseded", Code: ocf.FailedPromoted,
 		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",
-		Help: "if stonith_admin --history NODE shows a fencing while this node ran, find out why its fence device reported success; " +
-			"otherwise two promotions have missed each other: compare the nodes' clocks; then pgsqlms status",
+		Help: "if this node ran during that promotion, find out why no fencing has ended it (stonith_admin --history NODE); " +
+			"if that promotion was before this node's, compare the nodes' clocks and agent versions; then pgsqlms status",
 	})
 	OldPrimaryAnswers = register(ocf.Reason{
 		Name: "old-primary-answers", Code: ocf.ErrGeneric,
