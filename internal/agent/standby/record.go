@@ -21,6 +21,9 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 	_, halted := sb.Receiver.Current()
 	streams := status.Streams() && !halted
 	changed := sb.Records.CIBChanged() || status.Streams() && sb.Records.LastSeen().Recorded.IsZero()
+	// A primary that is alone soon waits for a streaming standby again. Until this node has stored that, it could not take over after a
+	// power loss, so it does not wait for Pacemaker to save the CIB.
+	changed = changed || streams && sb.Records.Stored().Record.Alone()
 	if !changed && (!streams || sb.Records.IsConfirmed(status.Receiver.Timeline)) {
 		return false
 	}
