@@ -96,6 +96,7 @@ func (c *cluster) checkAction(r pacemaker.Result) {
 		c.noteStop(c.of(r.Node)) // the quorum may have come back meanwhile
 	}
 	if r.Task == scheduler.Promote && r.Code != ocf.Success {
+		c.noteReturnToUnfenced(c.of(r.Node))
 		c.checkPromotion(r)
 		c.checkFirstAttempt(r)
 	}

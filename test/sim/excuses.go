@@ -216,6 +216,18 @@ func (c *cluster) excusedByLie(d commit) bool {
 	})
 }
 
+// noteReturnToUnfenced is called when a promotion has failed. "The old primary outlives its successor. The next candidate finds that it
+// still sends WAL, refuses its own promotion, and streams from it again."
+func (c *cluster) noteReturnToUnfenced(candidate *node) {
+	successor := c.lastTerm.node
+	for _, old := range c.others(candidate) {
+		if old.liedAt != never && old.server.writable() && successor != nil && successor != old &&
+			successor.promotedAt > old.liedAt && !successor.server.answers() {
+			candidate.wentOnBlind[old.Index] = c.world.Elapsed()
+		}
+	}
+}
+
 // hasLostNewPrimary reports whether a standby was resumed for the successor of an old primary, and cannot reach that now.
 func (c *cluster) hasLostNewPrimary(standby, old *node) bool {
 	successor := standby.resumedFor
