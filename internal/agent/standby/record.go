@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 // FollowRecordWithoutAnswer is followRecord for a standby that cannot be queried, as during a long replay. A primary
@@ -21,10 +22,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 	_, halted := sb.Receiver.Current()
 	streams := status.Streams() && !halted
 	changed := sb.Records.CIBChanged() || status.Streams() && sb.Records.LastSeen().Recorded.IsZero()
-	// A primary that is alone soon waits for a streaming standby again. Until this node has stored that, it could not take over after a
-	// power loss, so it does not wait for Pacemaker to save the CIB.
-	changed = changed || streams && sb.Records.Stored().Record.Alone()
-	if !changed && (!streams || sb.Records.IsConfirmed(status.Receiver.Timeline)) {
+	if !changed && (!streams || sb.recordIsLasting(status.Receiver.Timeline)) {
 		return false
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -44,4 +42,11 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 		sb.Log.Infof("the promotion record cannot be read: %v", err)
 	}
 	return attributesLost
+}
+
+// recordIsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
+// change of the CIB. A primary that is alone will soon wait for this standby again. Until the standby has stored that, it could not
+// take over after a power loss.
+func (sb *Monitor) recordIsLasting(t wal.Timeline) bool {
+	return sb.Records.IsConfirmed(t) && !sb.Records.Stored().Record.Alone()
 }
