@@ -43,7 +43,7 @@ type exposure struct {
 	askedToHandOver bool // by the administrator
 
 	followedUnfenced bool  // the primary from which it has streamed last was reported as fenced
-	resumedFor       *node // the new primary that was in reach when its WAL receiver was last resumed
+	wentOnFor        *node // the new primary that was in reach when it was last started, or its WAL receiver resumed
 }
 
 func newExposure(nodes int) exposure {
@@ -172,17 +172,27 @@ func (c *cluster) noteHold(n *node, halts bool) {
 		return
 	}
 	n.haltedAt = never
-	n.resumedFor = nil
+	n.wentOnFor = nil
 	for _, other := range c.others(n) {
 		if (other.liedAt == never || other.promotedAt > other.liedAt) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node) {
-			n.resumedFor = other
+			n.wentOnFor = other
 		}
 	}
 	r, err := c.recordOn(n.Node)
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
-	if since != never && (n.resumedFor != nil || ranOut) {
+	if since != never && (n.wentOnFor != nil || ranOut) {
 		c.noteOutOfReach(n, now-lastQuestion, now)
 	}
+}
+
+// latestPrimaryInReach returns the last promoted of the primaries that a node can reach; nil if there is none.
+func (c *cluster) latestPrimaryInReach(n *node) (latest *node) {
+	for _, other := range c.others(n) {
+		if other.server.writable() && c.world.Data.Reaches(n.Node, other.Node) && (latest == nil || other.promotedAt > latest.promotedAt) {
+			latest = other
+		}
+	}
+	return latest
 }
 
 // noteOutOfReach notes the nodes that a standby could not ask all the time since a moment. at is when it decided to go on.
@@ -209,7 +219,7 @@ func (c *cluster) excusedByLie(d commit) bool {
 		}
 		standby := c.of(by)
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		if c.hasLostNewPrimary(standby, old) { // "or a new primary that is lost right afterwards"
+		if c.hasLostNewPrimary(standby, old) { // "or the new one was lost before the standby streamed from it"
 			standby.wentOnBlind[old.Index] = c.world.Elapsed() // the connection stays if the new primary comes back
 		}
 		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt
@@ -228,9 +238,9 @@ func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	}
 }
 
-// hasLostNewPrimary reports whether a standby was resumed for the successor of an old primary, and cannot reach that now.
+// hasLostNewPrimary reports whether a standby was started or resumed for the successor of an old primary, and cannot reach that now.
 func (c *cluster) hasLostNewPrimary(standby, old *node) bool {
-	successor := standby.resumedFor
+	successor := standby.wentOnFor
 	return successor != nil && successor != old && successor.promotedAt > old.liedAt &&
 		(!successor.server.answers() || !c.world.Data.Reaches(standby.Node, successor.Node))
 }

@@ -275,6 +275,7 @@ func (c *cluster) checkCall(call machine.Call) {
 		c.noteHold(c.of(call.Process.Node), call.Name == "HaltReceiver")
 	case call.Name == "Launch" && call.Process.Name == metadata.Start:
 		n := c.of(call.Process.Node)
+		n.wentOnFor = c.latestPrimaryInReach(n)
 		c.noteOutOfReach(n, n.startBegan, n.startBegan)
 		c.noteOldPrimary(n)
 		c.checkLaunch(n)
