@@ -62,14 +62,22 @@ func (c *cluster) mayBePrimary(n *node) bool {
 	return !c.isBanned(n) && !c.isDelayed(n) && !c.onlyVotes(n)
 }
 
-// awaitsEligibleNode reports whether a status says that the election waits, and no node runs that may be the primary and has not diverged.
+// awaitsEligibleNode reports whether a status says that the election waits, and no node runs that may be the primary, has not diverged,
+// and can get every commit.
 func (c *cluster) awaitsEligibleNode() bool {
 	dc, last := c.pacemaker.DC(), c.lastPrimary()
 	eligible := func(n *node) bool {
-		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n)
+		return c.mayBePrimary(n) && n.server.answers() && !c.haveForked(n, last) && !c.isNamedAsDiverged(n) && !c.needsRemovedWAL(n)
 	}
 	return dc != nil && !slices.ContainsFunc(c.nodes, eligible) &&
 		slices.ContainsFunc(c.nodes, func(n *node) bool {
 			return election.StatusCodeOf(c.pacemaker.Status(dc, n.Node)) == election.StatusWaits
 		})
+}
+
+// needsRemovedWAL reports whether a node lacks commits, and each running node that has them has removed WAL that lies before them.
+func (c *cluster) needsRemovedWAL(n *node) bool {
+	sources := slices.DeleteFunc(c.others(n), func(from *node) bool { return !from.server.answers() || !c.holdsEveryCommit(from) })
+	return !c.holdsEveryCommit(n) && len(sources) > 0 &&
+		!slices.ContainsFunc(sources, func(from *node) bool { return !c.postgres.LacksWAL(n.Node, from.Node) })
 }
