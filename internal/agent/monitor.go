@@ -18,8 +18,8 @@ import (
 )
 
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
-// promotion score or the CIB has changed, or periodic upkeep is due. After a switchover, the first one on the
-// old primary starts it as a standby.
+// promotion score or the CIB has changed, periodic upkeep is due, or the primary of this standby is alone. After a switchover, the first
+// one on the old primary starts it as a standby.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.monitorInstance(ctx)
 	if code == ocf.ErrGeneric && a.Req.Recurring() && !a.Req.RolePromoted() { // a failover would wait for the primary's

@@ -219,15 +219,15 @@ func (c *cluster) excusedByLie(d commit) bool {
 		}
 		standby := c.of(by)
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		if c.hasLostNewPrimary(standby, old) { // "or the new one was lost before the standby streamed from it"
+		if c.hasLostNewPrimary(standby, old) { // "or the new one was lost meanwhile"
 			standby.wentOnBlind[old.Index] = c.world.Elapsed() // the connection stays if the new primary comes back
 		}
 		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt
 	})
 }
 
-// noteReturnToUnfenced is called when a promotion has failed. "The old primary outlives its successor. The next candidate finds that it
-// still sends WAL, refuses its own promotion, and streams from it again."
+// noteReturnToUnfenced is called when a promotion has failed. "The new primary is lost while the old one still runs. The
+// promotion of the next candidate fails, and that candidate streams from the old primary again."
 func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	successor := c.lastTerm.node
 	for _, old := range c.others(candidate) {

@@ -401,8 +401,8 @@ var (
 	Superseded = register(ocf.Reason{
 		Name: "superseded", Code: ocf.FailedPromoted,
 		Text: "%s was promoted while this primary ran on timeline %d: it is shut down",
-		Help: "if this node ran during that promotion, find out why no fencing has ended it (stonith_admin --history NODE); " +
-			"if that promotion was before this node's, compare the nodes' clocks and agent versions; then pgsqlms status",
+		Help: "find out why this node was not fenced (stonith_admin --history NODE); " +
+			"if the two nodes never ran at the same time, compare their clocks and agent versions; then pgsqlms status",
 	})
 	OldPrimaryAnswers = register(ocf.Reason{
 		Name: "old-primary-answers", Code: ocf.ErrGeneric,

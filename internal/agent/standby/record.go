@@ -45,7 +45,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 }
 
 // recordIsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
-// change of the CIB. A primary that is alone will soon wait for this standby again. Until the standby has stored that, it could not
+// change of the CIB. A primary that is alone may soon wait for this standby again. Until the standby has stored that, it could not
 // take over after a power loss.
 func (sb *Monitor) recordIsLasting(t wal.Timeline) bool {
 	return sb.Records.IsConfirmed(t) && !sb.Records.Stored().Record.Alone()
