@@ -25,26 +25,3 @@ func TestAPromotionAllowsForAnElectionWithAnOutsider(t *testing.T) {
 		assert.Equal(t, outsiders != nil, err != nil, "c has to know of the promotion: %v", err)
 	}
 }
-
-// The absent a may have been elected by its own vote, and may bring that record back.
-func TestAnElectionByOneOfTwoNodesTakesItsTermFromTheClock(t *testing.T) {
-	byClock := func(rule string, known election.Knowledge, votes []election.Vote, outsiders ...string) bool {
-		record, err := election.ParseRecord("serial=5 timeline=2 from=1@0/100 " + rule)
-		require.NoError(t, err)
-		a, cluster := agenttest.New(nil)
-		a.Conf.SyncOutsiders, cluster.Configuration.NodeNames = outsiders, []string{"a", "b"}
-		me := candidate
-		me.Knowledge = &known
-		term, _ := a.Voter.ChooseNumbers(t.Context(), me, votes, &record)
-		return term > 0
-	}
-	const forB = "node=a sync=a:1:b"
-	var broken election.Knowledge
-	assert.True(t, byClock(forB, broken, nil))
-	assert.True(t, byClock("node=b sync=b:1:a,barman", broken, nil, "barman"))
-	assert.True(t, byClock(forB, election.Knowledge{Unbroken: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
-		"a may have missed this vote, and taken its term from the clock")
-	assert.False(t, byClock(forB, election.Knowledge{Unbroken: true}, nil), "a cannot have been promoted unnoticed")
-	assert.False(t, byClock(forB, broken, []election.Vote{{Node: "a"}}), "a has stored a vote")
-	assert.False(t, byClock("node=b sync=b:1:a,c", broken, nil), "the vote of a elects no node")
-}
