@@ -39,7 +39,12 @@ func (v *Voter) CheckVotesUnchanged(ctx context.Context, q election.Question) er
 }
 
 func (v *Voter) ChooseNumbers(ctx context.Context, me election.Vote, votes []election.Vote, r *election.Record) (election.Term, wal.Timeline) {
-	return v.numbering(ctx, approval{me: me, votes: votes}, r).Choose()
+	return v.ChooseNumbersAfter(ctx, election.Question{Candidate: me, Others: votes, Record: r})
+}
+
+// ChooseNumbersAfter is ChooseNumbers for the winner of an election.
+func (v *Voter) ChooseNumbersAfter(ctx context.Context, q election.Question) (election.Term, wal.Timeline) {
+	return v.numbering(ctx, approval{me: q.Candidate, votes: q.Others, question: q}, q.Record).Choose()
 }
 
 func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.Knowledge) error {

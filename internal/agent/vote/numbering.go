@@ -15,7 +15,7 @@ func (v *Voter) numbering(ctx context.Context, a approval, record *election.Reco
 		Guard: v.Conf.SyncGuard, Outsiders: v.Conf.SyncOutsiders,
 		Term: a.term, ClockTerm: v.Records.TermByClock(), Confirmed: v.Records.LastSeen().ConfirmedTimeline,
 		Takeover:  record == nil && v.mayTakeOver(ctx, a.me.Node),
-		Available: v.Req.Notify.Available, DatabaseNodes: v.databaseNodes(ctx),
+		Available: v.Req.Notify.Available, DatabaseNodes: v.databaseNodes(ctx, a.question.Setup.Nodes),
 	}
 }
 
@@ -27,10 +27,9 @@ func (v *Voter) mayTakeOver(ctx context.Context, self string) bool {
 	return announced || err != nil
 }
 
-// databaseNodes returns a function that lists the nodes that may run an instance. It keeps the CIB's first answer, and falls back to
-// Pacemaker's list while there is none.
-func (v *Voter) databaseNodes(ctx context.Context) func() []string {
-	var nodes []string
+// databaseNodes returns a function that lists the nodes that may run an instance. nodes is that list if the election has read it.
+// Otherwise the function keeps the CIB's first answer, and falls back to Pacemaker's list while there is none.
+func (v *Voter) databaseNodes(ctx context.Context, nodes []string) func() []string {
 	return func() []string {
 		if nodes != nil {
 			return nodes

@@ -107,13 +107,28 @@ func TestAnElectionByOneOfTwoNodesTakesItsTermFromTheClock(t *testing.T) {
 		term, _ := a.Voter.ChooseNumbers(t.Context(), me, votes, &record)
 		return term > 0
 	}
-	const forB = "node=a sync=a:1:b"
+	const forB, withOutsider = "node=a sync=a:1:b", "node=b sync=b:1:a,barman"
 	var broken election.Knowledge
 	assert.True(t, byClock(forB, broken, nil))
-	assert.True(t, byClock("node=b sync=b:1:a,barman", broken, nil, "barman"))
 	assert.True(t, byClock(forB, election.Knowledge{Unbroken: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
 		"a may have missed this vote, and taken its term from the clock")
 	assert.False(t, byClock(forB, election.Knowledge{Unbroken: true}, nil), "a cannot have been promoted unnoticed")
 	assert.False(t, byClock(forB, broken, []election.Vote{{Node: "a"}}), "a has stored a vote")
 	assert.False(t, byClock("node=b sync=b:1:a,c", broken, nil), "the vote of a elects no node")
+
+	assert.True(t, byClock(withOutsider, broken, nil, "barman"))
+	assert.False(t, byClock(withOutsider, election.Knowledge{Unbroken: true}, nil, "barman"), "a cannot have been promoted unnoticed")
+	assert.False(t, byClock(withOutsider, broken, []election.Vote{{Node: "a"}}, "barman"), "a has stored a vote")
+}
+
+// Pacemaker's list also has c, which only counts for the quorum. With three nodes, two elections would share a voter.
+func TestTheNumberingGoesByTheNodesThatTheElectionHasRead(t *testing.T) {
+	record, err := election.ParseRecord("serial=5 timeline=2 from=1@0/100 node=a sync=a:1:b")
+	require.NoError(t, err)
+	a, cluster := agenttest.New(nil)
+	cluster.Failing, a.Req.Notify.Available = context.DeadlineExceeded, []string{"a", "b", "c"}
+	me := candidate
+	me.Knowledge = &election.Knowledge{}
+	term, _ := a.Voter.ChooseNumbersAfter(t.Context(), election.Question{Candidate: me, Record: &record, Setup: election.Setup{Nodes: []string{"a", "b"}}})
+	assert.NotZero(t, term)
 }
