@@ -11,8 +11,18 @@ import (
 )
 
 // IsConfirmed reports whether ConfirmWithPrimary has nothing to do for a standby that receives timeline t.
-func (rk *Keeper) IsConfirmed(t wal.Timeline) bool {
-	st, s := rk.State.Get(), rk.Stored()
+func (rk *Keeper) IsConfirmed(t wal.Timeline) bool { return rk.isConfirmed(rk.Stored(), t) }
+
+// IsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
+// change of the CIB. A primary that is alone may soon wait for this standby again. Until the standby has stored that, it could not
+// take over after a power loss.
+func (rk *Keeper) IsLasting(t wal.Timeline) bool {
+	s := rk.Stored()
+	return rk.isConfirmed(s, t) && !s.Record.Alone()
+}
+
+func (rk *Keeper) isConfirmed(s election.Stored, t wal.Timeline) bool {
+	st := rk.State.Get()
 	return st.StoredPublished == rk.formatAttribute(s.Knowledge(true)) && st.ConfirmedTimeline == t &&
 		(system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
 }

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
 )
 
 // FollowRecordWithoutAnswer is followRecord for a standby that cannot be queried, as during a long replay. A primary
@@ -22,7 +21,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 	_, halted := sb.Receiver.Current()
 	streams := status.Streams() && !halted
 	changed := sb.Records.CIBChanged() || status.Streams() && sb.Records.LastSeen().Recorded.IsZero()
-	if !changed && (!streams || sb.recordIsLasting(status.Receiver.Timeline)) {
+	if !changed && (!streams || sb.Records.IsLasting(status.Receiver.Timeline)) {
 		return false
 	}
 	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
@@ -42,11 +41,4 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 		sb.Log.Infof("the promotion record cannot be read: %v", err)
 	}
 	return attributesLost
-}
-
-// recordIsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
-// change of the CIB. A primary that is alone may soon wait for this standby again. Until the standby has stored that, it could not
-// take over after a power loss.
-func (sb *Monitor) recordIsLasting(t wal.Timeline) bool {
-	return sb.Records.IsConfirmed(t) && !sb.Records.Stored().Record.Alone()
 }
