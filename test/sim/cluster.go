@@ -74,7 +74,6 @@ type node struct {
 	addressSince  time.Duration    // when it took the virtual IP, if it has that
 	slowCalls     [2]time.Duration // when a fault has last delayed a call of a notification, and when before that
 	startedBeside *node            // an old primary that it could reach during its last start, until it streams
-	startedFor    *node            // its successor
 	promotedBy    uint64           // the serial of the record when PostgreSQL was last told to promote
 	lostData      bool             // with a disk, and has not caught up since
 	walHasShrunk  bool             // and has not caught up since

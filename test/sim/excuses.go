@@ -172,11 +172,8 @@ func (c *cluster) noteHold(n *node, halts bool) {
 		return
 	}
 	n.haltedAt = never
-	n.wentOnFor = nil
-	for _, other := range c.others(n) {
-		if (other.liedAt == never || other.promotedAt > other.liedAt) && other.server.writable() && c.world.Data.Reaches(n.Node, other.Node) {
-			n.wentOnFor = other
-		}
+	if n.wentOnFor = c.latestPrimaryInReach(n); n.wentOnFor != nil && n.wentOnFor.liedAt >= n.wentOnFor.promotedAt {
+		n.wentOnFor = nil // that is the old one
 	}
 	r, err := c.recordOn(n.Node)
 	ranOut := now-since >= hold.Timeout && err == nil && !r.HasLeft(c.postgres.End(n.Node).Timeline)
@@ -219,7 +216,7 @@ func (c *cluster) excusedByLie(d commit) bool {
 		}
 		standby := c.of(by)
 		unwritable := standby.host.RunFull || standby.runWasFull > old.liedAt
-		if c.hasLostNewPrimary(standby, old) { // "or the new one was lost meanwhile"
+		if c.hasLostSuccessor(standby, old) { // "or the new one was lost meanwhile"
 			standby.wentOnBlind[old.Index] = c.world.Elapsed() // the connection stays if the new primary comes back
 		}
 		return standby.liedAt != never || unwritable || standby.wentOnBlind[old.Index] > old.liedAt
@@ -238,11 +235,16 @@ func (c *cluster) noteReturnToUnfenced(candidate *node) {
 	}
 }
 
-// hasLostNewPrimary reports whether a standby was started or resumed for the successor of an old primary, and cannot reach that now.
-func (c *cluster) hasLostNewPrimary(standby, old *node) bool {
+// hasLostSuccessor reports whether a standby was started or resumed for the successor of an old primary, and cannot reach that now.
+func (c *cluster) hasLostSuccessor(standby, old *node) bool {
 	successor := standby.wentOnFor
-	return successor != nil && successor != old && successor.promotedAt > old.liedAt &&
-		(!successor.server.answers() || !c.world.Data.Reaches(standby.Node, successor.Node))
+	return successor != nil && successor != old && successor.promotedAt > old.liedAt && c.hasLostItsPrimary(standby)
+}
+
+// hasLostItsPrimary reports whether a standby cannot ask the primary for which it was last started or resumed.
+func (c *cluster) hasLostItsPrimary(standby *node) bool {
+	primary := standby.wentOnFor
+	return primary != nil && (!primary.server.answers() || !c.world.Data.Reaches(standby.Node, primary.Node))
 }
 
 // tookUnfencedPrimaryForOutsider reports whether no node is promoted because one has streamed from a primary that was reported as fenced.

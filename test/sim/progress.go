@@ -331,8 +331,8 @@ func (c *cluster) noteOldPrimary(n *node) {
 		if old.liedAt == never || !old.server.writable() || since == never || since >= n.startBegan {
 			continue
 		}
-		if primary := c.primary(); primary != nil && c.postgres.End(primary.Node).Timeline > c.postgres.End(old.Node).Timeline {
-			n.startedBeside, n.startedFor = old, primary
+		if next := n.wentOnFor; next != nil && c.postgres.End(next.Node).Timeline > c.postgres.End(old.Node).Timeline {
+			n.startedBeside = old
 		}
 	}
 }
@@ -341,7 +341,7 @@ func (c *cluster) noteOldPrimary(n *node) {
 // if it is listed there.
 func (c *cluster) checkUpstreams() {
 	for _, n := range c.nodes {
-		if old := n.startedBeside; old != nil && (!old.server.writable() || c.hasLostSuccessor(n)) { // it may be promoted again, or be the only one left
+		if old := n.startedBeside; old != nil && (!old.server.writable() || c.hasLostItsPrimary(n)) { // it may be promoted again, or be the only one left
 			n.startedBeside = nil
 		}
 		old, from := n.startedBeside, n.server.streamsFrom()
@@ -354,9 +354,4 @@ func (c *cluster) checkUpstreams() {
 		}
 		n.startedBeside = nil
 	}
-}
-
-// hasLostSuccessor reports whether the new primary is out of reach for a node that was started beside an old one.
-func (c *cluster) hasLostSuccessor(n *node) bool {
-	return n.startedFor != nil && !c.world.Data.Reaches(n.Node, n.startedFor.Node)
 }
