@@ -344,9 +344,9 @@ func (r *reader) words(script string) string {
 	return "vip=" + r.VIP() + " pgdata=" + r.PGData() + "; " + script
 }
 
-// unarchivedSQL names what a primary has completed, on whatever timeline, and the archive has not.
+// unarchivedSQL names the segments in a primary's pg_wal, on whatever timeline, that the archive has not.
 const unarchivedSQL = `select string_agg(w.name, ' ' order by w.name) from pg_ls_waldir() w
-where w.name ~ '^[0-9A-F]{24}$' and w.name < pg_walfile_name(pg_current_wal_lsn())
+where w.name ~ '^[0-9A-F]{24}$'
   and not exists (select from pg_ls_waldir() l where l.name > w.name and substr(l.name, 9) = substr(w.name, 9)) -- its timeline was left
   and not exists (select from pg_ls_archive_statusdir() s where s.name = w.name || '.done')`
 
@@ -359,11 +359,11 @@ func (r *reader) archived(tool archiveTool, primary string) {
 // archivedWhere waits only for the files w that meet a condition.
 func (r *reader) archivedWhere(tool archiveTool, primary, condition string) {
 	r.t.Helper()
-	_, err := r.SQL(r.ctx, primary, "select pg_switch_wal()")
+	last, err := r.SQL(r.ctx, primary, "select pg_walfile_name(pg_switch_wal())")
 	require.NoError(r.t, err)
 	err = lab.Await(r.ctx, stateBound, 4*time.Second, func(ctx context.Context) error {
 		r.as(store, tool.cron)
-		left, err := r.SQL(ctx, primary, unarchivedSQL+" and "+condition)
+		left, err := r.SQL(ctx, primary, unarchivedSQL+" and w.name <= '"+last+"' and "+condition)
 		if err == nil && left != "" {
 			err = errors.New("not archived: " + left)
 		}
