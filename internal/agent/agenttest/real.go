@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -156,4 +157,18 @@ func (a RealInstance) Copied(t *testing.T) RealInstance {
 	require.NoError(t, err, "%s", out)
 	b.Configure(t, "")
 	return b
+}
+
+// ReceiveAs connects a WAL receiver that confirms what it has flushed, and does not connect again. It returns its PID.
+func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
+	directory = filepath.Join(a.Conf.Host, directory)
+	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
+	require.NoError(t, err)
+	receiver, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, "pg_receivewal"), User: &a.Conf.User,
+		Args: []string{"--synchronous", "--no-loop", "-D", directory, "-d", "host=" + a.Conf.Host + " application_name=" + name},
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = syscall.Kill(receiver.Pid, syscall.SIGKILL); <-receiver.Done() })
+	return receiver.Pid
 }

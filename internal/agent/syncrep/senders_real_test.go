@@ -3,7 +3,6 @@
 package syncrep_test
 
 import (
-	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -13,22 +12,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 )
-
-// receiveAs connects a WAL receiver that confirms what it has flushed, and does not connect again. It returns its PID.
-func receiveAs(t *testing.T, primary agenttest.RealInstance, name, directory string) int {
-	directory = filepath.Join(primary.Conf.Host, directory)
-	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &primary.Conf.User})
-	require.NoError(t, err)
-	receiver, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(primary.Conf.BinDir, "pg_receivewal"), User: &primary.Conf.User,
-		Args: []string{"--synchronous", "--no-loop", "-D", directory, "-d", "host=" + primary.Conf.Host + " application_name=" + name},
-	})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = syscall.Kill(receiver.Pid, syscall.SIGKILL); <-receiver.Done() })
-	return receiver.Pid
-}
 
 func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\n")
@@ -42,8 +26,8 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	await("SHOW synchronous_standby_names", "ANY 2 (a, c)")
 	const confirming = "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication " +
 		"WHERE flush_lsn IS NOT NULL AND state = 'streaming'"
-	lost := receiveAs(t, a, "a", "before")
-	receiveAs(t, a, "outside", "outside")
+	lost := a.ReceiveAs(t, "a", "before")
+	a.ReceiveAs(t, "outside", "outside")
 	await(confirming, "a,outside")
 	require.NoError(t, syscall.Kill(lost, syscall.SIGSTOP))
 	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
@@ -53,11 +37,11 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	agenttest.NextAction(a.Agent, "notify", "promoted_uname=b", "start_uname=a")
 	require.NoError(t, a.List.BeforeStart(t.Context()))
 	require.Equal(t, "outside", a.SQL(t, confirming))
-	receiveAs(t, a, "a", "after")
+	a.ReceiveAs(t, "a", "after")
 	agenttest.StillHangs(t, ended)
 	await(confirming, "a,outside")
 
-	receiveAs(t, a, "c", "second")
+	a.ReceiveAs(t, "c", "second")
 	await("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "0")
 	assert.Equal(t, "0", a.SQL(t, "SELECT count(*) FROM acknowledged"))
 }
