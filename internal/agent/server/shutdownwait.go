@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 // A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is left and
@@ -39,14 +40,15 @@ const (
 // shutdownWait tracks the processes and programs that a shutdown waits for.
 type shutdownWait struct {
 	began        time.Time
-	checkpointed time.Time               // when the shutdown checkpoint was first seen; only read if the senders are unknown
+	checkpointed time.Time               // when the shutdown checkpoint was first seen
 	senders      map[int]query.WALSender // by PID
 	nodes        []string                // of the cluster
 	members      []string                // of this partition; none while that is not known
 	startsAgain  bool                    // the same action starts the instance again, so its WAL stays available
 	leastWait    time.Duration           // only a lost node's walsender is ended before this
 	activities   map[int]activity
-	attempts     map[int]int // to end a process, by PID
+	heldBack     map[int]time.Time // when a walsender last had nothing to send; see noteHeldBack
+	attempts     map[int]int       // to end a process, by PID
 }
 
 // activity is the title of a process when it was last checked, and since when it has had that title.
@@ -82,7 +84,7 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSend
 func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	return &shutdownWait{
 		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
-		activities: map[int]activity{}, attempts: map[int]int{},
+		activities: map[int]activity{}, heldBack: map[int]time.Time{}, attempts: map[int]int{},
 	}
 }
 
@@ -108,8 +110,9 @@ func (s *Server) members(ctx context.Context) []string {
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
 func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
+	var writesCheckpoint bool
 	if time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
-		s.noteCheckpoint(ctx, w)
+		writesCheckpoint = s.noteCheckpoint(ctx, w)
 		if len(w.senders) > 0 || !w.checkpointed.IsZero() {
 			w.members = s.members(ctx)
 		}
@@ -118,6 +121,7 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	if err != nil {
 		return // the shutdown just keeps waiting
 	}
+	w.noteHeldBack(workers, writesCheckpoint, time.Now())
 	for _, worker := range workers {
 		if !w.isOverdue(worker, time.Now()) {
 			continue
@@ -137,16 +141,35 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	}
 }
 
-// noteCheckpoint notes that a primary whose walsenders are unknown has written all of its WAL.
-func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) {
-	if len(w.senders) > 0 || !w.checkpointed.IsZero() {
-		return
+// noteCheckpoint notes that a primary has written its shutdown checkpoint, and reports whether it is writing that now.
+func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) (writes bool) {
+	if !w.checkpointed.IsZero() {
+		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, externalReceiverTimeout) // the disk may hang
 	defer cancel()
 	control, err := command.Within(ctx, 0, func() (datadir.ControlData, error) { return s.DB.Control(ctx) })
 	if err == nil && control.State == datadir.StateShutDown {
 		w.checkpointed = time.Now()
+	}
+	return err == nil && control.State == datadir.StateShuttingDown
+}
+
+// noteHeldBack notes the walsenders that are silent although their receivers may read. The last record is the shutdown checkpoint, which
+// may take long, and which begins only when every walsender has sent all WAL before it (WalSndWaitStopping in walsender.c). So if
+// n2 has all WAL and n3 lags, n2 waits for n3. A switchover to n2 would be cancelled if its connection were ended for that.
+func (w *shutdownWait) noteHeldBack(workers []pg.Worker, writesCheckpoint bool, now time.Time) {
+	var sent []wal.LSN
+	for _, worker := range workers {
+		if lsn, known := worker.Sent(); known {
+			sent = append(sent, lsn)
+		}
+	}
+	for _, worker := range workers {
+		lsn, known := worker.Sent()
+		if writesCheckpoint || known && lsn == slices.Max(sent) && lsn > slices.Min(sent) {
+			w.heldBack[worker.PID] = now
+		}
 	}
 }
 
@@ -175,7 +198,7 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	case w.isExternal(worker):
 		return waited >= externalReceiverTimeout
 	}
-	return w.startsAgain && idle >= blockerTimeout
+	return w.startsAgain && min(idle, now.Sub(w.heldBack[worker.PID])) >= blockerTimeout
 }
 
 // servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays until
@@ -188,7 +211,7 @@ func (w *shutdownWait) servesLostNode(worker pg.Worker) bool {
 // mayServeLostNode is servesLostNode for a server that did not name its walsenders, as when it had no free connection.
 // The time counts from the shutdown checkpoint, because a healthy standby receives nothing while it waits for that.
 func (w *shutdownWait) mayServeLostNode(worker pg.Worker, now time.Time, idle time.Duration) bool {
-	silent := !w.checkpointed.IsZero() && min(idle, now.Sub(w.checkpointed)) >= blockerTimeout
+	silent := len(w.senders) == 0 && !w.checkpointed.IsZero() && min(idle, now.Sub(w.checkpointed)) >= blockerTimeout
 	isLost := func(node string) bool { return !slices.Contains(w.members, node) }
 	return worker.Kind == pg.Walsender && silent && len(w.members) > 0 && slices.ContainsFunc(w.nodes, isLost)
 }

@@ -1,0 +1,45 @@
+//go:build realpg
+
+package server_test
+
+import (
+	"os"
+	"path/filepath"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/timing"
+)
+
+// PostgreSQL writes the shutdown checkpoint only when the walsender of c has sent all WAL, or has ended. Until then b receives
+// nothing. Without that checkpoint, a switchover to b would be cancelled.
+func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
+	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\n")
+	a.Promoted(t)
+	await := func(where, want string) {
+		sql := "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication WHERE " + where
+		require.Eventually(t, func() bool { return a.SQL(t, sql) == want }, time.Minute, timing.PollInterval, sql)
+	}
+	a.ReceiveAs(t, "b", "b")
+	stalled := a.ReceiveAs(t, "c", "c")
+	await("state = 'streaming'", "b,c")
+	require.NoError(t, syscall.Kill(stalled, syscall.SIGSTOP))
+	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
+	await("flush_lsn = pg_current_wal_flush_lsn()", "b")
+
+	agenttest.NextAction(a.Agent, "demote", "available_uname=a b c", "demote_uname=a", "promote_uname=b")
+	require.NoError(t, a.Server.ShutDownForDemotion(t.Context(), a.Server.WALSenders(t.Context())))
+
+	control, err := a.DB.Control(t.Context())
+	require.NoError(t, err)
+	last, err := filepath.Glob(filepath.Join(a.Conf.Host, "b", "*.partial"))
+	require.NoError(t, err)
+	require.Len(t, last, 1)
+	received, err := os.ReadFile(last[0])
+	require.NoError(t, err)
+	require.NotZero(t, received[uint64(control.Checkpoint)%control.Segment], "the length of the checkpoint's record")
+}
