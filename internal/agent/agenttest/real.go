@@ -3,6 +3,7 @@
 package agenttest
 
 import (
+	"cmp"
 	"context"
 	"os"
 	"os/exec"
@@ -159,14 +160,16 @@ func (a RealInstance) Copied(t *testing.T) RealInstance {
 	return b
 }
 
-// ReceiveAs connects a WAL receiver that confirms what it has flushed, and does not connect again. It returns its PID.
+// ReceiveAs connects a WAL receiver that confirms what it has flushed, and does not connect again. It uses TCP if the
+// instance listens on an address. ReceiveAs returns its PID.
 func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
 	directory = filepath.Join(a.Conf.Host, directory)
 	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
 	require.NoError(t, err)
+	host := cmp.Or(a.SQL(t, "SHOW listen_addresses"), a.Conf.Host)
 	receiver, err := command.Start(t.Context(), command.Cmd{
 		Path: filepath.Join(a.Conf.BinDir, "pg_receivewal"), User: &a.Conf.User,
-		Args: []string{"--synchronous", "--no-loop", "-D", directory, "-d", "host=" + a.Conf.Host + " application_name=" + name},
+		Args: []string{"--synchronous", "--no-loop", "-D", directory, "-d", "host=" + host + " application_name=" + name},
 	})
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = syscall.Kill(receiver.Pid, syscall.SIGKILL); <-receiver.Done() })

@@ -13,7 +13,6 @@ import (
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
 )
 
 // A fast shutdown ends the sessions at once. It then waits, without a timeout, until the archiver has archived what is left and
@@ -47,7 +46,7 @@ type shutdownWait struct {
 	startsAgain  bool                    // the same action starts the instance again, so its WAL stays available
 	leastWait    time.Duration           // only a lost node's walsender is ended before this
 	activities   map[int]activity
-	heldBack     map[int]time.Time // when a walsender last had nothing to send; see noteHeldBack
+	upToDate     map[int]time.Time // when a walsender last waited only for the shutdown checkpoint, by PID
 	attempts     map[int]int       // to end a process, by PID
 }
 
@@ -84,7 +83,7 @@ func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSend
 func (s *Server) newShutdownWait(senders map[int]query.WALSender, startsAgain bool, leastWait time.Duration) *shutdownWait {
 	return &shutdownWait{
 		began: time.Now(), senders: senders, startsAgain: startsAgain, nodes: s.Req.Notify.Available, leastWait: leastWait,
-		activities: map[int]activity{}, heldBack: map[int]time.Time{}, attempts: map[int]int{},
+		activities: map[int]activity{}, upToDate: map[int]time.Time{}, attempts: map[int]int{},
 	}
 }
 
@@ -110,9 +109,9 @@ func (s *Server) members(ctx context.Context) []string {
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
 func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
-	var writesCheckpoint bool
+	var checkpointPending bool
 	if time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
-		writesCheckpoint = s.noteCheckpoint(ctx, w)
+		checkpointPending = s.noteCheckpoint(ctx, w)
 		if len(w.senders) > 0 || !w.checkpointed.IsZero() {
 			w.members = s.members(ctx)
 		}
@@ -121,8 +120,12 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	if err != nil {
 		return // the shutdown just keeps waiting
 	}
-	w.noteHeldBack(workers, writesCheckpoint, time.Now())
 	for _, worker := range workers {
+		// The checkpoint may be slow, or wait for a session, or for a walsender whose socket is full (WalSndWaitStopping in walsender.c).
+		// A healthy standby receives nothing meanwhile, and a switchover to it would be cancelled without that last record.
+		if checkpointPending && s.DB.HasDelivered(worker) {
+			w.upToDate[worker.PID] = time.Now()
+		}
 		if !w.isOverdue(worker, time.Now()) {
 			continue
 		}
@@ -141,8 +144,8 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	}
 }
 
-// noteCheckpoint notes that a primary has written its shutdown checkpoint, and reports whether it is writing that now.
-func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) (writes bool) {
+// noteCheckpoint notes that a primary has written its shutdown checkpoint, and reports whether that is still to come.
+func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) (pending bool) {
 	if !w.checkpointed.IsZero() {
 		return false
 	}
@@ -152,25 +155,7 @@ func (s *Server) noteCheckpoint(ctx context.Context, w *shutdownWait) (writes bo
 	if err == nil && control.State == datadir.StateShutDown {
 		w.checkpointed = time.Now()
 	}
-	return err == nil && control.State == datadir.StateShuttingDown
-}
-
-// noteHeldBack notes the walsenders that are silent although their receivers may read. The last record is the shutdown checkpoint, which
-// may take long, and which begins only when every walsender has sent all WAL before it (WalSndWaitStopping in walsender.c). So if
-// n2 has all WAL and n3 lags, n2 waits for n3. A switchover to n2 would be cancelled if its connection were ended for that.
-func (w *shutdownWait) noteHeldBack(workers []pg.Worker, writesCheckpoint bool, now time.Time) {
-	var sent []wal.LSN
-	for _, worker := range workers {
-		if lsn, known := worker.Sent(); known {
-			sent = append(sent, lsn)
-		}
-	}
-	for _, worker := range workers {
-		lsn, known := worker.Sent()
-		if writesCheckpoint || known && lsn == slices.Max(sent) && lsn > slices.Min(sent) {
-			w.heldBack[worker.PID] = now
-		}
-	}
+	return err == nil && (control.State == datadir.StateInProduction || control.State == datadir.StateShuttingDown)
 }
 
 // isOverdue records what a worker is doing, and reports whether the shutdown has waited long enough for it.
@@ -198,7 +183,7 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 	case w.isExternal(worker):
 		return waited >= externalReceiverTimeout
 	}
-	return w.startsAgain && min(idle, now.Sub(w.heldBack[worker.PID])) >= blockerTimeout
+	return w.startsAgain && min(idle, now.Sub(w.upToDate[worker.PID])) >= blockerTimeout
 }
 
 // servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays until

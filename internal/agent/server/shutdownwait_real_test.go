@@ -15,10 +15,13 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// PostgreSQL writes the shutdown checkpoint only when the walsender of c has sent all WAL, or has ended. Until then b receives
+// PostgreSQL writes the shutdown checkpoint only when the blocked walsender of c has ended. Until then b receives
 // nothing. Without that checkpoint, a switchover to b would be cancelled.
 func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
-	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\n")
+	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\nwal_keep_size = '1GB'\nlisten_addresses = '127.0.0.1'\n")
+	rules := "local all postgres peer\nhost replication postgres 127.0.0.1/32 trust\n"
+	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte(rules), 0o600))
+	require.NoError(t, a.DB.Reload(t.Context()))
 	a.Promoted(t)
 	await := func(where, want string) {
 		sql := "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication WHERE " + where
@@ -28,7 +31,7 @@ func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
 	stalled := a.ReceiveAs(t, "c", "c")
 	await("state = 'streaming'", "b,c")
 	require.NoError(t, syscall.Kill(stalled, syscall.SIGSTOP))
-	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
+	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 32 << 20)); CHECKPOINT") // the walsender's buffer is full
 	await("flush_lsn = pg_current_wal_flush_lsn()", "b")
 
 	agenttest.NextAction(a.Agent, "demote", "available_uname=a b c", "demote_uname=a", "promote_uname=b")

@@ -21,24 +21,24 @@ import (
 type stalledPrimary struct {
 	system.Postgres
 	began      time.Time
-	checkpoint time.Duration // how long the shutdown checkpoint takes; zero if it does not begin
+	state      datadir.State // until the shutdown checkpoint is written
+	checkpoint time.Duration // when that is
+	blocked    int           // the walsender whose socket is full
 	senders    []pg.Worker
 	ended      map[int]time.Duration // when, by PID
 }
 
 func (p *stalledPrimary) Shutdown(context.Context, pg.ShutdownMode) error { return nil }
 func (p *stalledPrimary) Workers() ([]pg.Worker, error)                   { return slices.Clone(p.senders), nil }
+func (p *stalledPrimary) HasDelivered(w pg.Worker) bool                   { return w.PID != p.blocked }
 
 func (p *stalledPrimary) Processes() (pg.Processes, error) {
 	return pg.Processes{Postmaster: len(p.senders)}, nil
 }
 
 func (p *stalledPrimary) Control(context.Context) (datadir.ControlData, error) {
-	switch {
-	case p.checkpoint == 0:
-		return datadir.ControlData{State: datadir.StateInProduction}, nil
-	case time.Since(p.began) <= p.checkpoint:
-		return datadir.ControlData{State: datadir.StateShuttingDown}, nil
+	if time.Since(p.began) <= p.checkpoint {
+		return datadir.ControlData{State: p.state}, nil
 	}
 	return datadir.ControlData{State: datadir.StateShutDown}, nil
 }
@@ -51,26 +51,24 @@ func (p *stalledPrimary) EndSender(ended pg.Worker) error {
 
 func TestAStandbyIsSilentOnlyWhileItHasWALToReceive(t *testing.T) {
 	for name, c := range map[string]struct {
-		checkpoint   time.Duration
-		sentToC      string
-		endsB, endsC time.Duration
+		state      datadir.State
+		checkpoint time.Duration
+		endsB      time.Duration
 	}{
-		"neither reads":     {0, "0/2000000", 8 * time.Second, 8 * time.Second},
-		"b waits for c":     {0, "0/1000000", 16 * time.Second, 8 * time.Second},
-		"a slow checkpoint": {30 * time.Second, "0/2000000", 38 * time.Second, 38 * time.Second},
+		"the checkpoint is written at once": {datadir.StateShuttingDown, 0, 8 * time.Second},
+		"it is slow":                        {datadir.StateShuttingDown, 30 * time.Second, 38 * time.Second},
+		"it begins late":                    {datadir.StateInProduction, 30 * time.Second, 38 * time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a, _ := agenttest.New(nil)
-				p := &stalledPrimary{began: time.Now(), checkpoint: c.checkpoint, ended: map[int]time.Duration{}, senders: []pg.Worker{
-					{PID: 2, Kind: pg.Walsender, Doing: "replicator 10.0.0.2(4711) streaming 0/2000000"},
-					{PID: 3, Kind: pg.Walsender, Doing: "replicator 10.0.0.3(4711) streaming " + c.sentToC},
-				}}
+				p := &stalledPrimary{began: time.Now(), state: c.state, checkpoint: c.checkpoint, blocked: 3, ended: map[int]time.Duration{},
+					senders: []pg.Worker{{PID: 2, Kind: pg.Walsender}, {PID: 3, Kind: pg.Walsender}}}
 				a.DB = p
 				a.Wire()
 				agenttest.NextAction(a, "demote", "available_uname=a b c", "demote_uname=a", "promote_uname=b")
 				require.NoError(t, a.Server.ShutDownForDemotion(t.Context(), map[int]query.WALSender{2: {Name: "b"}, 3: {Name: "c"}}))
-				assert.Equal(t, map[int]time.Duration{2: c.endsB, 3: c.endsC}, p.ended)
+				assert.Equal(t, map[int]time.Duration{2: c.endsB, 3: 8 * time.Second}, p.ended)
 			})
 		})
 	}

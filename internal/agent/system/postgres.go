@@ -100,6 +100,7 @@ type Postmaster interface {
 	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSender(w pg.Worker) error
 	EndSlotSync(w pg.Worker) error
+	HasDelivered(w pg.Worker) bool
 	HasPidFile() (bool, error)
 	KillAll(p pg.Processes) error
 	KillOrphans(ctx context.Context) error

@@ -3,6 +3,7 @@ package process
 import (
 	"encoding/binary"
 	"encoding/hex"
+	"fmt"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -20,21 +21,48 @@ func (t *Table) UnreadSender() (from string, err error) {
 	if err != nil || r.receiver == 0 || !slices.Contains(r.stopped, r.receiver) {
 		return "", err
 	}
-	base := filepath.Join(t.proc, strconv.Itoa(r.receiver))
+	connections, err := t.connectionsOf(r.receiver)
+	for _, c := range connections {
+		if c.unread > 0 {
+			return c.peer, nil
+		}
+	}
+	return "", err
+}
+
+// HasDelivered reports whether a worker is a physical walsender, and its receiver's host has taken all that it has sent. It is false if
+// that is not known.
+func (t *Table) HasDelivered(w Worker) bool {
+	if w.Kind != Walsender || !strings.Contains(w.Doing, " streaming ") { // XLogSendPhysical in walsender.c
+		return false
+	}
+	connections, _ := t.connectionsOf(w.PID)
+	if len(connections) == 0 { // where root may not look, as in a container
+		_ = t.asRunner(func() (err error) { connections, err = t.connectionsOf(w.PID); return err })
+	}
+	return len(connections) > 0 && !slices.ContainsFunc(connections, func(c connection) bool { return c.unsent > 0 })
+}
+
+// connection is an established TCP connection.
+type connection struct {
+	peer   string
+	unsent uint64 // bytes that the peer has not acknowledged
+	unread uint64 // bytes that the process has not read
+}
+
+// connectionsOf returns the TCP connections of a process.
+func (t *Table) connectionsOf(pid int) (found []connection, err error) {
+	base := filepath.Join(t.proc, strconv.Itoa(pid))
 	sockets, err := openSockets(base)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	for _, table := range []string{"tcp", "tcp6"} {
-		text, err := os.ReadFile(filepath.Join(base, "net", table))
-		if err != nil {
-			continue // a kernel without IPv6
-		}
-		if from := peerWithUnreadData(string(text), sockets); from != "" {
-			return from, nil
+		if text, err := os.ReadFile(filepath.Join(base, "net", table)); err == nil { // a kernel may lack IPv6
+			found = append(found, parseConnections(string(text), sockets)...)
 		}
 	}
-	return "", nil
+	return found, nil
 }
 
 // openSockets returns the inodes of a process's sockets.
@@ -50,21 +78,20 @@ func openSockets(base string) ([]string, error) {
 	return inodes, err
 }
 
-// peerWithUnreadData returns the remote address of one of the sockets that has unread data, from the kernel's connection table.
-// See proc(5), /proc/net/tcp.
-func peerWithUnreadData(table string, inodes []string) string {
+// parseConnections finds the sockets in the kernel's connection table. See proc(5), /proc/net/tcp.
+func parseConnections(table string, inodes []string) (found []connection) {
 	const established, remote, state, queues, inode = "01", 2, 3, 4, 9
 	for line := range strings.Lines(table) {
 		f := strings.Fields(line)
 		if len(f) <= inode || f[state] != established || !slices.Contains(inodes, f[inode]) {
 			continue
 		}
-		_, received, _ := strings.Cut(f[queues], ":")
-		if n, err := strconv.ParseUint(received, 16, 64); err == nil && n > 0 {
-			return kernelAddress(f[remote])
+		c := connection{peer: kernelAddress(f[remote])}
+		if _, err := fmt.Sscanf(f[queues], "%x:%x", &c.unsent, &c.unread); err == nil {
+			found = append(found, c)
 		}
 	}
-	return ""
+	return found
 }
 
 // kernelAddress parses an address in the kernel's table: hexadecimal words in native byte order, and the port.

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/pg/safefile"
-	"pgsqlms/internal/wal"
 )
 
 // WorkerKind is the type of a postmaster's child: the first word of its process title.
@@ -53,13 +52,6 @@ func (w Worker) Names() string {
 		}
 	}
 	return strings.Join(names, ", ")
-}
-
-// Sent returns up to where a physical walsender has sent WAL (XLogSendPhysical in walsender.c).
-func (w Worker) Sent() (lsn wal.LSN, known bool) {
-	_, text, streams := strings.Cut(w.Doing, " streaming ")
-	lsn, err := wal.ParseLSN(text)
-	return lsn, w.Kind == Walsender && streams && err == nil
 }
 
 // Workers returns the archiver, the startup process, the walsenders and the slot sync worker that run now.

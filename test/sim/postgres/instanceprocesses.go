@@ -265,6 +265,14 @@ func (i *instance) Workers() ([]pg.Worker, error) {
 	})
 }
 
+func (i *instance) HasDelivered(worker pg.Worker) bool {
+	delivered, _ := look(i, "HasDelivered", func() bool {
+		s := i.node.server()
+		return s != nil && slices.ContainsFunc(s.senders, func(w *sender) bool { return w.pid == worker.PID && len(w.socket.outbox) == 0 })
+	})
+	return delivered
+}
+
 func (i *instance) EndSender(worker pg.Worker) error {
 	if err := i.call(machine.Syscall, "EndSender", strconv.Itoa(worker.PID)); err != nil {
 		return err
