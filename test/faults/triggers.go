@@ -86,6 +86,9 @@ func (p *Play) coldStart(ctx context.Context) trigger {
 // lossWithAStarvedBest has the candidate hold less than the other standby.
 func (p *Play) lossWithAStarvedBest(ctx context.Context) trigger {
 	return trigger{"power loss of the primary, its best standby starved", func() error {
+		if err := p.look(ctx); err != nil { // the scores may have changed while the writers began
+			return err
+		}
 		return errors.Join(p.starve(ctx, p.Standbys[0]), p.losePrimary(ctx, p.Primary))
 	}, nil, 30 * time.Second}
 }
