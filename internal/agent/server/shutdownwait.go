@@ -111,7 +111,9 @@ func (s *Server) members(ctx context.Context) []string {
 func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	var checkpointPending bool
 	if time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
-		checkpointPending = s.noteCheckpoint(ctx, w)
+		if len(w.senders) == 0 || w.startsAgain { // no other rule depends on the checkpoint
+			checkpointPending = s.noteCheckpoint(ctx, w)
+		}
 		if len(w.senders) > 0 || !w.checkpointed.IsZero() {
 			w.members = s.members(ctx)
 		}

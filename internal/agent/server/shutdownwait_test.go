@@ -67,8 +67,9 @@ func TestAShutdownDoesNotWaitForAFencedStandby(t *testing.T) {
 
 func TestAnUnknownWALSenderIsEndedOnlyBesideALostNode(t *testing.T) {
 	now := time.Now()
+	var senders map[int]query.WALSender
 	overdue := func(checkpointed time.Time, members ...string) bool {
-		wait := &shutdownWait{began: now.Add(-30 * time.Second), checkpointed: checkpointed, nodes: []string{"a", "b"},
+		wait := &shutdownWait{began: now.Add(-30 * time.Second), senders: senders, checkpointed: checkpointed, nodes: []string{"a", "b"},
 			members: members, leastWait: time.Minute, activities: map[int]activity{}}
 		return wait.isOverdue(pg.Worker{PID: 1, Kind: pg.Walsender}, now)
 	}
@@ -77,6 +78,8 @@ func TestAnUnknownWALSenderIsEndedOnlyBesideALostNode(t *testing.T) {
 	assert.False(t, overdue(now.Add(-time.Second), "a"), "it has just been written")
 	assert.False(t, overdue(now.Add(-blockerTimeout), "a", "b"), "no node is lost")
 	assert.False(t, overdue(now.Add(-blockerTimeout)), "the members are not known")
+	senders = map[int]query.WALSender{1: {Name: "a"}}
+	assert.False(t, overdue(now.Add(-blockerTimeout), "a"), "it is known to serve a member")
 }
 
 func TestAnArchiverThatMakesProgressGetsMoreTime(t *testing.T) {

@@ -53,7 +53,7 @@ func TestAStandbyIsSilentOnlyWhileItHasWALToReceive(t *testing.T) {
 	for name, c := range map[string]struct {
 		state      datadir.State
 		checkpoint time.Duration
-		endsB      time.Duration
+		endsTarget time.Duration
 	}{
 		"the checkpoint is written at once": {datadir.StateShuttingDown, 0, 8 * time.Second},
 		"it is slow":                        {datadir.StateShuttingDown, 30 * time.Second, 38 * time.Second},
@@ -66,9 +66,11 @@ func TestAStandbyIsSilentOnlyWhileItHasWALToReceive(t *testing.T) {
 					senders: []pg.Worker{{PID: 2, Kind: pg.Walsender}, {PID: 3, Kind: pg.Walsender}}}
 				a.DB = p
 				a.Wire()
-				agenttest.NextAction(a, "demote", "available_uname=a b c", "demote_uname=a", "promote_uname=b")
-				require.NoError(t, a.Server.ShutDownForDemotion(t.Context(), map[int]query.WALSender{2: {Name: "b"}, 3: {Name: "c"}}))
-				assert.Equal(t, map[int]time.Duration{2: c.endsB, 3: 8 * time.Second}, p.ended)
+				agenttest.NextAction(a, "demote", "available_uname=a b c", "demote_uname=b", "promote_uname=a")
+				ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
+				defer cancel()
+				require.NoError(t, a.Server.ShutDownForDemotion(ctx, map[int]query.WALSender{2: {Name: "a"}, 3: {Name: "c"}}))
+				assert.Equal(t, map[int]time.Duration{2: c.endsTarget, 3: 8 * time.Second}, p.ended)
 			})
 		})
 	}
