@@ -4,6 +4,7 @@ package server_test
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -14,10 +15,23 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 )
 
-// PostgreSQL writes the shutdown checkpoint only when the blocked walsender of c has ended. Until then the target a receives
-// nothing. Without that checkpoint, the switchover would be cancelled.
+// lingerWhile opens a session that a shutdown cannot end as long as a process runs.
+func lingerWhile(t *testing.T, a agenttest.RealInstance, pid string) {
+	begun := filepath.Join(a.Conf.Host, "lingers")
+	sql := fmt.Sprintf(`COPY (SELECT) TO PROGRAM 'trap "" INT TERM; touch %s; while kill -0 %s; do sleep 0.1; done'`, begun, pid)
+	session, err := command.Start(t.Context(), command.Cmd{
+		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", sql, "postgres"}, User: &a.Conf.User,
+	})
+	require.NoError(t, err)
+	t.Cleanup(func() { _ = syscall.Kill(session.Pid, syscall.SIGKILL); <-session.Done() })
+	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, timing.PollInterval)
+}
+
+// PostgreSQL writes the shutdown checkpoint only when the walsender of the stalled c has ended. As a rule its full socket sees to
+// that; the session makes it certain. Until then the target a receives nothing. Without that checkpoint, the switchover would be cancelled.
 func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
 	a := agenttest.RealAgent(t, "wal_sender_timeout = 0\nwal_keep_size = '1GB'\nlisten_addresses = '127.0.0.1'\n")
 	rules := "local all postgres peer\nhost replication postgres 127.0.0.1/32 trust\n"
@@ -33,6 +47,7 @@ func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
 	await("state = 'streaming'", "a,c")
 	require.NoError(t, syscall.Kill(stalled, syscall.SIGSTOP))
 	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 32 << 20)); CHECKPOINT") // the walsender's buffer is full
+	lingerWhile(t, a, a.SQL(t, "SELECT pid FROM pg_stat_replication WHERE application_name = 'c'"))
 	await("flush_lsn = pg_current_wal_flush_lsn()", "a")
 
 	agenttest.NextAction(a.Agent, "demote", "available_uname=a b c", "demote_uname=b", "promote_uname=a")
