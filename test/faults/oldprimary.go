@@ -112,7 +112,7 @@ func oldPrimaryInTheList() Fault {
 	return Fault{
 		ID: "F35", Title: "the old primary outlives a fencing that did nothing, and a standby with a host list starts after the failover",
 		Must:  "its start is refused until the old primary is off; no acknowledged row is lost",
-		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{Nodes: 3, HostList: true},
+		Modes: []Mode{Sync}, Fits: threeNodes, Needs: Shape{Nodes: 3, HostList: true}, Spoils: true,
 		Prepare: func(ctx context.Context, p *Play) error { return p.Lab.Move(ctx, p.nodes()[0]) }, // the first of every list
 		Play: func(ctx context.Context, p *Play) error {
 			old, late := p.Primary, p.lastStandby()
@@ -120,7 +120,7 @@ func oldPrimaryInTheList() Fault {
 			p.Allow.Starts = each(1, p.nodes()...) // the successor is refused once, until the stopped standby is a witness
 			p.Allow.Serve += streamTime            // the successor has no standby until the old primary is off
 			p.Allow.Reasons = []string{`start on ` + late + `: .*an old primary answers`}
-			if err := p.takeOut(ctx, late); err != nil {
+			if err := errors.Join(p.keepHostList(ctx, late), p.takeOut(ctx, late)); err != nil {
 				return err
 			}
 			if err := p.outliveFencing(ctx); err != nil {
@@ -144,6 +144,16 @@ func oldPrimaryInTheList() Fault {
 			return p.boot(ctx, old)
 		},
 	}
+}
+
+// keepHostList makes a standby's primary_conninfo the administrator's. In the list that join has written, a start would put the new
+// primary first, and never meet the old one.
+func (p *Play) keepHostList(ctx context.Context, standby string) error {
+	alter, err := p.Lab.SQL(ctx, standby, "select format('alter system set primary_conninfo = %L', current_setting('primary_conninfo'))")
+	if err == nil {
+		_, err = p.Lab.SQL(ctx, standby, alter)
+	}
+	return err
 }
 
 // outliveFencing leaves the primary running and in reach, without Pacemaker, and another node promoted.
