@@ -98,5 +98,5 @@ func TestRealAnOverwrittenHBAIsNotLoaded(t *testing.T) {
 	require.NoError(t, os.WriteFile(path, []byte("local all all peer\nhost replication all 203.0.113.0/24 md5\n"), 0o600))
 	setForAll(a, "work_mem=5MB pgsqlms.hba='local c c peer'")
 	a.Settings.Monitor(t.Context())
-	require.Eventually(t, func() bool { return a.SQL(t, "SHOW work_mem") == "5MB" }, time.Minute, 100*time.Millisecond)
+	a.AwaitSQL(t, "SHOW work_mem", "5MB")
 }

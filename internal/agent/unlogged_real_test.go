@@ -174,7 +174,7 @@ func followAnother(t *testing.T, a agenttest.RealInstance) {
 	b.SQL(t, "DELETE FROM import; CREATE TABLE later ()")
 	a.Configure(t, "primary_conninfo = 'host="+b.Conf.Host+" port=5432 user=postgres application_name=b'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	require.Eventually(t, func() bool { return a.SQL(t, "SELECT to_regclass('later')") == "later" }, time.Minute, timing.PollInterval)
+	a.AwaitSQL(t, "SELECT to_regclass('later')", "later")
 	require.NotEmpty(t, keptFiles(t, a))
 }
 

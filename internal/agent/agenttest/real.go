@@ -101,6 +101,12 @@ func (a RealInstance) SQL(t *testing.T, text string) string {
 	return a.Run(t, "psql", "-XAtqc", text, "postgres")
 }
 
+// AwaitSQL waits until a query returns want.
+func (a RealInstance) AwaitSQL(t *testing.T, text, want string) {
+	t.Helper()
+	require.Eventually(t, func() bool { return a.SQL(t, text) == want }, time.Minute, timing.PollInterval, text)
+}
+
 // Configure adds settings, which override earlier ones, for the next start or reload.
 func (a RealInstance) Configure(t *testing.T, settings string) {
 	t.Helper()
@@ -167,11 +173,14 @@ func (a RealInstance) ReceiveAs(t *testing.T, name, directory string) int {
 	_, err := command.Run(t.Context(), command.Cmd{Path: "/bin/mkdir", Args: []string{directory}, User: &a.Conf.User})
 	require.NoError(t, err)
 	host := cmp.Or(a.SQL(t, "SHOW listen_addresses"), a.Conf.Host)
-	receiver, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "pg_receivewal"), User: &a.Conf.User,
-		Args: []string{"--synchronous", "--no-loop", "-D", directory, "-d", "host=" + host + " application_name=" + name},
-	})
+	return a.Spawn(t, "pg_receivewal", "--synchronous", "--no-loop", "-D", directory, "-d", "host="+host+" application_name="+name)
+}
+
+// Spawn starts a program of PostgreSQL, which runs until the end of the test at most, and returns its PID.
+func (a RealInstance) Spawn(t *testing.T, program string, args ...string) int {
+	t.Helper()
+	started, err := command.Start(t.Context(), command.Cmd{Path: filepath.Join(a.Conf.BinDir, program), Args: args, User: &a.Conf.User})
 	require.NoError(t, err)
-	t.Cleanup(func() { _ = syscall.Kill(receiver.Pid, syscall.SIGKILL); <-receiver.Done() })
-	return receiver.Pid
+	t.Cleanup(func() { _ = syscall.Kill(started.Pid, syscall.SIGKILL); <-started.Done() })
+	return started.Pid
 }

@@ -125,7 +125,7 @@ func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	for _, worker := range workers {
 		// The checkpoint may be slow, or wait for a session, or for a walsender whose socket is full (WalSndWaitStopping in walsender.c).
 		// A healthy standby receives nothing meanwhile, and a switchover to it would be cancelled without that last record.
-		if checkpointPending && s.DB.HasDelivered(worker) {
+		if checkpointPending && w.startsAgain && s.DB.HasDelivered(worker) {
 			w.upToDate[worker.PID] = time.Now()
 		}
 		if !w.isOverdue(worker, time.Now()) {

@@ -15,18 +15,13 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/command"
 )
 
 // lingerWhile opens a session that a shutdown cannot end as long as a process runs.
 func lingerWhile(t *testing.T, a agenttest.RealInstance, pid string) {
 	begun := filepath.Join(a.Conf.Host, "lingers")
 	sql := fmt.Sprintf(`COPY (SELECT) TO PROGRAM 'trap "" INT TERM; touch %s; while kill -0 %s; do sleep 0.1; done'`, begun, pid)
-	session, err := command.Start(t.Context(), command.Cmd{
-		Path: filepath.Join(a.Conf.BinDir, "psql"), Args: []string{"-h", a.Conf.Host, "-Xc", sql, "postgres"}, User: &a.Conf.User,
-	})
-	require.NoError(t, err)
-	t.Cleanup(func() { _ = syscall.Kill(session.Pid, syscall.SIGKILL); <-session.Done() })
+	a.Spawn(t, "psql", "-h", a.Conf.Host, "-Xc", sql, "postgres")
 	require.Eventually(t, func() bool { _, err := os.Stat(begun); return err == nil }, time.Minute, timing.PollInterval)
 }
 
@@ -38,17 +33,14 @@ func TestRealADemotionKeepsTheStandbyThatWaitsForAnother(t *testing.T) {
 	require.NoError(t, os.WriteFile(filepath.Join(a.Conf.DataDir, "pg_hba.conf"), []byte(rules), 0o600))
 	require.NoError(t, a.DB.Reload(t.Context()))
 	a.Promoted(t)
-	await := func(where, want string) {
-		sql := "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication WHERE " + where
-		require.Eventually(t, func() bool { return a.SQL(t, sql) == want }, time.Minute, timing.PollInterval, sql)
-	}
+	const receivers = "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication WHERE "
 	a.ReceiveAs(t, "a", "a")
 	stalled := a.ReceiveAs(t, "c", "c")
-	await("state = 'streaming'", "a,c")
+	a.AwaitSQL(t, receivers+"state = 'streaming'", "a,c")
 	require.NoError(t, syscall.Kill(stalled, syscall.SIGSTOP))
 	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 32 << 20)); CHECKPOINT") // the walsender's buffer is full
 	lingerWhile(t, a, a.SQL(t, "SELECT pid FROM pg_stat_replication WHERE application_name = 'c'"))
-	await("flush_lsn = pg_current_wal_flush_lsn()", "a")
+	a.AwaitSQL(t, receivers+"flush_lsn = pg_current_wal_flush_lsn()", "a")
 
 	agenttest.NextAction(a.Agent, "demote", "available_uname=a b c", "demote_uname=b", "promote_uname=a")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)

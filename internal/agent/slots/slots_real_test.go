@@ -184,7 +184,7 @@ func TestRealNoSlotsWithoutALimit(t *testing.T) {
 	}, time.Minute, timing.PollInterval)
 	s.a.Configure(t, "max_slot_wal_keep_size = -1\n")
 	s.a.SQL(t, "SELECT pg_reload_conf()")
-	require.Eventually(t, func() bool { return s.a.SQL(t, "SHOW max_slot_wal_keep_size") == "-1" }, time.Minute, timing.PollInterval)
+	s.a.AwaitSQL(t, "SHOW max_slot_wal_keep_size", "-1")
 	s.check(s.a)
 	require.Equal(t, "pgsqlms_b", s.slots(s.a), "a slot that is in use keeps little")
 }
@@ -229,7 +229,7 @@ func TestRealUnusedSlotsKeepNoRows(t *testing.T) {
 	keepRows := func() string { return s.a.SQL(t, "SELECT count(xmin) FROM pg_replication_slots") }
 	require.Eventually(t, func() bool { return keepRows() == "2" }, time.Minute, timing.PollInterval)
 	s.c.Down(t, pg.Fast)
-	require.Eventually(t, func() bool { return s.a.SQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active") == "1" }, time.Minute, timing.PollInterval)
+	s.a.AwaitSQL(t, "SELECT count(*) FROM pg_replication_slots WHERE active", "1")
 	before := s.restartLSN(s.a, "c")
 	s.check(s.a)
 	require.Equal(t, "1", keepRows())

@@ -5,13 +5,11 @@ package syncrep_test
 import (
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
-	"pgsqlms/internal/agent/timing"
 )
 
 func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
@@ -20,18 +18,15 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	ended := a.HangingCommit(t)
 	a.Configure(t, "synchronous_standby_names = 'ANY 2 (a, c)'\n")
 	require.NoError(t, a.DB.Reload(t.Context()))
-	await := func(sql, want string) {
-		require.Eventually(t, func() bool { return a.SQL(t, sql) == want }, time.Minute, timing.PollInterval, sql)
-	}
-	await("SHOW synchronous_standby_names", "ANY 2 (a, c)")
+	a.AwaitSQL(t, "SHOW synchronous_standby_names", "ANY 2 (a, c)")
 	const confirming = "SELECT string_agg(application_name, ',' ORDER BY application_name) FROM pg_stat_replication " +
 		"WHERE flush_lsn IS NOT NULL AND state = 'streaming'"
 	lost := a.ReceiveAs(t, "a", "before")
 	a.ReceiveAs(t, "outside", "outside")
-	await(confirming, "a,outside")
+	a.AwaitSQL(t, confirming, "a,outside")
 	require.NoError(t, syscall.Kill(lost, syscall.SIGSTOP))
 	a.SQL(t, "SELECT pg_logical_emit_message(false, 'fill', repeat('x', 8 << 20)); CHECKPOINT") // the walsender's buffer is full
-	await("SELECT count(*) FROM pg_stat_replication WHERE application_name = 'outside' AND flush_lsn - "+
+	a.AwaitSQL(t, "SELECT count(*) FROM pg_stat_replication WHERE application_name = 'outside' AND flush_lsn - "+
 		"(SELECT flush_lsn FROM pg_stat_replication WHERE application_name = 'a') > 8 << 20", "1")
 
 	agenttest.NextAction(a.Agent, "notify", "promoted_uname=b", "start_uname=a")
@@ -39,9 +34,9 @@ func TestRealStandbyThatIsStartedAgainCountsOnce(t *testing.T) {
 	require.Equal(t, "outside", a.SQL(t, confirming))
 	a.ReceiveAs(t, "a", "after")
 	agenttest.StillHangs(t, ended)
-	await(confirming, "a,outside")
+	a.AwaitSQL(t, confirming, "a,outside")
 
 	a.ReceiveAs(t, "c", "second")
-	await("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "0")
+	a.AwaitSQL(t, "SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'", "0")
 	assert.Equal(t, "0", a.SQL(t, "SELECT count(*) FROM acknowledged"))
 }

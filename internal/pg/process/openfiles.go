@@ -23,7 +23,7 @@ func (t *Table) Replaying() (file string, err error) {
 	if err != nil {
 		return "", err
 	}
-	look := func() error {
+	err = t.inspect(func() bool {
 		for _, pid := range found.Children {
 			if open := t.openSegment(pid); open != "" && (file == "" || open[8:] < file[8:]) {
 				file = open
@@ -34,11 +34,8 @@ func (t *Table) Replaying() (file string, err error) {
 				file = t.syncingPath(pid)
 			}
 		}
-		return nil
-	}
-	if err = look(); file == "" {
-		err = t.asRunner(look) // where root may not look, as in a container
-	}
+		return file != ""
+	})
 	return file, err
 }
 

@@ -36,9 +36,7 @@ func (t *Table) Recovery() (Recovery, error) {
 	if r.Receiver {
 		r.Streams = t.streams(found.receiver)
 	}
-	if r.BytesRead = bytesRead(base); r.BytesRead == 0 { // where root may not look, as in a container
-		_ = t.asRunner(func() error { r.BytesRead = bytesRead(base); return nil })
-	}
+	_ = t.inspect(func() bool { r.BytesRead = bytesRead(base); return r.BytesRead > 0 })
 	return r, nil
 }
 
@@ -55,10 +53,8 @@ func (t *Table) streams(receiver int) bool {
 	if _, doing := parseTitle(t.title(receiver)); strings.HasPrefix(doing, "streaming") {
 		return true
 	}
-	file := t.openSegment(receiver)
-	if file == "" { // where root may not look, as in a container
-		_ = t.asRunner(func() error { file = t.openSegment(receiver); return nil })
-	}
+	var file string
+	_ = t.inspect(func() bool { file = t.openSegment(receiver); return file != "" })
 	return file != ""
 }
 

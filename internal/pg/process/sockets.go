@@ -37,9 +37,6 @@ func (t *Table) HasDelivered(w Worker) bool {
 		return false
 	}
 	connections, _ := t.connectionsOf(w.PID)
-	if len(connections) == 0 { // where root may not look, as in a container
-		_ = t.asRunner(func() (err error) { connections, err = t.connectionsOf(w.PID); return err })
-	}
 	return len(connections) > 0 && !slices.ContainsFunc(connections, func(c connection) bool { return c.unsent > 0 })
 }
 
@@ -53,7 +50,8 @@ type connection struct {
 // connectionsOf returns the TCP connections of a process.
 func (t *Table) connectionsOf(pid int) (found []connection, err error) {
 	base := filepath.Join(t.proc, strconv.Itoa(pid))
-	sockets, err := openSockets(base)
+	var sockets []string
+	_ = t.inspect(func() bool { sockets, err = openSockets(base); return len(sockets) > 0 })
 	if err != nil {
 		return nil, err
 	}

@@ -29,3 +29,12 @@ func NewTable(dataDir string, owner, runner command.User) *Table {
 func (t *Table) asUser(fn func() error) error   { return command.AsUser(t.owner, fn) }
 func (t *Table) asRunner(fn func() error) error { return command.AsUser(t.runner, fn) }
 func (t *Table) pidFilePath() string            { return filepath.Join(t.dataDir, "postmaster.pid") }
+
+// inspect calls look, which reads /proc. If that finds nothing, inspect calls it again as the system user, because root may not
+// inspect other users' processes in a container without the capability SYS_PTRACE.
+func (t *Table) inspect(look func() (found bool)) error {
+	if look() {
+		return nil
+	}
+	return t.asRunner(func() error { look(); return nil })
+}
