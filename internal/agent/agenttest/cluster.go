@@ -89,7 +89,10 @@ func (f *FakeCluster) NodeName(context.Context) (string, error) { return "b", f.
 func (f *FakeCluster) Check() error { return f.Failing }
 
 func (f *FakeCluster) Members(context.Context) ([]string, error) {
-	return []string{"a", "b", "c"}, f.Failing
+	return slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool {
+		node, known := f.ClusterState.Node(name)
+		return known && !node.Online
+	}), f.Failing
 }
 
 func (f *FakeCluster) Private(ctx context.Context, node, name string) (string, bool, error) {

@@ -60,12 +60,13 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 	}{
 		"it is fenced":         {streamed, func(s *crm.State) { off(s, false, "b") }, 1},
 		"it is not fenced yet": {streamed, func(s *crm.State) { off(s, true, "b") }, 0},
+		"it is a member":       {streamed, func(*crm.State) {}, 0},
 		"after a cold start":   {nil, func(s *crm.State) { off(s, false, "b") }, 0},
 	} {
 		a, cluster, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", c.private)
 		cluster.ClusterState = agenttest.ThreeNodes(c.state)
 		for range 2 {
-			require.NoError(t, a.List.OutrankLostPrimary(t.Context(), election.Vacancy{Members: []string{"a", "c"}, Votes: []election.Vote{{Node: "a"}}, Record: &r}))
+			require.NoError(t, a.List.OutrankLostPrimary(t.Context(), "a", &r))
 		}
 		assert.Equal(t, c.raised, cluster.Preferred, name)
 	}

@@ -58,7 +58,7 @@ func (v *Voter) elect(
 		theirs, ours := action.FormatPosition(o.Position), action.FormatPosition(me.Position)
 		return approval{}, reason.BetterCandidate.Because(err, o.Winner, theirs, ours)
 	}
-	return approval{}, v.suspendElection(ctx, o)
+	return approval{}, v.suspendElection(ctx, o, record)
 }
 
 // question returns the input of the election. An old primary that was shut down cleanly counts as a voter that cannot win.
@@ -104,9 +104,11 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 }
 
 // suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
-func (v *Voter) suspendElection(ctx context.Context, o election.Outcome) error {
+func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record *election.Record) error {
 	v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
-	err := v.Scores.SuspendAll(ctx, v.Req.CachedNodeName())
+	self := v.Req.CachedNodeName()
+	// The lost primary may be back before the next monitor, because Pacemaker first restarts this standby.
+	err := errors.Join(v.Scores.SuspendAll(ctx, self), v.List.OutrankLostPrimary(ctx, self, record))
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}

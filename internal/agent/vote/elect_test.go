@@ -163,3 +163,17 @@ func TestNoPromotionBesideALastPrimaryThatHasNotVoted(t *testing.T) {
 		})
 	}
 }
+
+// The primary c is fenced, and a has not voted. c may return with its own CIB before a monitor has run here.
+func TestARefusedPromotionOutranksTheCIBOfALostPrimary(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		a, cluster, record := agenttest.MonitoredWith(t, "b", "serial=2 timeline=2 node=c from=1@0/100 sync=c:1:a,b",
+			map[string]string{"b keeps-list-pgsqld": "yes"})
+		cluster.ClusterState.Nodes[2].Online = false
+		me, alone := candidate, election.Transition{Kind: election.Failover, Candidate: "b", Voters: []string{"b"}}
+		me.Serial, me.History = record.Serial, record.History
+		_, err := a.Voter.Decide(t.Context(), me, &record, alone, a.Voter.Gather(t.Context(), "b", alone))
+		require.ErrorContains(t, err, "waits for")
+		assert.Equal(t, 1, cluster.Preferred)
+	})
+}

@@ -154,7 +154,7 @@ func (v *Voter) nominateAmong(
 	}
 	if n.Node == "" {
 		notice, untried := v.Outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.CRM, vacancy, n))
-		return Nomination{Waiting: notice}, errors.Join(err, untried, v.List.OutrankLostPrimary(ctx, vacancy))
+		return Nomination{Waiting: notice}, errors.Join(err, untried, v.List.OutrankLostPrimary(ctx, vacancy.Votes[0].Node, vacancy.Record))
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)
 }
