@@ -18,7 +18,7 @@ import (
 )
 
 // n3 may not be the primary, and alone has the last commits when n1 is lost. One of the standbys has an agent that knows nothing
-// of such nodes. No commit is lost, and at worst the promotion waits until that agent is upgraded.
+// of such nodes. No commit is lost, and at worst the promotion waits until that agent is upgraded and n1 is back.
 func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
 	if _, err := released.Versions(t.Context()); errors.Is(err, released.ErrNoHistory) {
 		t.Skip(err)
@@ -29,7 +29,7 @@ func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
 		name, older, promoted string
 		kind, meanwhile       func(*cluster)
 	}{
-		{"banned, and an older candidate", "n2", "n2", (*cluster).banN3, (*cluster).upgradeN2AfterItsRefusal},
+		{"banned, and an older candidate", "n2", "n1", (*cluster).banN3, (*cluster).upgradeN2AndBootN1},
 		{"banned, and older", "n3", "n2", (*cluster).banN3, func(*cluster) {}},
 		{"delayed, and an older candidate", "n2", "n2", (*cluster).delayN3, (*cluster).upgradeN2WhenN3HasGivenUp},
 		{"delayed, and older", "n3", "n3", (*cluster).delayN3, func(*cluster) {}}, // only its own agent would tell of the delay
@@ -96,10 +96,15 @@ func (c *cluster) losePrimaryWithN3Ahead() {
 	require.NoError(c.t, c.KillNode(c.ctx, "n1"))
 }
 
-// upgradeN2AfterItsRefusal waits until the older agent has given way to n3, which Pacemaker does not promote.
-func (c *cluster) upgradeN2AfterItsRefusal() {
+// upgradeN2AndBootN1 waits until the older agent has given way to n3, which Pacemaker does not promote. That agent has left no record
+// file, so the new one cannot tell n2 from a node that has lost its disks, and waits for n1.
+func (c *cluster) upgradeN2AndBootN1() {
 	require.NoError(c.t, c.await(c.ctx, "n2 gives way", func(s *lab.Status) bool { return s.Nodes["n3"].Score == "1000" || s.Nodes["n3"].Score == "1" }))
 	c.upgradeN2()
+	require.NoError(c.t, c.await(c.ctx, "n2 waits for n1", func(s *lab.Status) bool {
+		return s.Nodes["n2"].SQL == "standby" && strings.Contains(s.Nodes["n2"].Attributes[lab.Resource+"-status"], "n1")
+	}))
+	require.NoError(c.t, c.Boot(c.ctx, "n1"))
 }
 
 // upgradeN2WhenN3HasGivenUp waits until n3 has reached migration-threshold: the older agent nominates it again and again.
