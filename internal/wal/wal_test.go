@@ -178,7 +178,8 @@ func TestHistoryAnswers(t *testing.T) {
 // anyHistory draws a history that PostgreSQL could have written.
 func anyHistory(t *rapid.T) History {
 	h := History{Timeline: Timeline(rapid.Uint32Range(1, math.MaxUint32).Draw(t, "timeline"))}
-	var tli, lsn uint64
+	var tli uint64
+	lsn := uint64(1 << 20) // WAL begins with the second segment, and a segment has at least 1 MB
 	for range rapid.IntRange(0, 8).Draw(t, "ancestors") {
 		tli += uint64(rapid.Uint32Range(1, 1<<20).Draw(t, "step"))
 		lsn += rapid.Uint64Range(0, 1<<40).Draw(t, "length")
