@@ -2,7 +2,6 @@ package query
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -15,30 +14,6 @@ import (
 
 	"pgsqlms/internal/wal"
 )
-
-// RecordLength streams until the first WAL data arrives, reads the length from it, and closes the connection.
-func RecordLength(ctx context.Context, c *Conn, begin wal.Position) (uint32, error) {
-	const xLogDataHeader = 25 // 'w', start LSN, the server's end of WAL, its clock
-	defer c.Close()
-	c.PgConn.Frontend().SendQuery(&pgproto3.Query{String: startReplicationSQL("", begin)})
-	if err := c.PgConn.Frontend().Flush(); err != nil {
-		return 0, err
-	}
-	for {
-		message, err := c.PgConn.ReceiveMessage(ctx)
-		if err != nil {
-			return 0, err
-		}
-		switch m := message.(type) {
-		case *pgproto3.ErrorResponse:
-			return 0, pgconn.ErrorResponseToPgError(m)
-		case *pgproto3.CopyData:
-			if len(m.Data) >= xLogDataHeader+4 && m.Data[0] == 'w' && binary.BigEndian.Uint64(m.Data[1:]) == uint64(begin.LSN) {
-				return binary.NativeEndian.Uint32(m.Data[xLogDataHeader:]), nil
-			}
-		}
-	}
-}
 
 // Terminate sends Terminate and waits until the server closes the connection, which it does after releasing everything the
 // session held (socket_close in pqcomm.c).
@@ -88,10 +63,10 @@ func (c *Conn) RestoreCommand(ctx context.Context) (string, error) {
 }
 
 // StartReplication runs START_REPLICATION and returns the server's refusal, if any. The server notices a removed segment only
-// when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is any.
+// when it reads it, after it has confirmed the start; so this waits for the first WAL data, if there is any. It must follow
+// Identify; see RequestWAL.
 func (c *Conn) StartReplication(ctx context.Context, slot string, from, end wal.Position) error {
-	c.PgConn.Frontend().SendQuery(&pgproto3.Query{String: startReplicationSQL(slot, from)})
-	if err := c.PgConn.Frontend().Flush(); err != nil {
+	if err := c.sendStartReplication(slot, from); err != nil {
 		return err
 	}
 	for {
@@ -112,10 +87,11 @@ func (c *Conn) StartReplication(ctx context.Context, slot string, from, end wal.
 	}
 }
 
-func startReplicationSQL(slot string, from wal.Position) string {
+func (c *Conn) sendStartReplication(slot string, from wal.Position) error {
 	command := "START_REPLICATION "
 	if slot != "" {
 		command += `SLOT "` + strings.ReplaceAll(slot, `"`, `""`) + `" `
 	}
-	return command + fmt.Sprintf("PHYSICAL %s TIMELINE %d", from.LSN, from.Timeline)
+	c.PgConn.Frontend().SendQuery(&pgproto3.Query{String: command + fmt.Sprintf("PHYSICAL %s TIMELINE %d", from.LSN, from.Timeline)})
+	return c.PgConn.Frontend().Flush()
 }

@@ -2,23 +2,19 @@ package walcopy
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
 
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
 )
 
 const (
-	// xLogDataHeader is the size of what precedes WAL in a message: 'w', the start LSN, the server's end of WAL, its clock.
-	xLogDataHeader = 25
-
 	// readSize is how many bytes one query reads of a file. It divides every segment size.
 	readSize = 1 << 20
 
@@ -30,11 +26,11 @@ type source struct {
 	client   conninfo.Client
 	conninfo conninfo.Conninfo
 
-	conn     *pgconn.PgConn // for replication commands
-	sendable wal.Position   // how far its WAL senders go
+	conn     *query.Conn  // for replication commands
+	sendable wal.Position // how far its WAL senders go
 }
 
-func (s *source) connect(ctx context.Context, forSQL bool) (*pgconn.PgConn, error) {
+func (s *source) connect(ctx context.Context, forSQL bool) (*query.Conn, error) {
 	configs, err := s.client.Configs(ctx, s.conninfo)
 	if err != nil {
 		return nil, err
@@ -47,26 +43,18 @@ func (s *source) connect(ctx context.Context, forSQL bool) (*pgconn.PgConn, erro
 			return nil, err
 		}
 	}
-	return conninfo.Open(ctx, configs[0])
-}
-
-func (s *source) close(ctx context.Context) {
-	if s.conn != nil {
-		_ = s.conn.Close(ctx)
-		s.conn = nil
-	}
-}
-
-// command runs a replication command that returns one row, of at least so many columns.
-func (s *source) command(ctx context.Context, text string, columns int) ([][]byte, error) {
-	results, err := s.conn.Exec(ctx, text).ReadAll()
+	conn, err := conninfo.Open(ctx, configs[0])
 	if err != nil {
 		return nil, err
 	}
-	if len(results) != 1 || len(results[0].Rows) != 1 || len(results[0].Rows[0]) < columns {
-		return nil, fmt.Errorf("%s: expected one row of %d columns", text, columns)
+	return &query.Conn{PgConn: conn}, nil
+}
+
+func (s *source) close() {
+	if s.conn != nil {
+		s.conn.Close()
+		s.conn = nil
 	}
-	return results[0].Rows[0], nil
 }
 
 // identify connects, and checks that the server has that system identifier.
@@ -74,27 +62,24 @@ func (s *source) identify(ctx context.Context, system string) (err error) {
 	if s.conn, err = s.connect(ctx, false); err != nil {
 		return err
 	}
-	row, err := s.command(ctx, "IDENTIFY_SYSTEM", 3)
+	found, sendable, err := s.conn.Identify(ctx)
 	if err != nil {
 		return err
 	}
-	if found := string(row[0]); found != system {
+	if found != system {
 		return fmt.Errorf("found the system identifier %s, expected %s", textparse.Clip(found), system)
 	}
-	if s.sendable.Timeline, err = wal.ParseTimeline(string(row[1])); err != nil {
-		return err
-	}
-	s.sendable.LSN, err = wal.ParseLSN(string(row[2]))
-	return err
+	s.sendable = sendable
+	return nil
 }
 
 // history returns the text of a history file.
 func (s *source) history(ctx context.Context, t wal.Timeline) (string, error) {
-	row, err := s.command(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
+	row, err := s.conn.Single(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
 	if err != nil {
 		return "", err
 	}
-	return string(row[1]), nil
+	return row.Text(1), nil
 }
 
 // sends reports whether the replication protocol reaches all of a part. A standby sends what it has replayed, and what it has received
@@ -110,13 +95,12 @@ func (s *source) stream(ctx context.Context, p part, deliver func([]byte) error)
 			return err
 		}
 	}
-	defer s.close(ctx)
-	s.conn.Frontend().SendQuery(&pgproto3.Query{String: fmt.Sprintf("START_REPLICATION PHYSICAL %s TIMELINE %d", p.from.LSN, p.from.Timeline)})
-	if err := s.conn.Frontend().Flush(); err != nil {
+	defer s.close()
+	if err := s.conn.RequestWAL(ctx, p.from); err != nil {
 		return err
 	}
 	for at := p.from.LSN; at < p.until; {
-		data, err := s.receive(ctx, at)
+		data, err := s.conn.ReceiveWAL(ctx, at)
 		if err != nil {
 			return err
 		}
@@ -129,42 +113,18 @@ func (s *source) stream(ctx context.Context, p part, deliver func([]byte) error)
 	return nil
 }
 
-// receive returns the WAL of the next message that has any, which must begin at an LSN.
-func (s *source) receive(ctx context.Context, at wal.LSN) ([]byte, error) {
-	for {
-		message, err := s.conn.ReceiveMessage(ctx)
-		if err != nil {
-			return nil, err
-		}
-		switch m := message.(type) {
-		case *pgproto3.ErrorResponse:
-			return nil, pgconn.ErrorResponseToPgError(m)
-		case *pgproto3.CopyDone, *pgproto3.ReadyForQuery:
-			return nil, fmt.Errorf("it has stopped sending at %s", at)
-		case *pgproto3.CopyData:
-			if len(m.Data) < xLogDataHeader || m.Data[0] != 'w' {
-				continue
-			}
-			if found := wal.LSN(binary.BigEndian.Uint64(m.Data[1:])); found != at {
-				return nil, fmt.Errorf("it has sent WAL from %s on, expected %s", found, at)
-			}
-			return m.Data[xLogDataHeader:], nil
-		}
-	}
-}
-
 // readFiles delivers a part by SQL, with a function that pg_rewind needs, too.
 func (s *source) readFiles(ctx context.Context, p part, w *Writer, deliver func([]byte) error) error {
-	const query, binaryFormat = "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, false)", 1
+	const sql, binaryFormat = "SELECT pg_catalog.pg_read_binary_file($1, $2, $3, false)", 1
 	conn, err := s.connect(ctx, true)
 	if err != nil {
 		return fmt.Errorf("it cannot stream WAL that it has not replayed since its start, and its files cannot be read: %w", err)
 	}
-	defer conn.Close(ctx)
+	defer conn.Close()
 	for at := p.from; at.LSN < p.until; {
 		size := int64(min(readSize-at.LSN%readSize, p.until-at.LSN))
 		args := [][]byte{[]byte("pg_wal/" + at.SegmentFile(w.Segment)), strconv.AppendInt(nil, w.offset(at.LSN), 10), strconv.AppendInt(nil, size, 10)}
-		result := conn.ExecParams(ctx, query, args, nil, nil, []int16{binaryFormat}).Read()
+		result := conn.PgConn.ExecParams(ctx, sql, args, nil, nil, []int16{binaryFormat}).Read()
 		if said := new(pgconn.PgError); errors.As(result.Err, &said) && said.Code == codeNoPrivilege {
 			return fmt.Errorf("%w; the role in primary_conninfo needs EXECUTE on pg_read_binary_file(text, bigint, bigint, boolean)", result.Err)
 		}

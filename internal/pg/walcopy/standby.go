@@ -15,7 +15,7 @@ import (
 func FromStandby(ctx context.Context, i *pg.Instance, c pg.Conninfo, until wal.Position) error {
 	return Copy(ctx, i, func(w *Writer) error {
 		s := &source{client: i.Libpq(), conninfo: c}
-		defer s.close(ctx)
+		defer s.close()
 		if err := s.identify(ctx, w.system); err != nil {
 			return err
 		}
