@@ -27,7 +27,7 @@ func TestRealNoPrimaryWithoutWALSenders(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'application_name=b'\n")
 	a.Down(t, pg.Fast)
 	a.Configure(t, "max_wal_senders = 0\n")
-	require.ErrorContains(t, a.Server.StartStandby(t.Context()), "insufficient parameter settings")
+	require.ErrorContains(t, a.Server.StartStandby(t.Context()), "max_wal_senders = 0 is a lower setting")
 	require.NoError(t, os.Remove(filepath.Join(a.Conf.DataDir, "standby.signal")))
 	a.Run(t, "pg_ctl", "start", "-w", "-D", a.Conf.DataDir, "-l", filepath.Join(a.Conf.DataDir, "first.log"))
 	a.Down(t, pg.Fast)

@@ -309,7 +309,9 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 		from.ctl("start")
 		require.NoError(t, os.RemoveAll(i.Layout.DataDir))
 		require.NoError(t, here.Tool("pg_basebackup", "-h", from.Root, "-D", i.Layout.DataDir, "-c", "fast", "--no-sync"))
-		require.NoError(t, here.Tool("pg_verifybackup", i.Layout.DataDir))
+		if here.Major >= 13 {
+			require.NoError(t, here.Tool("pg_verifybackup", i.Layout.DataDir))
+		}
 		require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'"))
 		require.NoError(t, i.db.SetStandby(t.Context()))
 		i.Node, i.cib = from.Node, from.cib

@@ -44,7 +44,17 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 	run("", "CREATE DATABASE shop", "CREATE DATABASE odd", "CREATE ROLE plain",
 		"UPDATE pg_database SET datcollate = 'xx_XX.UTF-8' WHERE datname = 'odd'",
 		"ALTER DATABASE odd SET session_preload_libraries = '$libdir/auto_explain', '/bin/sh', '/no/such'")
-	run("shop", "CREATE EXTENSION hstore SCHEMA public", `CREATE TABLE public.t (name text COLLATE "und-x-icu" PRIMARY KEY)`)
+	run("shop", "CREATE EXTENSION hstore SCHEMA public")
+	conn, err := i.Connect(t.Context())
+	require.NoError(t, err)
+	defer conn.Close()
+	icu, err := conn.Rows(t.Context(), "SELECT 1 FROM pg_collation WHERE collname = 'und-x-icu'", 1) // conda-forge builds 12 without ICU
+	require.NoError(t, err)
+	providers := []Provider{Libc}
+	if len(icu) > 0 {
+		run("shop", `CREATE TABLE public.t (name text COLLATE "und-x-icu" PRIMARY KEY)`)
+		providers = append(providers, ICU)
+	}
 
 	found, err := Test(t.Context(), i, nil)
 	require.NoError(t, err)
@@ -55,17 +65,14 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 	require.NoError(t, err)
 	assert.Subset(t, needs.Libraries, map[string][]string{"hstore": {"shop"}, "auto_explain": {"odd"}})
 	assert.NotContains(t, needs.Libraries, "citext")
-	assert.ElementsMatch(t, []Provider{Libc, ICU}, needs.Providers)
+	assert.ElementsMatch(t, providers, needs.Providers)
 
-	conn, err := i.Connect(t.Context())
-	require.NoError(t, err)
-	defer conn.Close()
 	_, err = conn.Rows(t.Context(), "SET ROLE plain", 0)
 	require.NoError(t, err)
 	locales, err := ReadLocales(t.Context(), conn, machine.Major)
 	require.NoError(t, err)
 	assert.Equal(t, map[string][]string{"xx_XX.UTF-8": {"odd"}}, locales.Missing)
-	assert.NotEmpty(t, locales.Versions[ICU])
+	assert.Equal(t, len(icu) > 0, locales.Versions[ICU] != "")
 	if machine.Major >= databaseVersionMajor {
 		assert.Regexp(t, `^2\.\d+$`, locales.Versions[Libc])
 	}

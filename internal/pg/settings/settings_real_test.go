@@ -352,7 +352,7 @@ func TestRealTrialChecksHugePagesForAnySetting(t *testing.T) {
 	}
 	s := newServer(t)
 	require.NoError(t, machine.Configure(filepath.Join(s.DataDir, "postgresql.conf"), "huge_pages = on"))
-	refused, err := Validate(t.Context(), s.Config, List{"track_activity_query_size": "1MB"})
+	refused, err := Validate(t.Context(), s.Config, List{"track_activity_query_size": "100kB"})
 	require.NoError(t, err)
 	assert.Contains(t, refused.String(), "huge pages")
 }
