@@ -6,7 +6,6 @@ import (
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
-	"fmt"
 	"io/fs"
 	"strings"
 	"syscall"
@@ -34,7 +33,7 @@ func (c Client) readIdentity(v Values) (*tls.Certificate, error) {
 	if !isPrivateKey(key.info) {
 		return nil, refusal{badCertificate("%s, the key of the client's certificate, has mode %04o, expected 0600, or 0640 if it is root's", keyPath, key.info.Mode().Perm())}
 	}
-	plain, err := c.plainKey(key.text, v["sslpassword"])
+	plain, err := plainKey(key.text, v["sslpassword"])
 	if err != nil {
 		return nil, badCertificate("%s, the key of the client's certificate: %w", keyPath, err)
 	}
@@ -55,16 +54,13 @@ func isPrivateKey(info fs.FileInfo) bool {
 // plainKey converts a key in DER or PEM to unencrypted PEM.
 //
 //nolint:staticcheck // the old encryption is weak, and libpq reads it
-func (c Client) plainKey(text []byte, passphrase string) ([]byte, error) {
-	const derSince = 13
+func plainKey(text []byte, passphrase string) ([]byte, error) {
 	block, rest := pem.Decode(text)
 	for block != nil && !strings.HasSuffix(block.Type, "PRIVATE KEY") {
 		block, rest = pem.Decode(rest)
 	}
 	var err error
 	switch {
-	case block == nil && c.Version < derSince:
-		err = fmt.Errorf("it is not in PEM, and libpq %d reads no other format", c.Version)
 	case block == nil:
 	case block.Type == "ENCRYPTED PRIVATE KEY":
 		err = errors.New("a key that is encrypted by PKCS #8 is not supported, expected one without a passphrase")

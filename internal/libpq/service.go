@@ -67,13 +67,8 @@ func (c Client) readSection(path string, f file, name string, values Values) (fo
 	if f.err != nil {
 		return false, refusef("the service file cannot be read: %w", f.err)
 	}
-	const trimsSince = 13
-	trailing := "\r"
-	if c.Version >= trimsSince {
-		trailing = conninfoSpace
-	}
 	for n, line := range strings.Split(string(f.text), "\n") {
-		line = strings.TrimRight(strings.TrimLeft(line, conninfoSpace), trailing)
+		line = strings.Trim(line, conninfoSpace)
 		switch {
 		case line == "" || line[0] == '#':
 		case line[0] == '[' && found:

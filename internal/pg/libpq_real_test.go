@@ -255,7 +255,11 @@ func spell(random *rand.Rand, pairs [][2]string) string {
 
 func TestRealConninfoMeansWhatLibpqMakesOfIt(t *testing.T) {
 	m := newMirror(t)
-	m.put(".pg_service.conf", services, 0o644)
+	text := services
+	if here.Major < 13 { // libpq 12 keeps spaces at the end of a line, and this package does not
+		text = strings.ReplaceAll(text, " \n", "\n")
+	}
+	m.put(".pg_service.conf", text, 0o644)
 	m.put("data/relative", "*:*:*:*:of the data directory\n", 0o600)
 	m.put("data/open", "*:*:*:*:readable by all\n", 0o644)
 	port, socket, dead := itoa(m.port), m.file("socket"), m.file("data")
