@@ -103,12 +103,18 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 	return s, nil
 }
 
-// suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal.
+// outrankShare is the share of a refused promotion's remaining time that raising admin_epoch may take.
+const outrankShare = 0.5
+
+// suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal. It also raises
+// admin_epoch: Pacemaker first restarts this standby, so a lost primary may be back before a monitor has done that.
 func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record *election.Record) error {
 	v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
 	self := v.Req.CachedNodeName()
-	// The lost primary may be back before the next monitor, because Pacemaker first restarts this standby.
-	err := errors.Join(v.Scores.SuspendAll(ctx, self), v.List.OutrankLostPrimary(ctx, self, record))
+	err := v.Scores.SuspendAll(ctx, self)
+	ctx, cancel := timing.Part(ctx, outrankShare)
+	defer cancel()
+	err = errors.Join(err, v.List.OutrankLostPrimary(ctx, self, record))
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}
