@@ -39,11 +39,20 @@ func (c *Conn) History(ctx context.Context, t wal.Timeline) (wal.History, error)
 	if t == 1 {
 		return wal.History{Timeline: 1}, nil
 	}
-	r, err := c.Single(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
+	text, err := c.HistoryFile(ctx, t)
 	if err != nil {
 		return wal.History{}, err
 	}
-	return wal.ParseHistory(t, r.Text(1))
+	return wal.ParseHistory(t, text)
+}
+
+// HistoryFile returns the text of a timeline's history file.
+func (c *Conn) HistoryFile(ctx context.Context, t wal.Timeline) (string, error) {
+	r, err := c.Single(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
+	if err != nil {
+		return "", err
+	}
+	return r.Text(1), nil
 }
 
 // IsStandby reports whether the server is a standby, and works over a physical replication connection. Since 14 the server

@@ -24,7 +24,7 @@ func (c *Conn) RequestWAL(ctx context.Context, from wal.Position) error {
 	return c.sendStartReplication("", from)
 }
 
-// ReceiveWAL returns the WAL of the next message that has any, which must begin at an LSN. The bytes are valid until the next call.
+// ReceiveWAL returns the WAL of the next message that has any, which must begin at the LSN at. The bytes are valid until the next call.
 func (c *Conn) ReceiveWAL(ctx context.Context, at wal.LSN) ([]byte, error) {
 	for {
 		message, err := c.PgConn.ReceiveMessage(ctx)

@@ -92,12 +92,12 @@ func (c *Conn) Identify(ctx context.Context) (system string, end wal.Position, e
 	if err != nil {
 		return "", wal.Position{}, err
 	}
-	end, err = PositionOf(r)
+	end, err = positionOf(r)
 	return r.Text(0), end, err
 }
 
-// PositionOf reads timeline and LSN of an answer to IDENTIFY_SYSTEM.
-func PositionOf(r Row) (wal.Position, error) {
+// positionOf reads timeline and LSN of an answer to IDENTIFY_SYSTEM.
+func positionOf(r Row) (wal.Position, error) {
 	timeline, err := wal.ParseTimeline(r.Text(1))
 	if err != nil {
 		return wal.Position{}, fmt.Errorf("IDENTIFY_SYSTEM: %w", err)

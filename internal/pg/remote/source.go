@@ -72,12 +72,7 @@ func (cl *Client) AskSource(ctx context.Context, c conninfo.Conninfo, slot strin
 	if s.CheckpointTimeout, err = conn.CheckpointTimeout(ctx); err != nil {
 		return s, err
 	}
-	r, err := conn.Single(ctx, "IDENTIFY_SYSTEM", 3)
-	if err != nil {
-		return s, err
-	}
-	s.System = r.Text(0)
-	if s.End, err = query.PositionOf(r); err != nil {
+	if s.System, s.End, err = conn.Identify(ctx); err != nil {
 		return s, err
 	}
 	if s.History, err = conn.History(ctx, s.End.Timeline); err != nil || end.IsZero() {

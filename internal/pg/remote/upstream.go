@@ -145,19 +145,15 @@ type StandbyState struct {
 
 // ask sends the commands that a WAL receiver would, until one gets a bad answer. A server's error is returned as is.
 func (cl *Client) ask(ctx context.Context, c *query.Conn, f StandbyState, u *Upstream) error {
-	r, err := c.Single(ctx, "IDENTIFY_SYSTEM", 3)
+	found, end, err := c.Identify(ctx)
 	if err != nil {
 		return err
 	}
-	if found := r.Text(0); found != f.SystemIdentifier {
+	if found != f.SystemIdentifier {
 		u.Refusal = fmt.Sprintf("database system identifier differs between the primary and standby (the primary's is %s, the standby's %s)",
 			textparse.Clip(found), f.SystemIdentifier)
 		u.Foreign = true
 		return nil
-	}
-	end, err := query.PositionOf(r)
-	if err != nil {
-		return err
 	}
 	u.Timeline, u.End, u.Replaying = end.Timeline, end.LSN, !f.Complete
 	if u.History, err = c.History(ctx, end.Timeline); err != nil {

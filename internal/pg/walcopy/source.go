@@ -73,15 +73,6 @@ func (s *source) identify(ctx context.Context, system string) (err error) {
 	return nil
 }
 
-// history returns the text of a history file.
-func (s *source) history(ctx context.Context, t wal.Timeline) (string, error) {
-	row, err := s.conn.Single(ctx, fmt.Sprintf("TIMELINE_HISTORY %d", t), 2)
-	if err != nil {
-		return "", err
-	}
-	return row.Text(1), nil
-}
-
 // sends reports whether the replication protocol reaches all of a part. A standby sends what it has replayed, and what it has received
 // since its start on the timeline that it replays (GetStandbyFlushRecPtr in walsender.c). A delayed one that was restarted has more.
 func (s *source) sends(p part) bool {

@@ -38,7 +38,7 @@ func (w *Writer) copyHistories(ctx context.Context, s *source, t wal.Timeline) (
 	if t == w.End.Timeline {
 		return wal.History{Timeline: t}, nil
 	}
-	last, err := s.history(ctx, t)
+	last, err := s.conn.HistoryFile(ctx, t)
 	if err != nil {
 		return wal.History{}, err
 	}
@@ -48,7 +48,7 @@ func (w *Writer) copyHistories(ctx context.Context, s *source, t wal.Timeline) (
 	}
 	for next := w.End.Timeline + 1; next <= t && err == nil; next++ {
 		var text string
-		if text, err = s.history(ctx, next); err == nil {
+		if text, err = s.conn.HistoryFile(ctx, next); err == nil {
 			err = w.WriteHistory(next, text)
 		}
 	}
