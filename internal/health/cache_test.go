@@ -50,6 +50,7 @@ func TestOldLooks(t *testing.T) {
 		s.Fresh = 0
 		require.Equal(t, "xx", get(), "%s: the one before is known", name)
 
+		s.Finish() // Get returns before the probe gives up its lock
 		unlock, err := s.tryLock()
 		require.NoError(t, err)
 		require.NotNil(t, unlock)

@@ -6,6 +6,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 	"unicode/utf8"
@@ -23,6 +24,7 @@ import (
 // agent that is blocked on it cannot be killed. Call Close when done.
 type Logger struct {
 	stderr   io.Writer
+	writing  sync.Mutex // for stderr: the steps of an action run side by side
 	tag      string
 	terminal bool
 	facility int               // syslog's number, -1 for none
@@ -97,23 +99,29 @@ func (l *Logger) Debugf(format string, args ...any) {
 func (l *Logger) ExitReason(reason string) {
 	reason = oneLine(reason)
 	l.Errorf("%s", reason)
-	fmt.Fprintln(l.stderr, ReasonPrefix+reason)
+	l.toStderr(ReasonPrefix + reason)
 }
 
 // Degraded tells Pacemaker what is wrong with an instance that still runs. Each monitor repeats that, so it is not logged
 // here.
 func (l *Logger) Degraded(reason string) {
-	fmt.Fprintln(l.stderr, ReasonPrefix+oneLine(reason))
+	l.toStderr(ReasonPrefix + oneLine(reason))
+}
+
+func (l *Logger) toStderr(line string) {
+	l.writing.Lock()
+	defer l.writing.Unlock()
+	fmt.Fprintln(l.stderr, line)
 }
 
 func (l *Logger) write(severity int, level, format string, args []any) {
 	text := level + ": " + oneLine(fmt.Sprintf(format, args...))
 	if l.terminal {
-		fmt.Fprintln(l.stderr, text)
+		l.toStderr(text)
 		return
 	}
 	if l.facility < 0 && l.file == nil {
-		fmt.Fprintf(l.stderr, "%s: %s\n", l.tag, text)
+		l.toStderr(l.tag + ": " + text)
 		return
 	}
 	if l.facility >= 0 {
@@ -122,7 +130,7 @@ func (l *Logger) write(severity int, level, format string, args []any) {
 	if l.file != nil {
 		err := l.file.Write(fmt.Sprintf("%s:\t%s %s\n", l.tag, time.Now().Format("Jan 02 15:04:05"), text))
 		if err != nil && l.facility < 0 {
-			fmt.Fprintf(l.stderr, "%s: %s\n", l.tag, text)
+			l.toStderr(l.tag + ": " + text)
 		}
 	}
 }

@@ -89,6 +89,8 @@ func (f *FakeCluster) NodeName(context.Context) (string, error) { return "b", f.
 func (f *FakeCluster) Check() error { return f.Failing }
 
 func (f *FakeCluster) Members(context.Context) ([]string, error) {
+	f.Mu.Lock()
+	defer f.Mu.Unlock()
 	return slices.DeleteFunc([]string{"a", "b", "c"}, func(name string) bool {
 		node, known := f.ClusterState.Node(name)
 		return known && !node.Online
