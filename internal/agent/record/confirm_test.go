@@ -93,3 +93,12 @@ func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
 		assert.Equal(t, want, k.Version.Revision, node)
 	}
 }
+
+// The standby a streams from the new primary b, whose first monitor has not recorded timeline 2 yet.
+func TestARecordOfAnEarlierTimelineIsReadAgain(t *testing.T) {
+	a, _, begun := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=c sync=c:1:a,b next=b:1:a,c:1@0/100", map[string]string{})
+	_, err := a.Records.ConfirmWithPrimary(t.Context(), &begun, 2)
+	require.NoError(t, err)
+	require.True(t, a.Records.IsConfirmed(2), "the primary has nothing to confirm until the record changes")
+	require.False(t, a.Records.IsLasting(2))
+}
