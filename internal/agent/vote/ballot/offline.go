@@ -30,6 +30,9 @@ const lsnRequestValidity = time.Minute
 // the election waits until the LSN request has expired.
 const probeRequestTimeout = 4 * time.Second
 
+// readBackShare is the share of that time that attrd gets to pass the LSN request on.
+const readBackShare = 0.5
+
 // requestSeparator separates the ballot from the request in an answer.
 const requestSeparator = " summons="
 
@@ -119,10 +122,23 @@ func (b *Box) sendRequest(ctx context.Context, self, node string) error {
 	}
 	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	if err := b.CRM.SetPrivate(wait, node, b.Req.Attribute(attrLSNRequest), b.lsnRequest(self)); err != nil {
+	request := b.lsnRequest(self)
+	if err := b.CRM.SetPrivate(wait, node, b.Req.Attribute(attrLSNRequest), request); err != nil {
 		return err
 	}
+	b.awaitRequest(wait, node, request)
 	return b.CRM.Probe(wait, b.Req.Instance, node)
+}
+
+// awaitRequest waits until attrd has passed a request on. A probe that overtakes it answers nothing, and the election then waits until
+// the request has expired.
+func (b *Box) awaitRequest(ctx context.Context, node, request string) {
+	ctx, cancel := timing.Part(ctx, readBackShare)
+	defer cancel()
+	_ = timing.AwaitAttributes(ctx, func(ctx context.Context, _ bool) (bool, error) { // the probe is tried in any case
+		found, _, err := b.CRM.Private(ctx, node, b.Req.Attribute(attrLSNRequest))
+		return found == request, err
+	})
 }
 
 // lsnRequest returns this node's current request, which answers must quote. It is empty if there is none.

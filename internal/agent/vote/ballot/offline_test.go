@@ -182,3 +182,28 @@ func TestTheRequestForAProbeMayTakeAsLongAsTheElection(t *testing.T) {
 		require.NoError(t, err)
 	})
 }
+
+// slowAttrd passes an update on a second after it has accepted it.
+type slowAttrd struct{ *agenttest.FakeCluster }
+
+func (s slowAttrd) SetPrivate(ctx context.Context, node, name, value string) error {
+	time.AfterFunc(time.Second, func() { _ = s.FakeCluster.SetPrivate(ctx, node, name, value) })
+	return nil
+}
+
+func (s slowAttrd) Probe(ctx context.Context, resource, node string) error {
+	if _, requested, _ := s.Private(ctx, node, "summons-pgsqld"); !requested {
+		return nil // such a probe answers nothing
+	}
+	return s.FakeCluster.Probe(ctx, resource, node)
+}
+
+func TestTheProbeWaitsForTheRequest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		cluster, a, nominee := waitsForC(t)
+		a.CRM, a.Req.Deadline = slowAttrd{cluster}, time.Now().Add(time.Minute)
+		a.Wire()
+		require.Empty(t, nominee())
+		require.Equal(t, []string{"c"}, cluster.Probed)
+	})
+}
