@@ -14,8 +14,9 @@ import (
 func (rk *Keeper) IsConfirmed(t wal.Timeline) bool { return rk.isConfirmed(rk.Stored(), t) }
 
 // IsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
-// change of the CIB. A primary that is alone may soon wait for this standby again, and a new primary soon records its timeline.
-// Until the standby has stored that, it could not take over after a power loss.
+// change of the CIB. A primary that is alone may soon wait for this standby again. Until the standby has stored that, it could not
+// take over after a power loss. And a new primary confirms a standby only once that has stored the record of the new timeline. No
+// such record follows if the primary is outside the cluster.
 func (rk *Keeper) IsLasting(t wal.Timeline) bool {
 	s := rk.Stored()
 	behind := s.Record.Synchronous() && s.Record.History.Timeline < t && !s.FollowsOutside

@@ -26,12 +26,9 @@ import (
 // that still waits then asks again.
 const lsnRequestValidity = time.Minute
 
-// probeRequestTimeout is the time for the request for a probe if the nomination has less left. After a cancelled request,
-// the election waits until the LSN request has expired.
+// probeRequestTimeout is the time for setting the LSN request, and again for asking for the probe, if the nomination has less
+// left. If either is cancelled, the election waits until the LSN request has expired.
 const probeRequestTimeout = 4 * time.Second
-
-// readBackShare is the share of that time that attrd gets to pass the LSN request on.
-const readBackShare = 0.5
 
 // requestSeparator separates the ballot from the request in an answer.
 const requestSeparator = " summons="
@@ -116,29 +113,27 @@ func (b *Box) stoppedOnPurpose(ctx context.Context, nodes []string) (stopped []s
 // sendRequest sets the current request on a node, and asks for a probe there.
 func (b *Box) sendRequest(ctx context.Context, self, node string) error {
 	b.Log.Infof("PostgreSQL on %s is stopped on purpose: a probe is to tell where its WAL ends", node)
+	name, request := b.Req.Attribute(attrLSNRequest), b.lsnRequest(self)
+	setting, cancel := b.forRequest(ctx)
+	defer cancel()
+	if err := b.CRM.SetPrivate(setting, node, name, request); err != nil {
+		return err
+	}
+	// A probe that overtakes the request answers nothing, and the election then waits until the request has expired. If the
+	// request does not read back in time, the probe is tried all the same.
+	_ = b.Peers.AwaitAttribute(setting, node, name, request)
+	probing, cancel := b.forRequest(ctx)
+	defer cancel()
+	return b.CRM.Probe(probing, b.Req.Instance, node)
+}
+
+// forRequest returns the context for one of the two steps of sendRequest.
+func (b *Box) forRequest(ctx context.Context) (context.Context, context.CancelFunc) {
 	timeout := min(probeRequestTimeout, time.Until(b.Req.Deadline)/2)
 	if deadline, ok := ctx.Deadline(); ok {
 		timeout = max(timeout, time.Until(deadline))
 	}
-	wait, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
-	defer cancel()
-	request := b.lsnRequest(self)
-	if err := b.CRM.SetPrivate(wait, node, b.Req.Attribute(attrLSNRequest), request); err != nil {
-		return err
-	}
-	b.awaitRequest(wait, node, request)
-	return b.CRM.Probe(wait, b.Req.Instance, node)
-}
-
-// awaitRequest waits until attrd has passed a request on. A probe that overtakes it answers nothing, and the election then waits until
-// the request has expired.
-func (b *Box) awaitRequest(ctx context.Context, node, request string) {
-	ctx, cancel := timing.Part(ctx, readBackShare)
-	defer cancel()
-	_ = timing.AwaitAttributes(ctx, func(ctx context.Context, _ bool) (bool, error) { // the probe is tried in any case
-		found, _, err := b.CRM.Private(ctx, node, b.Req.Attribute(attrLSNRequest))
-		return found == request, err
-	})
+	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
 }
 
 // lsnRequest returns this node's current request, which answers must quote. It is empty if there is none.
