@@ -37,6 +37,8 @@ func FatalIn(output string) (fatal string) {
 		switch {
 		case level == "DETAIL" && follows:
 			fatal += ": " + strings.TrimSuffix(text, ".")
+		case level == "LOG" && text == "database system is shut down": // PostgreSQL 12 does not mark a start in the collector's file
+			logged = ""
 		case level == "LOG" && logged == "" && !beginsWithAny(text, routine):
 			logged, _, _ = strings.Cut(text, ", near token") // the token may be a part of a password
 		}

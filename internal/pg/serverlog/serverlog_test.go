@@ -21,3 +21,15 @@ func TestComplaint(t *testing.T) {
 		assert.Equal(t, want, ExitReason(output))
 	}
 }
+
+func TestTheCauseIsNotFromAnEarlierRun(t *testing.T) {
+	const log = `LOG:  database system was shut down in recovery at 2027-01-02 18:35:57 UTC
+FATAL:  hot standby is not possible because max_connections = 5 is a lower setting than on the master server (its value was 100)
+LOG:  aborting startup due to startup process failure
+LOG:  database system is shut down
+LOG:  configuration file "/dev/null" contains no entries
+FATAL:  could not load pg_hba.conf
+LOG:  database system is shut down
+`
+	assert.Equal(t, `configuration file "/dev/null" contains no entries (could not load pg_hba.conf)`, FatalIn(log))
+}
