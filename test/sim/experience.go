@@ -47,7 +47,7 @@ type experience struct {
 
 	// Since the node was informed last:
 	interrupted bool    // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
-	setAside    bool    // it was stopped in such a way that a primary may go on alone without telling it
+	setAside    bool    // a primary may go on alone without telling it, after some kinds of stop and after a change of sites
 	suspects    []*node // these nodes were the primary, or may have been promoted
 
 	// mayRunAlone means that it was the primary without any standby, and that no standby has been informed since.

@@ -91,8 +91,12 @@ func (c *cluster) leadToSite() bool {
 	return true
 }
 
+// forgetRecord deletes the record. With it ends the primary's duty to tell a node that it goes on alone, until that node is informed again.
 func (c *cluster) forgetRecord() {
 	c.pacemaker.SetRecord(c.console(), "")
+	for _, n := range c.nodes {
+		n.setAside = true
+	}
 	for _, n := range c.members() {
 		c.pacemaker.SetScore(c.console(), n.Node, 0)
 	}
