@@ -30,8 +30,7 @@ func (l *Launched) exitReason() string {
 	if path == "" || !complete && !l.wroteTo(path) { // it would end with an earlier start
 		return ""
 	}
-	output = l.logEnd(path, 0)
-	return serverlog.FatalIn(output[max(0, strings.LastIndex(output, "starting PostgreSQL")):])
+	return serverlog.FatalIn(l.logEnd(path, 0))
 }
 
 // awaitCollector reports whether the logging collector exits in time. The postmaster does not wait for it, so until then its

@@ -29,16 +29,14 @@ var (
 	routine = []string{"skipping missing", "starting PostgreSQL", "listening on ", "redirecting log output", "ending log output"}
 )
 
-// FatalIn returns the last error of level FATAL or PANIC, with its cause or detail; empty if there is none.
+// FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if there is none.
 func FatalIn(output string) (fatal string) {
 	logged, follows := "", false
-	for line := range strings.Lines(output) {
+	for _, line := range lastRun(output) {
 		level, text := message(line)
 		switch {
 		case level == "DETAIL" && follows:
 			fatal += ": " + strings.TrimSuffix(text, ".")
-		case level == "LOG" && text == "database system is shut down": // PostgreSQL 12 does not mark a start in the collector's file
-			logged = ""
 		case level == "LOG" && logged == "" && !beginsWithAny(text, routine):
 			logged, _, _ = strings.Cut(text, ", near token") // the token may be a part of a password
 		}
@@ -50,6 +48,22 @@ func FatalIn(output string) (fatal string) {
 		}
 	}
 	return fatal
+}
+
+// lastRun returns the lines of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
+// does not mark a start in that file, so any message after a shutdown begins a run, too.
+func lastRun(output string) (lines []string) {
+	ended := false
+	for line := range strings.Lines(output) {
+		if level, text := message(line); level != "" {
+			if ended || level == "LOG" && strings.HasPrefix(text, "starting PostgreSQL") {
+				lines = nil
+			}
+			ended = level == "LOG" && text == "database system is shut down"
+		}
+		lines = append(lines, line)
+	}
+	return lines
 }
 
 // message splits a log line into level and text, whatever log_line_prefix puts before the level.
