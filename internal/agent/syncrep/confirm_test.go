@@ -65,8 +65,10 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 	} {
 		a, cluster, r := agenttest.MonitoredWith(t, "a", "serial=5 timeline=1 node=b revision=2 sync=b:1:a", c.private)
 		cluster.ClusterState = agenttest.ThreeNodes(c.state)
+		members, err := cluster.Members(t.Context())
+		require.NoError(t, err)
 		for range 2 {
-			require.NoError(t, a.List.OutrankLostPrimary(t.Context(), "a", &r))
+			require.NoError(t, a.List.OutrankLostPrimary(t.Context(), "a", members, &r))
 		}
 		assert.Equal(t, c.raised, cluster.Preferred, name)
 	}

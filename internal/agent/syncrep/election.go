@@ -66,13 +66,9 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 // OutrankLostPrimary raises admin_epoch while an election waits, as a promotion would. Otherwise the CIB of a primary that was cut
 // off could replace this one, with the administrator's changes. Only a node that has streamed since it joined the cluster knows that
 // its own CIB is not the older one.
-func (sy *Keeper) OutrankLostPrimary(ctx context.Context, self string, record *election.Record) error {
-	if !sy.Records.KeepsList() || record == nil || sy.State.Get().Outranked {
+func (sy *Keeper) OutrankLostPrimary(ctx context.Context, self string, members []string, record *election.Record) error {
+	if !sy.Records.KeepsList() || record == nil || sy.State.Get().Outranked || slices.Contains(members, record.Node) {
 		return nil
-	}
-	members, err := sy.CRM.Members(ctx)
-	if err != nil || slices.Contains(members, record.Node) {
-		return err
 	}
 	_, streamed, err := sy.CRM.Private(ctx, self, sy.Req.Attribute(attrKeepsList))
 	if err != nil || !streamed {

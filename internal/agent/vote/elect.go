@@ -114,7 +114,11 @@ func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record 
 	err := v.Scores.SuspendAll(ctx, self)
 	ctx, cancel := timing.Part(ctx, outrankShare)
 	defer cancel()
-	err = errors.Join(err, v.List.OutrankLostPrimary(ctx, self, record))
+	members, unraised := v.CRM.Members(ctx)
+	if unraised == nil {
+		unraised = v.List.OutrankLostPrimary(ctx, self, members, record)
+	}
+	err = errors.Join(err, unraised)
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}

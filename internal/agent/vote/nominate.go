@@ -154,7 +154,8 @@ func (v *Voter) nominateAmong(
 	}
 	if n.Node == "" {
 		notice, untried := v.Outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.CRM, vacancy, n))
-		return Nomination{Waiting: notice}, errors.Join(err, untried, v.List.OutrankLostPrimary(ctx, vacancy.Votes[0].Node, vacancy.Record))
+		unraised := v.List.OutrankLostPrimary(ctx, vacancy.Votes[0].Node, vacancy.Members, vacancy.Record)
+		return Nomination{Waiting: notice}, errors.Join(err, untried, unraised)
 	}
 	return v.giveFirstScore(ctx, vacancy, n, scores)
 }
