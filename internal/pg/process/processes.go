@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -65,14 +66,8 @@ func (t *Table) serverProcesses() (found []process, err error) {
 	if err != nil {
 		return nil, err
 	}
-	found, err = t.scan(dir)
-	if errors.Is(err, errDenied) {
-		err = t.asRunner(func() error {
-			found, err = t.scan(dir)
-			return err
-		})
-	}
-	return found, err
+	unasked := t.inspect(func() bool { found, err = t.scan(dir); return !errors.Is(err, errDenied) })
+	return found, cmp.Or(unasked, err)
 }
 
 // RunningAs returns the data directory's server processes that run as uid instead of the system user. Nothing is done as that

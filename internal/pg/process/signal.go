@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -113,13 +114,7 @@ func (t *Table) Owns(pid int) (ours bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	look := func() error {
-		p, err := t.examine(pid, dir)
-		ours = p != nil
-		return err
-	}
-	if err = look(); errors.Is(err, errDenied) {
-		err = t.asRunner(look)
-	}
-	return ours, err
+	var p *process
+	unasked := t.inspect(func() bool { p, err = t.examine(pid, dir); return !errors.Is(err, errDenied) })
+	return p != nil, cmp.Or(unasked, err)
 }

@@ -30,9 +30,9 @@ func (t *Table) asUser(fn func() error) error   { return command.AsUser(t.owner,
 func (t *Table) asRunner(fn func() error) error { return command.AsUser(t.runner, fn) }
 func (t *Table) pidFilePath() string            { return filepath.Join(t.dataDir, "postmaster.pid") }
 
-// inspect calls look, which reads /proc. If that finds nothing, inspect calls it again as the system user, because root may not
+// inspect calls look, which reads /proc. If that has no answer, inspect calls it again as the system user, because root may not
 // inspect other users' processes in a container without the capability SYS_PTRACE.
-func (t *Table) inspect(look func() (found bool)) error {
+func (t *Table) inspect(look func() (answered bool)) error {
 	if look() {
 		return nil
 	}
