@@ -25,8 +25,8 @@ func (cl *Client) TryReplication(ctx context.Context, at conninfo.Conninfo) (str
 		return "", err
 	}
 	defer c.Close()
-	r, err := c.Single(ctx, "IDENTIFY_SYSTEM", 1)
-	return r.Text(0), err
+	system, _, err := c.Identify(ctx)
+	return system, err
 }
 
 // ReportAt returns the report of another server.
