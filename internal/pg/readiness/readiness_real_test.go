@@ -48,8 +48,9 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 	conn, err := i.Connect(t.Context())
 	require.NoError(t, err)
 	defer conn.Close()
-	icu, err := conn.Rows(t.Context(), "SELECT 1 FROM pg_collation WHERE collname = 'und-x-icu'", 1) // conda-forge builds 12 without ICU
+	icu, err := conn.Rows(t.Context(), "SELECT 1 FROM pg_collation WHERE collname = 'und-x-icu'", 1)
 	require.NoError(t, err)
+	require.True(t, len(icu) > 0 || machine.Major < 13, "only conda-forge's PostgreSQL 12 is built without ICU")
 	providers := []Provider{Libc}
 	if len(icu) > 0 {
 		run("shop", `CREATE TABLE public.t (name text COLLATE "und-x-icu" PRIMARY KEY)`)
