@@ -11,7 +11,6 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/remote"
 )
@@ -77,10 +76,8 @@ func (sb *Monitor) endCascade(ctx context.Context, status query.Status, deadline
 
 // endSendersTo ends the walsenders that serve these nodes. A backup or a replica outside the cluster may also stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
-	for _, sender := range sb.Server.WALSendersTo(ctx, nodes) {
-		if err := sb.DB.EndSender(pg.Worker{PID: sender.PID}); err != nil {
-			sb.Log.Infof("the connection that %s made during the switchover is left to PostgreSQL: %v", sender.Name, err)
-		}
+	if _, err := sb.Server.SignalWALSendersTo(ctx, nodes); err != nil {
+		sb.Log.Infof("a connection that a standby made during the switchover is left to PostgreSQL: %v", err)
 	}
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/election"
-	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
 
@@ -102,10 +101,8 @@ func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, o Outsi
 		return o
 	}
 	sy.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it restarts: %s", name)
-	for _, sender := range sy.Server.WALSendersTo(ctx, []string{name}) {
-		if err := sy.DB.EndSender(pg.Worker{PID: sender.PID}); err != nil {
-			sy.Log.Infof("the walsender of %s is left: %v", name, err)
-		}
+	if _, err := sy.Server.SignalWALSendersTo(ctx, []string{name}); err != nil {
+		sy.Log.Infof("the walsender of %s is left: %v", name, err)
 	}
 	o.DisconnectedAt = sy.Host.Now()
 	return o
