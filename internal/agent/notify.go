@@ -102,13 +102,13 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 			a.Records.BoundHeld(ctx) // no monitor may have done that, and afterwards no primary can be asked
 			vote = errors.Join(a.Records.ConsentToMove(ctx), a.Ballots.VoteForPAF(ctx, a.Req.Node()))
 		},
-		func() error { return a.checkpoint(ctx) })
+		func() error { return a.prepareShutdown(ctx) })
 	return errors.Join(noted, role, vote, checkpoint)
 }
 
-// checkpoint makes a primary that is to be demoted write its dirty buffers, so that its shutdown is short. A slow checkpoint is
-// repeated while half of the action's time is left and another node is to be promoted.
-func (a *agent) checkpoint(ctx context.Context) error {
+// prepareShutdown shortens the shutdown of a primary that is to be demoted: it disconnects stalled standbys, and writes the dirty buffers.
+// A slow checkpoint is repeated while half of the action's time is left and another node is to be promoted.
+func (a *agent) prepareShutdown(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
 		return nil
 	}
@@ -118,6 +118,7 @@ func (a *agent) checkpoint(ctx context.Context) error {
 		return nil
 	}
 	defer conn.Close()
+	a.Server.DisconnectStalledStandbys(ctx, conn)
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
 	return server.CheckpointRepeatedly(ctx, conn, again)

@@ -3,11 +3,16 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 const (
@@ -39,4 +44,56 @@ func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) 
 		}
 		return len(senders) == 0, err
 	})
+}
+
+// DisconnectStalledStandbys precedes a switchover. The shutdown would disconnect a standby that receives nothing after blockerTimeout,
+// and no client could write meanwhile. Here that time passes while the primary still serves them. Whatever this misses is left to the
+// shutdown.
+func (s *Server) DisconnectStalledStandbys(ctx context.Context, conn system.Conn) {
+	if !s.Req.HasSuccessor() || s.Req.StoppedNext() || time.Until(s.Req.Deadline) < 2*blockerTimeout {
+		return
+	}
+	// A node that is lost is among the stopped ones, and the shutdown waits less for it.
+	stalled, err := stalledStandbys(ctx, conn, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
+	if err == nil && len(stalled) > 0 {
+		err = s.EndWALSendersTo(ctx, stalled, "has received no WAL for "+blockerTimeout.String()+", and would hold up the shutdown")
+	}
+	if err != nil {
+		s.Log.Infof("the shutdown may have to wait for a standby that receives nothing: %v", err)
+	}
+}
+
+// stalledStandbys returns those of the nodes that lack WAL, and write none of it for blockerTimeout. It returns as soon as each has written some.
+func stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]string, error) {
+	var stalled map[string]wal.LSN
+	began := time.Now()
+	err := timing.Poll(ctx, sendersInterval, func() (bool, error) {
+		status, err := conn.Status(ctx)
+		if err != nil {
+			return false, err
+		}
+		behind := writtenIfBehind(status, nodes)
+		if stalled == nil {
+			stalled = behind
+		}
+		maps.DeleteFunc(stalled, func(node string, written wal.LSN) bool {
+			now, isBehind := behind[node]
+			return !isBehind || now != written
+		})
+		return len(stalled) == 0 || time.Since(began) >= blockerTimeout, nil
+	})
+	return slices.Sorted(maps.Keys(stalled)), err
+}
+
+// writtenIfBehind returns how far each of the nodes has written, if that is less than the primary has flushed. A node that has
+// reconnected is listed twice, and its better connection counts.
+func writtenIfBehind(status query.Status, nodes []string) map[string]wal.LSN {
+	written := map[string]wal.LSN{}
+	for _, standby := range status.Standbys {
+		if standby.Write != nil && slices.Contains(nodes, standby.ApplicationName) {
+			written[standby.ApplicationName] = max(written[standby.ApplicationName], *standby.Write)
+		}
+	}
+	maps.DeleteFunc(written, func(_ string, lsn wal.LSN) bool { return lsn >= status.Flush })
+	return written
 }
