@@ -51,11 +51,11 @@ func FatalIn(output string) (fatal string) {
 }
 
 // lastRun returns the lines of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
-// does not mark a start in that file, so any message after a shutdown begins a run, too.
+// does not mark a start in that file, so a message after a shutdown begins a run, too. That excludes the error of a late connection.
 func lastRun(output string) (lines []string) {
 	ended := false
 	for line := range strings.Lines(output) {
-		if level, text := message(line); level != "" {
+		if level, text := message(line); level != "" && level != "DETAIL" && !beginsWithAny(text, nonServerErrors) {
 			if ended || level == "LOG" && strings.HasPrefix(text, "starting PostgreSQL") {
 				lines = nil
 			}

@@ -32,6 +32,7 @@ FATAL:  could not load pg_hba.conf
 LOG:  database system is shut down
 `
 	assert.Equal(t, `configuration file "/dev/null" contains no entries (could not load pg_hba.conf)`, FatalIn(log))
+	assert.Equal(t, FatalIn(log), FatalIn(log+"FATAL:  the database system is starting up\nDETAIL:  Not yet.\n"), "a late connection")
 	assert.Empty(t, FatalIn(log+"LOG:  entering standby mode\n"), "the last run of PostgreSQL 12 has logged no error")
 	assert.Empty(t, FatalIn("PANIC:  no space left\nLOG:  starting PostgreSQL 15.18\n"), "a crash has ended the earlier run")
 }
