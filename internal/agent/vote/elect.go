@@ -118,7 +118,9 @@ func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record 
 	if unraised == nil {
 		unraised = v.List.OutrankLostPrimary(ctx, self, members, record)
 	}
-	err = errors.Join(err, unraised)
+	if unraised != nil {
+		v.Log.Infof("if admin_epoch has to be raised, a monitor does that: %v", unraised)
+	}
 	if len(o.Outside) > 0 {
 		return reason.FollowsOutside.Because(err, o)
 	}
