@@ -106,7 +106,7 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	return errors.Join(noted, role, vote, checkpoint)
 }
 
-// prepareShutdown shortens the shutdown of a primary that is to be demoted: it disconnects stalled standbys, and writes the dirty buffers.
+// prepareShutdown shortens the shutdown of a primary that is to be demoted: it writes the dirty buffers, and disconnects stalled standbys.
 // A slow checkpoint is repeated while half of the action's time is left and another node is to be promoted.
 func (a *agent) prepareShutdown(ctx context.Context) error {
 	if !slices.Contains(a.Req.Notify.Demote, a.Req.Node()) || a.Storage.HasHung() {
@@ -118,8 +118,10 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 		return nil
 	}
 	defer conn.Close()
-	a.Server.DisconnectStalledStandbys(ctx, conn)
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
-	return server.CheckpointRepeatedly(ctx, conn, again)
+	if err = server.CheckpointRepeatedly(ctx, conn, again); err == nil && a.Server.DisconnectStalledStandbys(ctx, conn) {
+		err = server.CheckpointRepeatedly(ctx, conn, again) // clients have written meanwhile
+	}
+	return err
 }

@@ -117,7 +117,7 @@ func anyJoined(before, now []string) bool {
 func readyNames(status query.Status) []string {
 	var names []string
 	for _, s := range status.Standbys {
-		if (s.State == "streaming" || s.State == "catchup") && !slices.Contains(names, s.ApplicationName) {
+		if s.Receives() && !slices.Contains(names, s.ApplicationName) {
 			names = append(names, s.ApplicationName)
 		}
 	}
@@ -155,7 +155,7 @@ func Standby(b query.Standby, begin wal.LSN) election.Standby {
 		return s
 	}
 	s.Written = *b.Write
-	s.Ready = (b.State == "streaming" || b.State == "catchup") && *b.Sent > begin
+	s.Ready = b.Receives() && *b.Sent > begin
 	return s
 }
 

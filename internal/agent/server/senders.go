@@ -5,6 +5,8 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
+	"sync"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -32,8 +34,8 @@ func (v *View) SignalWALSendersTo(ctx context.Context, nodes []string) (senders 
 	return senders, err
 }
 
-// EndWALSendersTo is SignalWALSendersTo, and waits until they are gone. why follows a node's name
-// in the log. The signal is repeated: after the first one, a walsender with a full buffer blocks while it sends its error message.
+// EndWALSendersTo is SignalWALSendersTo, and waits until they are gone. why follows a node's name in the log.
+// The signal is repeated: after the first one, a walsender with a full buffer blocks while it sends its error message.
 func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) error {
 	wait, cancel := context.WithTimeout(ctx, endSendersTimeout)
 	defer cancel()
@@ -46,26 +48,31 @@ func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) 
 	})
 }
 
-// DisconnectStalledStandbys precedes a switchover. The shutdown would disconnect a standby that receives nothing after blockerTimeout,
-// and no client could write meanwhile. Here that time passes while the primary still serves them. Whatever this misses is left to the
-// shutdown.
-func (s *Server) DisconnectStalledStandbys(ctx context.Context, conn system.Conn) {
+// DisconnectStalledStandbys precedes a switchover, and reports whether it has found any. The shutdown would disconnect a standby that
+// receives nothing after blockerTimeout, and no client could write meanwhile. Here that time passes while the primary still serves them.
+// Whatever this misses is left to the shutdown.
+func (s *Server) DisconnectStalledStandbys(ctx context.Context, conn system.Conn) bool {
 	if !s.Req.HasSuccessor() || s.Req.StoppedNext() || time.Until(s.Req.Deadline) < 2*blockerTimeout {
-		return
+		return false
 	}
 	// A node that is lost is among the stopped ones, and the shutdown waits less for it.
-	stalled, err := stalledStandbys(ctx, conn, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
+	stalled, err := s.stalledStandbys(ctx, conn, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
 	if err == nil && len(stalled) > 0 {
-		err = s.EndWALSendersTo(ctx, stalled, "has received no WAL for "+blockerTimeout.String()+", and would hold up the shutdown")
+		s.Log.Warnf("the shutdown of %s is held up by %s, to which no WAL could be sent for %s: its connection is ended first",
+			s.Conf.DataDir, strings.Join(stalled, ", "), blockerTimeout)
+		err = s.EndWALSendersTo(ctx, stalled, "receives nothing")
 	}
 	if err != nil {
 		s.Log.Infof("the shutdown may have to wait for a standby that receives nothing: %v", err)
 	}
+	return len(stalled) > 0
 }
 
-// stalledStandbys returns those of the nodes that lack WAL, and write none of it for blockerTimeout. It returns as soon as each has written some.
-func stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]string, error) {
+// stalledStandbys returns those of the nodes that lack WAL, and neither write nor take it for blockerTimeout. It returns as soon as each
+// has done either. A standby whose host has taken all WAL may only wait for its disk, and the shutdown gives it more time.
+func (s *Server) stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]string, error) {
 	var stalled map[string]wal.LSN
+	senders := sync.OnceValue(func() map[int]query.WALSender { return s.WALSenders(ctx) })
 	began := time.Now()
 	err := timing.Poll(ctx, sendersInterval, func() (bool, error) {
 		status, err := conn.Status(ctx)
@@ -78,11 +85,17 @@ func stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]s
 		}
 		maps.DeleteFunc(stalled, func(node string, written wal.LSN) bool {
 			now, isBehind := behind[node]
-			return !isBehind || now != written
+			return !isBehind || now != written || !s.hasUndelivered(senders(), node)
 		})
 		return len(stalled) == 0 || time.Since(began) >= blockerTimeout, nil
 	})
 	return slices.Sorted(maps.Keys(stalled)), err
+}
+
+// hasUndelivered reports whether a node has a walsender of which it is not known that the node's host has taken all WAL.
+func (s *Server) hasUndelivered(senders map[int]query.WALSender, node string) bool {
+	workers, _ := s.DB.Workers() // without them, no standby counts as stalled
+	return slices.ContainsFunc(workers, func(w pg.Worker) bool { return senders[w.PID].Name == node && !s.DB.HasDelivered(w) })
 }
 
 // writtenIfBehind returns how far each of the nodes has written, if that is less than the primary has flushed. A node that has
@@ -90,7 +103,7 @@ func stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]s
 func writtenIfBehind(status query.Status, nodes []string) map[string]wal.LSN {
 	written := map[string]wal.LSN{}
 	for _, standby := range status.Standbys {
-		if standby.Write != nil && slices.Contains(nodes, standby.ApplicationName) {
+		if standby.Receives() && standby.Write != nil && slices.Contains(nodes, standby.ApplicationName) {
 			written[standby.ApplicationName] = max(written[standby.ApplicationName], *standby.Write)
 		}
 	}

@@ -72,7 +72,7 @@ func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node stri
 		goal = sy.State.Get().ListChosenAt
 	}
 	for _, s := range status.Standbys {
-		if s.ApplicationName != node || s.State != "catchup" && s.State != "streaming" {
+		if s.ApplicationName != node || !s.Receives() {
 			continue
 		}
 		if streamsNear(s, goal) {

@@ -82,6 +82,9 @@ type Standby struct {
 	Replay          *wal.LSN
 }
 
+// Receives reports whether a standby has asked for WAL, and is sent it.
+func (s Standby) Receives() bool { return s.State == "streaming" || s.State == "catchup" }
+
 // LeavesUnflushed reports whether a standby streams, and has written WAL that it has not flushed. pg_receivewal does so until the end of
 // a segment, unless it runs with --synchronous.
 func (s Standby) LeavesUnflushed() bool {
