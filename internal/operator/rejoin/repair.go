@@ -156,13 +156,13 @@ type repairer struct {
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) cli.ExitCode {
 	for pause := firstRepairPause; ; {
-		ctx, began := command.WithPatience(ctx, r.patience), r.c.Now()
+		ctx := command.WithPatience(ctx, r.patience)
 		found, now := r.judge(ctx, pause == firstRepairPause)
 		now = r.withoutAttempt(ctx, found, now)
 		if found.CIB.AwaitsRebuild(found.Resource.Clone, found.Node) {
 			return r.rebuild(ctx, found)
 		}
-		longest := r.longestPause(r.c.Now().Sub(began))
+		pause = min(pause, r.longestPause(found))
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		}
@@ -186,16 +186,17 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 			return cli.ExitUnknown
 		case <-time.After(pause):
 		}
-		pause = min(2*pause, longest)
+		pause *= 2
 	}
 }
 
-// longestPause returns the limit of the pause after a survey that took this long.
-func (r *repairer) longestPause(took time.Duration) time.Duration {
-	if r.patience > 0 { // the time went into waiting, which is no load
+// longestPause returns the limit of the pause after a survey. Time that went into waiting is no load: that for an idle cluster before
+// the survey, and that for a query which has timed out. Without a primary, the clients may wait for this node.
+func (r *repairer) longestPause(found repairSurvey) time.Duration {
+	if r.patience > 0 || found.Source == "" {
 		return usualRepairPause
 	}
-	return min(max(usualRepairPause, pausePerSurvey*took), longestRepairPause)
+	return min(max(usualRepairPause, pausePerSurvey*r.c.Now().Sub(found.Taken)), longestRepairPause)
 }
 
 // withoutAttempt does what a survey calls for short of a repair, and returns the verdict that holds afterwards.

@@ -406,3 +406,15 @@ func TestARepairGivesASlowClusterMoreTime(t *testing.T) {
 	assert.Equal(t, []time.Duration{0, 10 * time.Second, 20 * time.Second, 40 * time.Second, time.Minute, time.Minute, time.Minute}, patience)
 	assert.Zero(t, nextPatience(time.Minute, nil))
 }
+
+func TestOnlyALongSurveyBesideAPrimaryExtendsThePause(t *testing.T) {
+	_, r, found := newRepairFixture(t)
+	now := r.c.Now()
+	r.c.Now, r.began = func() time.Time { return now }, now.Add(-time.Hour)
+	found.Taken = now
+	assert.Equal(t, usualRepairPause, r.longestPause(found))
+	found.Taken = now.Add(-8 * time.Second)
+	assert.Equal(t, 80*time.Second, r.longestPause(found))
+	found.Source = ""
+	assert.Equal(t, usualRepairPause, r.longestPause(found))
+}
