@@ -7,12 +7,15 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/recordfile"
 	"pgsqlms/test/lab"
 	"pgsqlms/test/released"
 )
@@ -26,19 +29,23 @@ func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "pgsqlms")
 	require.NoError(t, released.Build(t.Context(), released.Second, file))
 	for _, one := range []struct {
-		name, older, promoted string
-		kind, meanwhile       func(*cluster)
+		name            string
+		older           []string
+		promoted        string
+		kind, meanwhile func(*cluster)
 	}{
-		{"banned, and an older candidate", "n2", "n1", (*cluster).banN3, (*cluster).upgradeN2AndBootN1},
-		{"banned, and older", "n3", "n2", (*cluster).banN3, func(*cluster) {}},
-		{"delayed, and an older candidate", "n2", "n2", (*cluster).delayN3, (*cluster).upgradeN2WhenN3HasGivenUp},
-		{"delayed, and older", "n3", "n3", (*cluster).delayN3, func(*cluster) {}}, // only its own agent would tell of the delay
+		{"banned, and an older candidate", []string{"n2"}, "n1", (*cluster).banN3, (*cluster).upgradeN2AndBootN1},
+		{"banned, and older", []string{"n3"}, "n2", (*cluster).banN3, func(*cluster) {}},
+		// An older primary names no system identifier in the record. So n2 counts at once after its upgrade, and need not wait for n1.
+		{"delayed, and an older candidate", []string{"n1", "n2"}, "n2", (*cluster).delayN3, (*cluster).upgradeN2WhenN3HasGivenUp},
+		{"delayed, and older", []string{"n3"}, "n3", (*cluster).delayN3, func(*cluster) {}}, // only its own agent would tell of the delay
 	} {
 		t.Run(one.name, func(t *testing.T) {
 			c := newCluster(t, "the agent of "+released.Second, lab.Config{Agent: file, FenceReboot: -1}, 1)
 			for _, n := range c.Nodes() {
-				if n.Name != one.older {
+				if !slices.Contains(one.older, n.Name) {
 					require.NoError(t, c.InstallAgentOn(n.Name, c.files[newest]))
+					c.awaitVoteCounts(n.Name)
 				}
 			}
 			c.sql("n1", "create table t (x int)")
@@ -71,6 +78,23 @@ func (c *cluster) awaitSQL(node, query, want string) {
 		found, err := c.SQL(ctx, node, query)
 		if err == nil && found != want {
 			err = fmt.Errorf("on %s, %s: found %q, expected %q", node, query, found, want)
+		}
+		return err
+	}))
+}
+
+// awaitVoteCounts waits until an upgraded node has stored how much WAL it holds. The older agent has left no record file, so until
+// then the node looks like one that has lost its disks.
+func (c *cluster) awaitVoteCounts(node string) {
+	c.t.Helper()
+	require.NoError(c.t, lab.Await(c.ctx, lab.HangLimit, 200*time.Millisecond, func(ctx context.Context) error {
+		text, err := c.Run(ctx, node, "cat", recordfile.Of(nil, lab.Resource).Path)
+		if err != nil {
+			return err
+		}
+		stored, err := recordfile.Decode([]byte(text))
+		if err == nil && (stored.IsEmpty() || stored.Held == election.HeldUnknown) {
+			err = fmt.Errorf("%s does not know how much WAL it has held", node)
 		}
 		return err
 	}))
