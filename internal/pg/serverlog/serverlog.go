@@ -26,7 +26,7 @@ var (
 	}
 
 	// routine are prefixes of LOG lines that report no error.
-	routine = []string{"skipping missing", "starting PostgreSQL", "listening on ", "redirecting log output", "ending log output"}
+	routine = []string{"skipping missing", "listening on ", "redirecting log output", "ending log output"}
 )
 
 // FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if there is none.
@@ -51,15 +51,18 @@ func FatalIn(output string) (fatal string) {
 }
 
 // lastRun returns the lines of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
-// does not mark a start in that file, so a message after a shutdown begins a run, too. That excludes the error of a late connection.
+// does not mark a start in that file. There a run begins with the first message after a shutdown, other than a late connection's error.
 func lastRun(output string) (lines []string) {
+	if start := strings.LastIndex(output, "starting PostgreSQL"); start >= 0 {
+		return slices.Collect(strings.Lines(output[start:]))
+	}
 	ended := false
 	for line := range strings.Lines(output) {
 		if level, text := message(line); level != "" && level != "DETAIL" && !beginsWithAny(text, nonServerErrors) {
-			if ended || level == "LOG" && strings.HasPrefix(text, "starting PostgreSQL") {
+			if ended {
 				lines = nil
 			}
-			ended = level == "LOG" && text == "database system is shut down"
+			ended = level == "LOG" && strings.HasSuffix(text, "database system is shut down")
 		}
 		lines = append(lines, line)
 	}

@@ -34,5 +34,7 @@ LOG:  database system is shut down
 	assert.Equal(t, `configuration file "/dev/null" contains no entries (could not load pg_hba.conf)`, FatalIn(log))
 	assert.Equal(t, FatalIn(log), FatalIn(log+"FATAL:  the database system is starting up\nDETAIL:  Not yet.\n"), "a late connection")
 	assert.Empty(t, FatalIn(log+"LOG:  entering standby mode\n"), "the last run of PostgreSQL 12 has logged no error")
-	assert.Empty(t, FatalIn("PANIC:  no space left\nLOG:  starting PostgreSQL 15.18\n"), "a crash has ended the earlier run")
+	const start = "LOG:  00000: starting PostgreSQL 15.18\n" // with log_error_verbosity = verbose
+	assert.Empty(t, FatalIn("PANIC:  no space left\n"+start), "a crash has ended the earlier run")
+	assert.Equal(t, "bad", FatalIn(start+"FATAL:  bad\nLOG:  database system is shut down\nLOG:  connection received\n"))
 }
