@@ -36,7 +36,7 @@ const (
 	repairTimeout = 24 * time.Hour
 
 	// The pause between two surveys doubles from firstRepairPause to usualRepairPause. A survey that takes long, as with very many
-	// files, extends it to pausePerSurvey times its duration, up to longestRepairPause. After a failed attempt it is at least
+	// files, can extend it to pausePerSurvey times its duration, up to longestRepairPause. After a failed attempt it is at least
 	// failedRepairPause, because the attempts are counted.
 	firstRepairPause   = time.Second
 	failedRepairPause  = 5 * time.Second
@@ -158,11 +158,11 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 	for pause := firstRepairPause; ; {
 		ctx := command.WithPatience(ctx, r.patience)
 		found, now := r.judge(ctx, pause == firstRepairPause)
+		pause = min(pause, r.longestPause(found))
 		now = r.withoutAttempt(ctx, found, now)
 		if found.CIB.AwaitsRebuild(found.Resource.Clone, found.Node) {
 			return r.rebuild(ctx, found)
 		}
-		pause = min(pause, r.longestPause(found))
 		if now.Repair {
 			now, pause = r.attempt(ctx, found), max(pause, failedRepairPause)
 		}
@@ -190,8 +190,8 @@ func (r *repairer) run(ctx context.Context) cli.ExitCode {
 	}
 }
 
-// longestPause returns the limit of the pause after a survey. Time that went into waiting is no load: that for an idle cluster before
-// the survey, and that for a query which has timed out. Without a primary, the clients may wait for this node.
+// longestPause returns the limit of the pause after a survey. Waiting is no load, so a survey with a query that has timed out does
+// not extend the pause. Nor does a survey without a primary, because the clients may then wait for this node.
 func (r *repairer) longestPause(found repairSurvey) time.Duration {
 	if r.patience > 0 || found.Source == "" {
 		return usualRepairPause
