@@ -20,8 +20,8 @@ import (
 	"pgsqlms/test/released"
 )
 
-// n3 may not be the primary, and alone has the last commits when n1 is lost. One of the standbys has an agent that knows nothing
-// of such nodes. No commit is lost, and at worst the promotion waits until that agent is upgraded and n1 is back.
+// n3 may not be the primary, and alone has the last commits when n1 is lost. One of the standbys, and in one case n1, has an agent that
+// knows nothing of such nodes. No commit is lost, and at worst the promotion waits until that agent is upgraded and n1 is back.
 func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
 	if _, err := released.Versions(t.Context()); errors.Is(err, released.ErrNoHistory) {
 		t.Skip(err)
@@ -36,6 +36,10 @@ func TestUnequalNodesBesideAnOlderAgent(t *testing.T) {
 	}{
 		{"banned, and an older candidate", []string{"n2"}, "n1", (*cluster).banN3, (*cluster).upgradeN2AndBootN1},
 		{"banned, and older", []string{"n3"}, "n2", (*cluster).banN3, func(*cluster) {}},
+		{"delayed, and an older candidate of a new primary", []string{"n2"}, "n1", (*cluster).delayN3, func(c *cluster) {
+			c.upgradeN2WhenN3HasGivenUp()
+			c.bootN1WhenAwaited()
+		}},
 		// An older primary names no system identifier in the record. So n2 counts at once after its upgrade, and need not wait for n1.
 		{"delayed, and an older candidate", []string{"n1", "n2"}, "n2", (*cluster).delayN3, (*cluster).upgradeN2WhenN3HasGivenUp},
 		{"delayed, and older", []string{"n3"}, "n3", (*cluster).delayN3, func(*cluster) {}}, // only its own agent would tell of the delay
@@ -125,6 +129,10 @@ func (c *cluster) losePrimaryWithN3Ahead() {
 func (c *cluster) upgradeN2AndBootN1() {
 	require.NoError(c.t, c.await(c.ctx, "n2 gives way", func(s *lab.Status) bool { return s.Nodes["n3"].Score == "1000" || s.Nodes["n3"].Score == "1" }))
 	c.upgradeN2()
+	c.bootN1WhenAwaited()
+}
+
+func (c *cluster) bootN1WhenAwaited() {
 	require.NoError(c.t, c.await(c.ctx, "n2 waits for n1", func(s *lab.Status) bool {
 		return s.Nodes["n2"].SQL == "standby" && strings.Contains(s.Nodes["n2"].Attributes[lab.Resource+"-status"], "n1")
 	}))
