@@ -91,7 +91,7 @@ func (c *cluster) leadToSite() bool {
 	return true
 }
 
-// forgetRecord deletes the record. With it ends the primary's duty to tell a node that it goes on alone, until that node is informed again.
+// forgetRecord deletes the record. A primary may then go on alone without telling a node, until that node is informed again.
 func (c *cluster) forgetRecord() {
 	c.pacemaker.SetRecord(c.console(), "")
 	for _, n := range c.nodes {
