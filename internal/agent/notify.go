@@ -120,7 +120,7 @@ func (a *agent) prepareShutdown(ctx context.Context) error {
 	defer conn.Close()
 	failpoint.Hit("notify-checkpoint")
 	again := func() bool { return time.Until(a.Req.Deadline) >= a.Req.Timeout/2 && a.Req.HasSuccessor() }
-	if err = server.CheckpointRepeatedly(ctx, conn, again); err == nil && a.Server.DisconnectStalledStandbys(ctx, conn) {
+	if err = server.CheckpointRepeatedly(ctx, conn, again); err == nil && a.Server.DisconnectStalledStandbys(ctx) {
 		err = server.CheckpointRepeatedly(ctx, conn, again) // clients have written meanwhile
 	}
 	return err

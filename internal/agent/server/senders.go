@@ -3,25 +3,21 @@ package server
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
-	"pgsqlms/internal/wal"
 )
 
 const (
 	// endSendersTimeout bounds the wait for walsenders to exit.
 	endSendersTimeout = time.Second
 
-	// sendersInterval is the time between two queries for the walsenders.
+	// sendersInterval is the time between two looks at the walsenders.
 	sendersInterval = 50 * time.Millisecond
 )
 
@@ -48,15 +44,16 @@ func (v *View) EndWALSendersTo(ctx context.Context, nodes []string, why string) 
 	})
 }
 
-// DisconnectStalledStandbys precedes a switchover, and reports whether it has found any. The shutdown would disconnect a standby that
-// receives nothing after blockerTimeout, and no client could write meanwhile. Here that time passes while the primary still serves them.
-// Whatever this misses is left to the shutdown.
-func (s *Server) DisconnectStalledStandbys(ctx context.Context, conn system.Conn) bool {
+// DisconnectStalledStandbys precedes a switchover, and reports whether it took so long that another checkpoint is due. The shutdown
+// would disconnect a standby that receives nothing after blockerTimeout, and no client could write meanwhile. Here that time passes while
+// the primary still serves them. Whatever this misses is left to the shutdown.
+func (s *Server) DisconnectStalledStandbys(ctx context.Context) (waited bool) {
 	if !s.Req.HasSuccessor() || s.Req.StoppedNext() || time.Until(s.Req.Deadline) < 2*blockerTimeout {
 		return false
 	}
+	began := time.Now()
 	// A node that is lost is among the stopped ones, and the shutdown waits less for it.
-	stalled, err := s.stalledStandbys(ctx, conn, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
+	stalled, err := s.stalledStandbys(ctx, action.Without(s.Req.Notify.Unpromoted, s.Req.Notify.Stop...))
 	if err == nil && len(stalled) > 0 {
 		s.Log.Warnf("the shutdown of %s is held up by %s, to which no WAL could be sent for %s: its connection is ended first",
 			s.Conf.DataDir, strings.Join(stalled, ", "), blockerTimeout)
@@ -65,48 +62,26 @@ func (s *Server) DisconnectStalledStandbys(ctx context.Context, conn system.Conn
 	if err != nil {
 		s.Log.Infof("the shutdown may have to wait for a standby that receives nothing: %v", err)
 	}
-	return len(stalled) > 0
+	return time.Since(began) >= shortCheckpoint
 }
 
-// stalledStandbys returns those of the nodes that lack WAL, and neither write nor take it for blockerTimeout. It returns as soon as each
-// has done either. A standby whose host has taken all WAL may only wait for its disk, and the shutdown gives it more time.
-func (s *Server) stalledStandbys(ctx context.Context, conn system.Conn, nodes []string) ([]string, error) {
-	var stalled map[string]wal.LSN
-	senders := sync.OnceValue(func() map[int]query.WALSender { return s.WALSenders(ctx) })
-	began := time.Now()
-	err := timing.Poll(ctx, sendersInterval, func() (bool, error) {
-		status, err := conn.Status(ctx)
-		if err != nil {
-			return false, err
+// stalledStandbys returns those of the nodes whose walsender's send queue is not empty, and does not shrink for blockerTimeout. A standby
+// whose host has taken all WAL may only wait for its disk, and the shutdown gives it more time.
+func (s *Server) stalledStandbys(ctx context.Context, nodes []string) (stalled []string, err error) {
+	senders := s.WALSendersTo(ctx, nodes)
+	stalled = slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
+		return !slices.ContainsFunc(senders, func(sender query.WALSender) bool { return sender.Name == node })
+	})
+	queues, began := map[int]uint64{}, time.Now()
+	err = timing.Poll(ctx, sendersInterval, func() (bool, error) {
+		for _, sender := range senders {
+			queue := s.DB.SendQueue(sender.PID)
+			if queue == 0 || queue < queues[sender.PID] {
+				stalled = action.Without(stalled, sender.Name)
+			}
+			queues[sender.PID] = queue
 		}
-		behind := writtenIfBehind(status, nodes)
-		if stalled == nil {
-			stalled = behind
-		}
-		maps.DeleteFunc(stalled, func(node string, written wal.LSN) bool {
-			now, isBehind := behind[node]
-			return !isBehind || now != written || !s.hasUndelivered(senders(), node)
-		})
 		return len(stalled) == 0 || time.Since(began) >= blockerTimeout, nil
 	})
-	return slices.Sorted(maps.Keys(stalled)), err
-}
-
-// hasUndelivered reports whether a node has a walsender of which it is not known that the node's host has taken all WAL.
-func (s *Server) hasUndelivered(senders map[int]query.WALSender, node string) bool {
-	workers, _ := s.DB.Workers() // without them, no standby counts as stalled
-	return slices.ContainsFunc(workers, func(w pg.Worker) bool { return senders[w.PID].Name == node && !s.DB.HasDelivered(w) })
-}
-
-// writtenIfBehind returns how far each of the nodes has written, if that is less than the primary has flushed. A node that has
-// reconnected is listed twice, and its better connection counts.
-func writtenIfBehind(status query.Status, nodes []string) map[string]wal.LSN {
-	written := map[string]wal.LSN{}
-	for _, standby := range status.Standbys {
-		if standby.Receives() && standby.Write != nil && slices.Contains(nodes, standby.ApplicationName) {
-			written[standby.ApplicationName] = max(written[standby.ApplicationName], *standby.Write)
-		}
-	}
-	maps.DeleteFunc(written, func(_ string, lsn wal.LSN) bool { return lsn >= status.Flush })
-	return written
+	return stalled, err
 }

@@ -77,7 +77,7 @@ func (sb *Monitor) endCascade(ctx context.Context, status query.Status, deadline
 // endSendersTo ends the walsenders that serve these nodes. A backup or a replica outside the cluster may also stream from a standby.
 func (sb *Monitor) endSendersTo(ctx context.Context, nodes []string) {
 	if _, err := sb.Server.SignalWALSendersTo(ctx, nodes); err != nil {
-		sb.Log.Infof("a connection that a standby made during the switchover is left to PostgreSQL: %v", err)
+		sb.Log.Infof("a connection that one of %v made during the switchover is left to PostgreSQL: %v", nodes, err)
 	}
 }
 

@@ -99,6 +99,7 @@ type Postmaster interface {
 	ClearStalePidFile() (bool, error)
 	EndPrograms(w pg.Worker, atOnce bool) error
 	EndSender(w pg.Worker) error
+	SendQueue(pid int) uint64
 	EndSlotSync(w pg.Worker) error
 	HasDelivered(w pg.Worker) bool
 	HasPidFile() (bool, error)

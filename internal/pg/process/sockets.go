@@ -40,6 +40,15 @@ func (t *Table) HasDelivered(w Worker) bool {
 	return len(connections) > 0 && !slices.ContainsFunc(connections, func(c connection) bool { return c.unsent > 0 })
 }
 
+// SendQueue returns how many bytes a process has sent by TCP that the peer's host has not taken. It is 0 if that is not known.
+func (t *Table) SendQueue(pid int) (bytes uint64) {
+	connections, _ := t.connectionsOf(pid)
+	for _, c := range connections {
+		bytes += c.unsent
+	}
+	return bytes
+}
+
 // connection is an established TCP connection.
 type connection struct {
 	peer   string

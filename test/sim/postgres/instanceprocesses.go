@@ -273,6 +273,21 @@ func (i *instance) HasDelivered(worker pg.Worker) bool {
 	return delivered
 }
 
+// SendQueue counts messages in place of bytes.
+func (i *instance) SendQueue(pid int) uint64 {
+	queue, _ := look(i, "SendQueue", func() (messages uint64) {
+		if s := i.node.server(); s != nil {
+			for _, w := range s.senders {
+				if w.pid == pid {
+					messages = uint64(len(w.socket.outbox))
+				}
+			}
+		}
+		return messages
+	})
+	return queue
+}
+
 func (i *instance) EndSender(worker pg.Worker) error {
 	if err := i.call(machine.Syscall, "EndSender", strconv.Itoa(worker.PID)); err != nil {
 		return err
