@@ -47,6 +47,9 @@ func (c *cluster) checkMove(from *machine.Node) {
 	if m.lostAt == 0 || c.primary() != c.of(from) {
 		return
 	}
+	if m.to.liedAt != never { // outside the fault model: a fencing would have removed the attribute by which the constraint applies
+		return
+	}
 	// Until the target has joined, the DC may not have noticed its reboot, and goes on with the first handover.
 	isBack := m.to.Boots() != m.toBoots && c.pacemaker.IsUp(m.to.Node) && c.pacemaker.Quorate(m.to.Node)
 	if isBack || c.of(from).promotedAt > m.lostAt {
