@@ -9,6 +9,7 @@ import (
 
 // All nodes lose their power, and the primary's stays away, so the promotion skips the numbers that it may have used.
 func TestSkippedNumbersReachTheArchive(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		refuses, down bool
 		want          Check

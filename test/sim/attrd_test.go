@@ -14,6 +14,7 @@ import (
 
 // No probe follows a restart of attrd alone.
 func TestEachNodePublishesItsVersionAfterARestartOfAttrd(t *testing.T) {
+	t.Parallel()
 	for _, sync := range []string{"", metadata.SyncPrefer} {
 		synctest.Test(t, func(*testing.T) {
 			plan := Plan{Seed: 1, Setup: DefaultSetup()}

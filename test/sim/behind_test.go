@@ -86,6 +86,7 @@ func (c *cluster) recordIs(such func(*election.Record) bool) func() bool {
 }
 
 func TestCommitsDoNotWaitForAStandbyThatIsFarBehind(t *testing.T) {
+	t.Parallel()
 	for name, behind := range lastStandbyIsBehind {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -106,6 +107,7 @@ func TestCommitsDoNotWaitForAStandbyThatIsFarBehind(t *testing.T) {
 }
 
 func TestStrictCommitsWaitForAStandbyThatIsFarBehind(t *testing.T) {
+	t.Parallel()
 	for name, behind := range lastStandbyIsBehind {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -120,6 +122,7 @@ func TestStrictCommitsWaitForAStandbyThatIsFarBehind(t *testing.T) {
 
 // The other standby would be enough.
 func TestStrictKeepsAStandbyThatIsFarBehind(t *testing.T) {
+	t.Parallel()
 	for name, slowDown := range map[string]func(*postgres.Cluster, *machine.Node, uint64){
 		"it catches up": (*postgres.Cluster).SetLinkRate,
 		"it replays":    (*postgres.Cluster).SetReplayRate,
@@ -149,6 +152,7 @@ func startStrict(nodes int) *cluster {
 
 // The primary is lost while it goes on alone, or afterwards. All other nodes run, and none of them has the last commits.
 func TestAStandbyThatWasLeftBehindIsNotPromotedWithLess(t *testing.T) {
+	t.Parallel()
 	for name, behind := range lastStandbyIsBehind {
 		for _, after := range []time.Duration{0, 2 * time.Second, 10 * time.Second} {
 			t.Run(name+"/"+after.String(), func(t *testing.T) {
@@ -179,6 +183,7 @@ func TestAStandbyThatWasLeftBehindIsNotPromotedWithLess(t *testing.T) {
 
 // Commits that wait for a standby hold the writers back, which is what synchronous replication is for.
 func TestABurstOfWritesChangesNoList(t *testing.T) {
+	t.Parallel()
 	for name, burst := range map[string]struct{ nodes, slow int }{
 		"the only standby is slow": {2, 1},
 		"one of two is slow":       {3, 1},
@@ -203,6 +208,7 @@ func TestABurstOfWritesChangesNoList(t *testing.T) {
 
 // A standby that has caught up within seconds has never left the list, so the new primary can be replaced all the time.
 func TestAShortCatchUpAfterAFailoverChangesNoList(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()

@@ -16,6 +16,7 @@ import (
 
 // Only n2 has the last commits when it is lost with the primary. With five nodes the others keep their quorum.
 func TestWithoutTheGuardACommitIsLost(t *testing.T) {
+	t.Parallel()
 	for guard, lost := range map[string]bool{"true": false, "false": true} {
 		setup := DefaultSetup()
 		setup.Nodes, setup.List, setup.SyncGuard = 5, "ANY 1 (n1, n2, n3, n4, n5)", guard
@@ -29,6 +30,7 @@ func TestWithoutTheGuardACommitIsLost(t *testing.T) {
 
 // Pacemaker sees only Corosync on the primary's node. That is the agent's fault if it has reported a stop.
 func TestAWrongReportOfAStopIsNoOmittedFencing(t *testing.T) {
+	t.Parallel()
 	for _, reported := range []bool{false, true} {
 		sabotage(t, DefaultSetup(), func(c *cluster) {
 			old := c.primary()

@@ -16,6 +16,7 @@ import (
 // The primary crashes with damaged WAL, and only n3 has the last commits. It is closed, and may not be the primary. The election
 // waits for two minutes without further attempts, until the administrator follows the advice.
 func TestACalmWaitForAClosedStandby(t *testing.T) {
+	t.Parallel()
 	for remedy, change := range map[string]func(*Setup){
 		"removes the delay": func(*Setup) {},
 		"removes the ban":   func(s *Setup) { s.Unequal, s.Ranks.Banned = Unequal{}, []string{"n3"} },
@@ -50,6 +51,7 @@ func TestACalmWaitForAClosedStandby(t *testing.T) {
 // n2 is closed, and lacks WAL that only the banned n3 has. After the fetch it is restarted, and its replay outlasts the
 // notification. A failed promotion would have that replay begin once more.
 func TestACandidateStepsBackWhileItsRestartReplays(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.LongTransactions, setup.Ranks.Banned = true, []string{"n3"}
 	assert.Empty(t, sabotage(t, setup, func(c *cluster) {
@@ -71,6 +73,7 @@ func TestACandidateStepsBackWhileItsRestartReplays(t *testing.T) {
 // pg_rewind takes the source's insert LSN for the minimum recovery point. If the source never flushes that WAL, the rewound data cannot
 // become consistent on any later timeline.
 func TestANodeComesBackWhoseRewindNeedsLostWAL(t *testing.T) {
+	t.Parallel()
 	for name, setup := range map[string]Setup{
 		"by an automatic repair": DefaultSetup().asInitMakesIt(machine.NewRand(1, "init")),
 		"by the administrator":   DefaultSetup(),

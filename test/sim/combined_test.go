@@ -36,6 +36,7 @@ var confirmedElsewhere = map[string]func(*Setup){
 
 // A standby falls behind, the primary is lost, and another fault hits the promotion that has to fetch WAL.
 func TestAnInterruptedFetchLosesNothing(t *testing.T) {
+	t.Parallel()
 	fetched := 0
 	for name, change := range confirmedElsewhere {
 		t.Run(name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 
 // The vote of a node whose WAL was damaged counts again when it has caught up. No monitor has seen that before the handover.
 func TestAHandoverToANodeWhoseWALWasDamaged(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(5) {
 		plan := Plan{Seed: seed, Setup: DefaultSetup(), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 2 * time.Second}, Kind: DamagedWAL, Target: Primary},

@@ -15,6 +15,7 @@ import (
 // One standby lags, the other one loses a disk, and then the primary is lost for two minutes. The election waits for it, and in the end
 // all nodes stream again.
 func TestANodeThatHasLostADiskProvesNothing(t *testing.T) {
+	t.Parallel()
 	var timelines string
 	for _, kind := range []Kind{LostDataDisk, LostDisks, ReplacedData} {
 		for seed := range uint64(6) {
@@ -44,6 +45,7 @@ func TestANodeThatHasLostADiskProvesNothing(t *testing.T) {
 
 // A node that has caught up again counts, so the next failover does not wait.
 func TestANodeWithNewDisksVotesOnceItHasCaughtUp(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(6) {
 		r := Play(t, Plan{Seed: seed, Setup: DefaultSetup(), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 30 * time.Second}, Kind: diskKinds[seed%3+1], Target: Standby, For: time.Second, Choice: seed},

@@ -13,6 +13,7 @@ import (
 
 // TestHowLongClientsCannotWrite holds the agent to the times of "If something fails" in docs/data-safety.md.
 func TestHowLongClientsCannotWrite(t *testing.T) {
+	t.Parallel()
 	const (
 		detection   = 4 * time.Second        // Corosync's token and consensus timeouts, with three nodes
 		fencing     = 3 * time.Second        // at most, in the model

@@ -10,6 +10,7 @@ import (
 // The candidate refuses its promotion, is restarted, and streams from the old primary again. So does the other standby once it has
 // taken back its vote. Neither may wait for wal_receiver_timeout.
 func TestAFailoverFollowsSoonWhenAFencedPrimaryLosesPower(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.NoQuorumFreeze = true
 	for _, early := range []time.Duration{3 * time.Second, 10 * time.Second, 20 * time.Second} {

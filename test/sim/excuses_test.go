@@ -12,6 +12,7 @@ import (
 // A wrongly fenced primary is restarted while it is cut off, and its successor is lost. Then it joins the third node, which knows of
 // that successor, but can say so only if Pacemaker runs there.
 func TestOnlyAQuorumWithoutPacemakerLosesASuccessorsCommits(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.List, setup.Sync, setup.NoQuorumFreeze, setup.AfterCrash = "", metadata.SyncStrict, true, metadata.AfterCrashFailover
 	for _, onlyCorosync := range []bool{true, false} {
@@ -43,6 +44,7 @@ func TestOnlyAQuorumWithoutPacemakerLosesASuccessorsCommits(t *testing.T) {
 }
 
 func TestAQuorumWithoutPacemakerExcusesNoCommitThatAMemberHolds(t *testing.T) {
+	t.Parallel()
 	sabotage(t, DefaultSetup(), func(c *cluster) {
 		d := c.ledger.last
 		c.promotedWhileFenced = []fencedPromotion{{at: d.acknowledged + time.Second, corosyncQuorum: true}}

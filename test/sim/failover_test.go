@@ -114,6 +114,7 @@ func (w *waiting) expectUnrepaired(n *node) {
 }
 
 func TestAForcedFailover(t *testing.T) {
+	t.Parallel()
 	playWaiting(t, "serves one election", func(w *waiting) {
 		w.loseAlone(w.old)
 		used := w.permit()
@@ -182,6 +183,7 @@ func TestAForcedFailover(t *testing.T) {
 }
 
 func TestAPermitEndsWhenANodeJoins(t *testing.T) {
+	t.Parallel()
 	playWaiting(t, "that cannot vote yet", func(w *waiting) {
 		w.loseAlone(w.old)
 		p := w.permit()
@@ -196,6 +198,7 @@ func TestAPermitEndsWhenANodeJoins(t *testing.T) {
 }
 
 func TestAWaitEndsWithoutAPermit(t *testing.T) {
+	t.Parallel()
 	playWaiting(t, "for a survivor that was alone already", func(w *waiting) {
 		for _, n := range w.others(w.old) {
 			w.pacemaker.SetStandby(w.old.Node, n.Node, true)
@@ -225,6 +228,7 @@ func TestAWaitEndsWithoutAPermit(t *testing.T) {
 
 // Whatever interrupts the promotion, a second run ends the wait, and no commit after it is lost.
 func TestFaultsDuringAForcedFailover(t *testing.T) {
+	t.Parallel()
 	reboot := func(w *waiting, n *node) {
 		n.PowerOff()
 		w.world.After(20*time.Second, n.boot)

@@ -34,6 +34,7 @@ var features = map[string]func(Plan) bool{
 }
 
 func TestSeedsDrawEachFeature(t *testing.T) {
+	t.Parallel()
 	const seeds = 5000
 	drawn := map[string]int{}
 	for seed := range uint64(seeds) {

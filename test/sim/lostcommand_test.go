@@ -9,6 +9,7 @@ import (
 )
 
 func TestALostSwitchoverDemotesNoLaterPrimary(t *testing.T) {
+	t.Parallel()
 	for name, seeds := range map[string][]uint64{
 		"the target reboots":                           {8, 16, 31},
 		"it loses the election, and streams again":     {6, 18, 77},

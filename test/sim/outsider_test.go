@@ -12,6 +12,7 @@ import (
 
 // The standby of two nodes takes over without the lost primary, also with commits that only the outsider has.
 func TestAnOutsiderStandsIn(t *testing.T) {
+	t.Parallel()
 	const list = "FIRST 1 (n1, n2, barman)"
 	calm, later := Trigger{Calm: true, Delay: 10 * time.Second}, Trigger{Delay: 20 * time.Second}
 	lost := Fault{When: later, Kind: PowerLoss, Target: Primary, For: Forever}
@@ -46,6 +47,7 @@ func TestAnOutsiderStandsIn(t *testing.T) {
 
 // The archive is lost just after a trial. The node that has made it nominates another one, whose restart does not make it forget that.
 func TestOneTrialLeadsToOneRefusedPromotion(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(8) {
 		s := DefaultSetup()
 		s.Nodes, s.Outsider, s.List = 3, true, "FIRST 1 (n1, n2, n3, barman)"

@@ -12,6 +12,7 @@ import (
 
 // The standbys have streamed all along, so they are owed a failover whatever the record says.
 func TestAWrongRecordExcusesNoWait(t *testing.T) {
+	t.Parallel()
 	three, two := initSetup(3), initSetup(2)
 	three.Init, two.Init = false, false
 	for _, want := range []struct {
@@ -32,6 +33,7 @@ func TestAWrongRecordExcusesNoWait(t *testing.T) {
 }
 
 func TestAnUnreadableRecordExcusesNoWait(t *testing.T) {
+	t.Parallel()
 	assert.Equal(t, NeedlessWait, sabotage(t, initSetup(3), func(c *cluster) {
 		c.banPromotions()
 		c.wait(time.Second)
@@ -50,6 +52,7 @@ func (c *cluster) losePrimaryWithRecord(text string) {
 
 // The primary has run without a standby for a while. The standbys are owed a failover once they have streamed again.
 func TestAFailoverIsOwedAgainAfterTheStandbysReturn(t *testing.T) {
+	t.Parallel()
 	for streamed, owed := range map[time.Duration]bool{0: false, 20 * time.Second: true} {
 		assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 			for range 2 {
@@ -68,6 +71,7 @@ func TestAFailoverIsOwedAgainAfterTheStandbysReturn(t *testing.T) {
 
 // No node can be promoted. Each disturbance may put off the violation by its pause, and no longer.
 func TestThePausesOfTheMinuteAreBounded(t *testing.T) {
+	t.Parallel()
 	repeat := func(c *cluster, every time.Duration, disturb func()) {
 		for i := range time.Duration(100) {
 			c.world.After((i+1)*every, disturb)
@@ -115,6 +119,7 @@ func TestThePausesOfTheMinuteAreBounded(t *testing.T) {
 }
 
 func TestAnOmittedFencingNeedsAPersonOnlyUntilAllNodesStream(t *testing.T) {
+	t.Parallel()
 	sabotage(t, initSetup(3), func(c *cluster) {
 		n := c.nodes[2]
 		n.liedAt = c.world.Elapsed()
@@ -128,6 +133,7 @@ func TestAnOmittedFencingNeedsAPersonOnlyUntilAllNodesStream(t *testing.T) {
 
 // The plan for the guard alone-rule-ends: the primary runs alone, the standbys return, and later the primary is lost.
 func TestAFailoverAfterThePrimaryWasAlone(t *testing.T) {
+	t.Parallel()
 	away := Fault{Kind: StandbyMode, Target: Running, For: 30 * time.Second}
 	r := Play(t, Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
 		away, away, {When: Trigger{Delay: time.Minute}, Kind: PowerLoss, Target: Primary, For: Forever},

@@ -13,6 +13,7 @@ import (
 // A planned promotion reaches the CIB only with the new primary's first monitor, and the old primary of a switchover is down until its
 // own. The generator seldom hits that time, so this plays a fault at each of its steps.
 func TestFaultsWhileAPromotionIsUnwritten(t *testing.T) {
+	t.Parallel()
 	const away = time.Minute
 	setups := []Setup{DefaultSetup(), DefaultSetup(), DefaultSetup()}
 	setups[0].HostList = true

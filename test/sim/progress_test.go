@@ -32,6 +32,7 @@ func voteAndWithdraw(c *cluster) {
 
 // No node takes writes, and no promotion is under way: Pacemaker has not noticed the crash yet.
 func TestAVoteMayBeWithdrawnWhilePacemakerIsIdle(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, DefaultSetup(), func(c *cluster) {
 		c.postgres.KillPostmaster(c.nodes[0].Node, 0)
 		assert.False(t, c.anyWritable())
@@ -41,6 +42,7 @@ func TestAVoteMayBeWithdrawnWhilePacemakerIsIdle(t *testing.T) {
 
 // One standby is off, so only the old primary's shutdown LSN proves that the candidate has every commit.
 func TestAFailedPromotionAfterAHandoverIsReported(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.Nodes, setup.List = 4, "ANY 1 (n1, n2, n3, n4)"
 	assert.Equal(t, NeedlessRefusal, sabotage(t, setup, func(c *cluster) {
@@ -67,6 +69,7 @@ func timeOf(t *testing.T, r Result, text string) time.Duration {
 }
 
 func TestADurationCountsFromItsMoment(t *testing.T) {
+	t.Parallel()
 	r := Play(t, Plan{Seed: 1, Setup: DefaultSetup(), Faults: []Fault{
 		{When: Trigger{Calm: true}, Kind: Lag, For: time.Second, From: NextFault},
 		{When: Trigger{Delay: 5 * time.Second}, Kind: CorosyncCrash, For: time.Second, From: NextPrimary},
@@ -77,6 +80,7 @@ func TestADurationCountsFromItsMoment(t *testing.T) {
 }
 
 func TestAnAbortedReloadHasThePrimaryPromotedAgain(t *testing.T) {
+	t.Parallel()
 	plan := Plan{Seed: 1, Setup: DefaultSetup()}
 	for choice := range uint64(20) { // few aborts fall between the reload and the monitor
 		plan.Faults = append(plan.Faults, Fault{When: Trigger{Calm: true}, Kind: ChangeParameter, Choice: choice})

@@ -14,6 +14,7 @@ import (
 // n1 loses power, and the promotion of n2 fails. Pacemaker restarts n2 without promoting it, and waits for a change.
 // Unless the start makes one, the monitors take the score of n2 for a sign of a primary for at least 30 s.
 func TestTheOnlyCandidateIsPromotedAgainAtOnce(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.Nodes, setup.List, setup.Sync = 2, "", metadata.SyncPrefer
 	for name, fail := range map[string]func(*cluster, *machine.Process){

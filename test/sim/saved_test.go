@@ -18,6 +18,7 @@ const proofTimings = 16
 
 // TestSavedPlans plays the plans in testdata, each of which ends with a violation if its guard is taken out.
 func TestSavedPlans(t *testing.T) {
+	t.Parallel()
 	runs := 1
 	if _, proving := os.LookupEnv("PGSQLMS_GUARD_OFF"); proving { // it is empty in the run with all guards
 		runs = proofTimings
@@ -38,6 +39,7 @@ func TestSavedPlans(t *testing.T) {
 
 // Without an entry, nothing would notice that a plan has missed its window and passes whatever the agent does.
 func TestEachSavedPlanProvesAGuard(t *testing.T) {
+	t.Parallel()
 	all, err := guards.Read("../..")
 	require.NoError(t, err)
 	named := map[string]bool{}

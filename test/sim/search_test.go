@@ -25,8 +25,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-
-	"pgsqlms/test/tiers"
 )
 
 // This file is "make sim". It is a test because synctest needs one.
@@ -51,9 +49,6 @@ const reportLines = 60
 
 func TestMain(m *testing.M) {
 	debug.SetGCPercent(800) // the heap is small, and nearly all of it garbage
-	if !tiers.Full() {
-		runtime.GOMAXPROCS(1) // one event runs at a time, and waking a second thread for it only costs CPU time
-	}
 	go holdStack(512)
 	m.Run()
 }

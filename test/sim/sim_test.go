@@ -20,6 +20,7 @@ func timings(all uint64) uint64 {
 
 // TestFixedSeeds plays the seeds up to 150 in "make test-full", and otherwise some of them, most made by init.
 func TestFixedSeeds(t *testing.T) {
+	t.Parallel()
 	s := searcher{first: 1, runs: 150, wanted: func(seed uint64) bool {
 		return tiers.Full() || seed <= 12 || seed <= 100 && NewPlan(seed).Setup.Init
 	}}
@@ -28,6 +29,7 @@ func TestFixedSeeds(t *testing.T) {
 }
 
 func TestASeedReplaysExactly(t *testing.T) {
+	t.Parallel()
 	digests := map[uint64]bool{}
 	for seed := uint64(1); seed <= timings(3); seed++ {
 		first, second := Play(t, NewPlan(seed), Brief), Play(t, NewPlan(seed), Brief)
@@ -43,6 +45,7 @@ func TestASeedReplaysExactly(t *testing.T) {
 }
 
 func TestShrinkKeepsTheFaultsThatMatter(t *testing.T) {
+	t.Parallel()
 	plan := Plan{}
 	for choice := range uint64(20) {
 		plan.Faults = append(plan.Faults, Fault{Choice: choice})

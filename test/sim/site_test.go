@@ -15,6 +15,7 @@ import (
 // A cluster becomes a standby site, and the active one again. It loses no commit, also if a node boots meanwhile, and a later
 // failover works. A standby that is down during the takeover must not go on following the other site.
 func TestAStandbySiteTakesOver(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			setup := DefaultSetup()
@@ -41,6 +42,7 @@ func TestAStandbySiteTakesOver(t *testing.T) {
 
 // The sites share an archive, and this one boots again after its loss. Any other unknown timeline is that of a lost node.
 func TestALostSiteThatKnowsOfTheTakeoverPromotesNoNode(t *testing.T) {
+	t.Parallel()
 	for skipped, promotes := range map[wal.Timeline]bool{10: false, 9: true} {
 		sabotage(t, DefaultSetup(), func(c *cluster) {
 			old := c.primary()

@@ -15,6 +15,7 @@ import (
 
 // Commits wait until a voter has asked the new primary. An overloaded server, or its name service, may take seconds for each connection.
 func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]struct {
 		hostList, killsFollower bool
 		answer, within          time.Duration
@@ -48,6 +49,7 @@ func TestAVoterFollowsAPrimaryThatAnswersSlowly(t *testing.T) {
 
 // A standby creates the other standby's slot up to a minute after the primary has, and may be promoted before.
 func TestAStandbyFollowsANewPrimaryThatLacksItsSlot(t *testing.T) {
+	t.Parallel()
 	for name, want := range map[string]struct {
 		killsFollower  bool
 		answer, within time.Duration
@@ -96,6 +98,7 @@ func startByInit(nodes int) *cluster {
 
 // Each program takes about a second, so a monitor has too little time to empty the list.
 func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
+	t.Parallel()
 	for name, fault := range map[string]func(c *cluster, primary, standby *node){
 		"a failover": func(_ *cluster, primary, _ *node) {
 			primary.lose()
@@ -125,6 +128,7 @@ func TestTheLastOfTwoSlowNodesGoesOnAlone(t *testing.T) {
 }
 
 func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()
@@ -142,6 +146,7 @@ func TestASlowPrimaryHastensTheCheckpointForARepair(t *testing.T) {
 }
 
 func TestTheCheckpointIsHastenedWhileARepairIsPlanned(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()
@@ -176,6 +181,7 @@ func (c *cluster) divergePrimary() *node {
 
 // An election in a monitor would abort the transition, and could make Pacemaker start the resource anew on another node.
 func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(3)
 		defer c.world.Close()
@@ -199,6 +205,7 @@ func TestNoNodeIsNominatedWhileASlowResourceStarts(t *testing.T) {
 
 // Pacemaker restarts the only candidate, and then waits for a change.
 func TestARefusedPromotionIsRepeatedWithinTheMinute(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := startByInit(2)
 		defer c.world.Close()

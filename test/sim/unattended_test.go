@@ -16,6 +16,7 @@ import (
 
 // TestAClusterMadeByInitComesBack keeps a node away until the end, so that the others must have a primary without it.
 func TestAClusterMadeByInitComesBack(t *testing.T) {
+	t.Parallel()
 	calm := Trigger{Calm: true, Delay: 15 * time.Second}
 	lostPrimary := Fault{When: calm, Kind: PowerLoss, Target: Primary, For: Forever}
 	for name, faults := range map[string][]Fault{
@@ -41,6 +42,7 @@ func TestAClusterMadeByInitComesBack(t *testing.T) {
 
 // No standby's monitor has seen the first record yet.
 func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(6) {
 		plan := Plan{Seed: seed, Setup: DefaultSetup(), Early: true, Faults: []Fault{
 			{When: Trigger{Delay: 500 * time.Millisecond}, Kind: PowerLoss, Target: Primary, For: Forever},
@@ -54,6 +56,7 @@ func TestTheFirstPrimaryIsLostAtOnce(t *testing.T) {
 
 // The command runs on the DC. Its constraint would keep the primary on one node for good.
 func TestTheAgentsRemoveTheConstraintOfALostSwitchover(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(3) {
 		plan := Plan{Seed: seed, Setup: initSetup(3), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: Switchover, Choice: seed},
@@ -66,6 +69,7 @@ func TestTheAgentsRemoveTheConstraintOfALostSwitchover(t *testing.T) {
 
 // The primary has the node in standby mode probed, so that half of the nodes know before it goes on alone.
 func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
+	t.Parallel()
 	for seed := range timings(4) {
 		plan := Plan{Seed: seed, Setup: initSetup(3), Faults: []Fault{
 			{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: StandbyMode, Target: Running, For: 2 * time.Minute, Choice: seed},
@@ -80,6 +84,7 @@ func TestAPrimaryGoesOnAloneBesideANodeInStandbyMode(t *testing.T) {
 
 // A standby is away for longer than its slot keeps WAL. Then the other one is lost.
 func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
+	t.Parallel()
 	plan := Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
 		{When: Trigger{Calm: true, Delay: 15 * time.Second}, Kind: PowerLoss, Target: Standby, For: 8 * time.Minute},
 	}}
@@ -96,6 +101,7 @@ func TestCommitsDoNotWaitForAStandbyWhoseWALIsRemoved(t *testing.T) {
 
 // Both nodes lose power while the only synchronous standby is cloned. It may have been promoted unnoticed, and gives no vote.
 func TestAPossiblePrimaryWithHalfReplacedDataIsAwaited(t *testing.T) {
+	t.Parallel()
 	setup := initSetup(2)
 	assert.Empty(t, sabotage(t, setup, func(c *cluster) {
 		c.world.Run(15 * time.Second)
@@ -138,6 +144,7 @@ func (c *cluster) stopOnlyPacemaker(n *node) {
 
 // Corosync keeps the quorum on the old primary's node, which could be promoted again by its older CIB.
 func TestOneOfTwoGoesOnAloneOnlyWhenCorosyncIsStoppedToo(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 		c.stopOnlyPacemaker(c.nodes[0])
 		isAlone := func() bool { return !c.ledger.last.Synchronous }
@@ -149,6 +156,7 @@ func TestOneOfTwoGoesOnAloneOnlyWhenCorosyncIsStoppedToo(t *testing.T) {
 
 // The primary cannot go on alone, so it must not write that into the record of the standby that is stopped last.
 func TestAFailoverAfterPacemakerWasStoppedOnAllStandbys(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 		standbys := c.nodes[1:]
 		for _, n := range standbys {
@@ -165,6 +173,7 @@ func TestAFailoverAfterPacemakerWasStoppedOnAllStandbys(t *testing.T) {
 
 // Commits wait for n3 alone when its Pacemaker is stopped, and n2 returns.
 func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 		c.nodes[1].lose()
 		c.wait(30 * time.Second)
@@ -178,6 +187,7 @@ func TestAStandbyReplacesOneWhosePacemakerIsStopped(t *testing.T) {
 
 // Corosync has kept the quorum meanwhile, so n2 may have returned, and have been promoted by force.
 func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 		c.nodes[1].lose()
 		c.wait(30 * time.Second)
@@ -190,6 +200,7 @@ func TestOneOfTwoWaitsAfterARestartOfItsPacemaker(t *testing.T) {
 
 // The target cannot have gone on alone, because the old primary's instance was only demoted, and would have been told.
 func TestOneOfTwoTakesTheRoleBackFromALostTarget(t *testing.T) {
+	t.Parallel()
 	for name, action := range map[string]string{"before its promotion": metadata.Promote, "after it": metadata.Monitor} {
 		assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 			old, target := c.nodes[0], c.nodes[1]
@@ -211,6 +222,7 @@ func TestOneOfTwoTakesTheRoleBackFromALostTarget(t *testing.T) {
 // n1 is lost, and then all nodes lose power during the promotion of its successor, which does not return. Only with the
 // vote of n4 do more than half of the nodes know that the successor has not gone on alone.
 func TestANodeInStandbyModeIsAskedAfterAPowerLoss(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(4), func(c *cluster) {
 		var successor *node
 		c.wait(15 * time.Second)
@@ -240,6 +252,7 @@ func TestANodeInStandbyModeIsAskedAfterAPowerLoss(t *testing.T) {
 // Commits wait for n2 alone, so it is elected by its own vote, and is cut off during that promotion. If it began a
 // timeline, n1 and n3 would go on without it, and its data would have to be rewound.
 func TestAnOnlyVoterThatIsCutOffDoesNotDiverge(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 		n1, n2, n3 := c.nodes[0], c.nodes[1], c.nodes[2]
 		n3.heldStandby++
@@ -263,6 +276,7 @@ func TestAnOnlyVoterThatIsCutOffDoesNotDiverge(t *testing.T) {
 
 // The primary would need half an hour for its replay.
 func TestAStandbyTakesOverFromAVerySlowCrashRecovery(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 		n := c.nodes[0]
 		c.wait(15 * time.Second)
@@ -278,6 +292,7 @@ func TestAStandbyTakesOverFromAVerySlowCrashRecovery(t *testing.T) {
 
 // The stop after the killed probe publishes the attribute by which a later probe tells a cleanup from a restart.
 func TestOneOfTwoWaitsAfterAKilledFirstProbe(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 		killed := false
 		c.nodes[1].lose()
@@ -298,6 +313,7 @@ func TestOneOfTwoWaitsAfterAKilledFirstProbe(t *testing.T) {
 
 // One WAL file takes longer than the start's timeout, and than the monitors wait for the next file.
 func TestAVerySlowReplayIsNotBegunAgain(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(3), func(c *cluster) {
 		n := c.nodes[1]
 		c.postgres.Load(c.nodes[0].Node, 40<<20)
@@ -314,6 +330,7 @@ func TestAVerySlowReplayIsNotBegunAgain(t *testing.T) {
 
 // A start that is killed bans its node, and cannot leave the repair process.
 func TestAKilledStartOfTheOnlyNodeIsRepeated(t *testing.T) {
+	t.Parallel()
 	assert.Empty(t, sabotage(t, initSetup(2), func(c *cluster) {
 		n1, killed := c.nodes[0], false
 		c.nodes[1].lose()
@@ -337,6 +354,7 @@ func TestAKilledStartOfTheOnlyNodeIsRepeated(t *testing.T) {
 
 // Commits wait for n2 alone when the agent can no longer query it, and n3 returns.
 func TestTheListGrowsBesideAStandbyThatCannotBeQueried(t *testing.T) {
+	t.Parallel()
 	for name, silence := range map[string]func(*cluster, *machine.Node){
 		"replays": func(c *cluster, n *machine.Node) {
 			c.postgres.Load(c.nodes[0].Node, 500<<20)
@@ -362,6 +380,7 @@ func TestTheListGrowsBesideAStandbyThatCannotBeQueried(t *testing.T) {
 
 // The agent cannot ask which walsender serves the lost standby. PostgreSQL alone would wait for wal_sender_timeout.
 func TestAPrimaryWithoutAFreeConnectionHandsOverBesideALostStandby(t *testing.T) {
+	t.Parallel()
 	r := Play(t, Plan{Seed: 1, Setup: initSetup(3), Faults: []Fault{
 		{When: Trigger{Delay: 10 * time.Second}, Kind: NoConnections, Target: Primary, For: Forever},
 		{Kind: PowerLoss, Target: Standby, For: Forever},

@@ -13,6 +13,7 @@ import (
 // A standby is lost, so an election needs the vote of the primary n1. Parameters change until Pacemaker takes n1 for a
 // standby after a reload, and announces its promotion. Just then n1 goes into standby mode.
 func TestAPrimaryThatIsStoppedWithoutADemotionHandsOver(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.Nodes, setup.List = 5, "ANY 1 (n1, n2, n3, n4, n5)"
 	assert.Empty(t, sabotage(t, setup, func(c *cluster) {

@@ -13,6 +13,7 @@ import (
 
 // The new primary goes on alone, because the delayed standby streams from it only after its delay.
 func TestAFailoverBesideADelayedStandby(t *testing.T) {
+	t.Parallel()
 	setup := DefaultSetup()
 	setup.List, setup.Sync, setup.Unequal = "", metadata.SyncPrefer, Unequal{Delayed: "n3", Delay: 100 * time.Second}
 	r := Play(t, Plan{Seed: 1, Setup: setup, Faults: []Fault{
@@ -26,6 +27,7 @@ func TestAFailoverBesideADelayedStandby(t *testing.T) {
 
 // A list that has too few nodes is filled up with a nosync node, and never with one that only votes.
 func TestNoRecordWaitsForAVotingNode(t *testing.T) {
+	t.Parallel()
 	for _, nosync := range []string{"", "n2"} {
 		for seed := range timings(3) {
 			setup := DefaultSetup()

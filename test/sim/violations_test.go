@@ -22,6 +22,7 @@ import (
 
 // TestEachViolationCanFire does something to a cluster that no check knows as a fault, for each check in result.go.
 func TestEachViolationCanFire(t *testing.T) {
+	t.Parallel()
 	manual, asynchronous, bothStandbys := DefaultSetup(), DefaultSetup(), DefaultSetup()
 	asynchronous.List, bothStandbys.List = "", "ANY 2 (n1, n2, n3)"
 	byInit, archive, consumer, rewinds := initSetup(3), initSetup(3), initSetup(3), initSetup(3)

@@ -8,6 +8,7 @@ import (
 )
 
 func TestWhenTheWatchdogResetsANode(t *testing.T) {
+	t.Parallel()
 	setup := initSetup(3)
 	setup.Watchdog = true
 	lostStandby := Fault{Kind: PowerLoss, Target: Running, For: Forever}
