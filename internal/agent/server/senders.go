@@ -3,12 +3,14 @@ package server
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 )
@@ -19,7 +21,35 @@ const (
 
 	// sendersInterval is the time between two looks at the walsenders.
 	sendersInterval = 50 * time.Millisecond
+
+	// walSendersTimeout and walSendersShare, of the action's time, bound the query for the walsenders. A hung server does not
+	// answer.
+	walSendersTimeout = 500 * time.Millisecond
+	walSendersShare   = 0.05
 )
+
+// WALSenders returns the walsenders by PID, or none if the server does not answer in time.
+func (v *View) WALSenders(ctx context.Context) map[int]query.WALSender {
+	ctx, cancel := timing.Part(ctx, walSendersShare)
+	defer cancel()
+	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
+	defer cancelWait()
+	found, err := command.Within(ctx, 0, func() ([]query.WALSender, error) { return v.DB.WALSenders(ctx) })
+	if err != nil {
+		v.Log.Debugf("it is not known who receives WAL: %v", err)
+	}
+	senders := map[int]query.WALSender{}
+	for _, sender := range found {
+		senders[sender.PID] = sender
+	}
+	return senders
+}
+
+// WALSendersTo returns the walsenders that serve the standbys of these nodes, in the order of their PIDs.
+func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSender {
+	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b query.WALSender) int { return a.PID - b.PID })
+	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
+}
 
 // SignalWALSendersTo tells the walsenders to end that serve the standbys of these nodes, and returns them.
 func (v *View) SignalWALSendersTo(ctx context.Context, nodes []string) (senders []query.WALSender, err error) {

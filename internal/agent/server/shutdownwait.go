@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,11 +28,6 @@ const (
 	// files, and how long a standby may receive nothing.
 	archiveFileTimeout = 5 * time.Second
 	blockerTimeout     = 8 * time.Second
-
-	// walSendersTimeout and walSendersShare, of the action's time, bound the query for the walsenders. A hung server does not
-	// answer.
-	walSendersTimeout = 500 * time.Millisecond
-	walSendersShare   = 0.05
 )
 
 // shutdownWait tracks the processes and programs that a shutdown waits for.
@@ -54,29 +48,6 @@ type shutdownWait struct {
 type activity struct {
 	title string
 	since time.Time
-}
-
-// WALSenders returns the walsenders by PID, or none if the server does not answer in time.
-func (v *View) WALSenders(ctx context.Context) map[int]query.WALSender {
-	ctx, cancel := timing.Part(ctx, walSendersShare)
-	defer cancel()
-	ctx, cancelWait := context.WithTimeout(ctx, walSendersTimeout)
-	defer cancelWait()
-	found, err := command.Within(ctx, 0, func() ([]query.WALSender, error) { return v.DB.WALSenders(ctx) })
-	if err != nil {
-		v.Log.Debugf("it is not known who receives WAL: %v", err)
-	}
-	senders := map[int]query.WALSender{}
-	for _, sender := range found {
-		senders[sender.PID] = sender
-	}
-	return senders
-}
-
-// WALSendersTo returns the walsenders that serve the standbys of these nodes, in the order of their PIDs.
-func (v *View) WALSendersTo(ctx context.Context, nodes []string) []query.WALSender {
-	senders := slices.SortedFunc(maps.Values(v.WALSenders(ctx)), func(a, b query.WALSender) int { return a.PID - b.PID })
-	return slices.DeleteFunc(senders, func(s query.WALSender) bool { return s.Logical || !slices.Contains(nodes, s.Name) })
 }
 
 // newShutdownWait returns the wait of a shutdown that begins now.
