@@ -32,7 +32,7 @@ var (
 // FatalIn returns the last error of level FATAL or PANIC in the server's last run, with its cause or detail; empty if there is none.
 func FatalIn(output string) (fatal string) {
 	logged, follows := "", false
-	for _, line := range lastRun(output) {
+	for line := range strings.Lines(lastRun(output)) {
 		level, text := message(line)
 		switch {
 		case level == "DETAIL" && follows:
@@ -50,23 +50,23 @@ func FatalIn(output string) (fatal string) {
 	return fatal
 }
 
-// lastRun returns the lines of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
+// lastRun returns the output of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
 // does not mark a start in that file. There a run begins with the first message after a shutdown, other than a late connection's error.
-func lastRun(output string) (lines []string) {
+func lastRun(output string) string {
 	if start := strings.LastIndex(output, "starting PostgreSQL"); start >= 0 {
-		return slices.Collect(strings.Lines(output[start:]))
+		return output[start:]
 	}
-	ended := false
+	start, offset, ended := 0, 0, false
 	for line := range strings.Lines(output) {
 		if level, text := message(line); level != "" && level != "DETAIL" && !beginsWithAny(text, nonServerErrors) {
 			if ended {
-				lines = nil
+				start = offset
 			}
 			ended = level == "LOG" && strings.HasSuffix(text, "database system is shut down")
 		}
-		lines = append(lines, line)
+		offset += len(line)
 	}
-	return lines
+	return output[start:]
 }
 
 // message splits a log line into level and text, whatever log_line_prefix puts before the level.
