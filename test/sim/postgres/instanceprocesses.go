@@ -265,25 +265,33 @@ func (i *instance) Workers() ([]pg.Worker, error) {
 	})
 }
 
+// senderWithPID returns nil if no walsender has the PID.
+func (n *node) senderWithPID(pid int) *sender {
+	if s := n.server(); s != nil {
+		for _, w := range s.senders {
+			if w.pid == pid {
+				return w
+			}
+		}
+	}
+	return nil
+}
+
 func (i *instance) HasDelivered(worker pg.Worker) bool {
 	delivered, _ := look(i, "HasDelivered", func() bool {
-		s := i.node.server()
-		return s != nil && slices.ContainsFunc(s.senders, func(w *sender) bool { return w.pid == worker.PID && len(w.socket.outbox) == 0 })
+		w := i.node.senderWithPID(worker.PID)
+		return w != nil && len(w.socket.outbox) == 0
 	})
 	return delivered
 }
 
 // SendQueue counts messages in place of bytes.
 func (i *instance) SendQueue(pid int) uint64 {
-	queue, _ := look(i, "SendQueue", func() (messages uint64) {
-		if s := i.node.server(); s != nil {
-			for _, w := range s.senders {
-				if w.pid == pid {
-					messages = uint64(len(w.socket.outbox))
-				}
-			}
+	queue, _ := look(i, "SendQueue", func() uint64 {
+		if w := i.node.senderWithPID(pid); w != nil {
+			return uint64(len(w.socket.outbox))
 		}
-		return messages
+		return 0
 	})
 	return queue
 }
@@ -292,12 +300,8 @@ func (i *instance) EndSender(worker pg.Worker) error {
 	if err := i.call(machine.Syscall, "EndSender", strconv.Itoa(worker.PID)); err != nil {
 		return err
 	}
-	if s := i.node.server(); s != nil {
-		for _, w := range s.senders {
-			if w.pid == worker.PID {
-				w.exit()
-			}
-		}
+	if w := i.node.senderWithPID(worker.PID); w != nil {
+		w.exit()
 	}
 	return nil
 }
