@@ -22,8 +22,11 @@ fi
 flags="$*"
 export TEST_TIMEOUT tools binaries flags
 
+# Go does not link a binary again that is up to date. The tests run a copy, since other users may be unable to read the checkout.
+built=$tools/../.cache/realpg
 cut -d ' ' -f 1 <<<"$tests" | sort -u |
-	xargs -P "$(nproc)" -I {} "$GO" test -tags realpg -vet=off -ldflags='-s -w' -c -o "$binaries/{}/" {}
+	xargs -P "$(nproc)" -I {} "$GO" test -tags realpg -vet=off -ldflags='-s -w' -c -o "$built/{}/" {}
+cp -R "$built/." "$binaries"
 
 # run_batch PACKAGE TESTS prints one line if they pass, and all that they wrote if not.
 run_batch() {
