@@ -35,11 +35,12 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 		"known, and overwrites": {overwrites, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := agenttest.RealAgent(t, "archive_mode = on\nwal_keep_size = '1GB'\n")
+			a := newArchivingInstance(t)
 			archive := filepath.Join(a.Conf.Host, "archive")
 			require.NoError(t, os.Mkdir(archive, 0o777))
 			require.NoError(t, os.Chmod(archive, 0o777))
 			command := "archive_command = 'test ! -e " + archive + "/hold && " + strings.ReplaceAll(c.command, "$archive", archive) + "'\n"
+			require.NoError(t, a.Server.StartStandby(t.Context()))
 			a.Down(t, pg.Fast)
 			b := a.Copied(t)
 			a.Configure(t, command)
@@ -96,16 +97,23 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 	}
 }
 
+// newArchivingInstance returns a stopped instance without an archive_command. Its segments are small, since the tests copy many.
+func newArchivingInstance(t *testing.T) agenttest.RealInstance {
+	t.Helper()
+	a := agenttest.NewRealAgent(t)
+	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
+	a.Configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n")
+	return a
+}
+
 // archiving returns a primary on timeline 2 whose archive is complete, and refuses files that it has.
 func archiving(t *testing.T) (a agenttest.RealInstance, archive string) {
 	t.Helper()
-	a = agenttest.NewRealAgent(t)
+	a = newArchivingInstance(t)
 	archive = filepath.Join(a.Conf.Host, "archive")
 	require.NoError(t, os.Mkdir(archive, 0o777))
 	require.NoError(t, os.Chmod(archive, 0o777))
-	a.Run(t, "initdb", "-D", a.Conf.DataDir, "-A", "peer", "--no-sync", "--no-locale", "--wal-segsize=1")
-	a.Configure(t, "listen_addresses = ''\nshared_buffers = 4MB\narchive_mode = on\nwal_keep_size = '1GB'\n"+
-		"archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
+	a.Configure(t, "archive_command = 'test ! -f "+archive+"/%f && cp %p "+archive+"/%f'\n")
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	a.Promoted(t)
 	a.Req.Request = agenttest.RecurringMonitor()
