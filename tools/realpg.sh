@@ -11,7 +11,6 @@ batch_size=5
 tools=$(cd "$(dirname "$0")" && pwd)
 binaries=$(mktemp -d)
 trap 'rm -rf "$binaries"' EXIT
-chmod 755 "$binaries" # tests run their own binary as other users
 
 tests=$("$tools/tagged-tests.sh" realpg)
 if [ "${1:-}" = quick ]; then
@@ -22,11 +21,12 @@ fi
 flags="$*"
 export TEST_TIMEOUT tools binaries flags
 
-# Go does not link a binary again that is up to date. The tests run a copy, since other users may be unable to read the checkout.
+# Go does not link a binary again that is up to date. The tests run a copy, which another run cannot replace meanwhile.
 built=$tools/../.cache/realpg
 cut -d ' ' -f 1 <<<"$tests" | sort -u |
 	xargs -P "$(nproc)" -I {} "$GO" test -tags realpg -vet=off -ldflags='-s -w' -c -o "$built/{}/" {}
 cp -R "$built/." "$binaries"
+chmod -R a+rX "$binaries" # tests run their own binary as other users
 
 # run_batch PACKAGE TESTS prints one line if they pass, and all that they wrote if not.
 run_batch() {
