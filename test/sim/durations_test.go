@@ -3,12 +3,14 @@ package sim
 import (
 	"cmp"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/metadata"
+	"pgsqlms/test/sim/machine"
 )
 
 // TestHowLongClientsCannotWrite holds the agent to the times of "If something fails" in docs/data-safety.md.
@@ -60,4 +62,28 @@ func TestHowLongClientsCannotWrite(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The virtual IP of a new primary is started beside its first monitor, which each program would delay. If another monitor follows soon, the
+// first one only reads the record, because the CIB has changed.
+func TestTheFirstMonitorOfANewPrimaryLeavesItsWorkToTheNext(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(Plan{Seed: 1, Setup: DefaultSetup()}, Brief)
+		defer c.world.Close()
+		var first *machine.Process
+		var calls []string
+		c.world.OnCall = func(call machine.Call) time.Duration {
+			if p := call.Process; first == nil && p.Name == metadata.Monitor && c.postgres.IsPrimary(p.Node) {
+				first = p
+			}
+			if call.Process == first {
+				calls = append(calls, call.Name)
+			}
+			return 0
+		}
+		c.start()
+		require.Nil(t, c.result.Violation)
+		assert.Equal(t, []string{"Connect", "Status", "Remove", "TryLock", "Property", "exit"}, calls)
+	})
 }

@@ -28,13 +28,13 @@ func TestFirstMonitorLeavesItsWorkToTheNext(t *testing.T) {
 		"its list may have to go":  {"Promoted", "prefer", 1000, 100 * time.Millisecond, false},
 		"Pacemaker does not agree": {"Unpromoted", "", 1000, 100 * time.Millisecond, false},
 	} {
-		t.Run(name, func(t *testing.T) {
+		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, _ := agenttest.New(nil)
 			a.Req.Request = ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b",
 				"OCF_RESKEY_CRM_meta_role=" + c.role, fmt.Sprintf("OCF_RESKEY_CRM_meta_interval=%d", c.interval)}, time.Now())
 			a.Conf.Sync = c.sync
 			a.Remember(func(m *assembly.ActionState) { m.Promoted = time.Now().Add(-c.promoted) })
 			assert.Equal(t, c.defers, a.Primary.DefersWork())
-		})
+		}))
 	}
 }
