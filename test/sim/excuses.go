@@ -362,5 +362,14 @@ func (n *node) waitsForRecordFile() bool {
 
 // excusesFailure reports whether the manual admits that this monitor of a healthy PostgreSQL fails.
 func (c *cluster) excusesFailure(n *node, r pacemaker.Result) bool {
-	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) || r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile()
+	return r.Code == ocf.FailedPromoted && c.yieldsToRecord(n) || r.Took >= timing.StandbyQueryTimeout && n.waitsForRecordFile() ||
+		c.divergedByLie(n)
+}
+
+// divergedByLie reports whether a node has WAL that the primary lacks, while another node runs that was wrongly reported as fenced. A
+// standby of that node counts as healthy until the successor acknowledges a commit, which may be during the monitor.
+func (c *cluster) divergedByLie(n *node) bool {
+	primary := c.primary()
+	return primary != nil && c.postgres.Diverged(n.Node, primary.Node) &&
+		slices.ContainsFunc(c.others(n), func(other *node) bool { return other.liedAt != never })
 }
