@@ -44,7 +44,7 @@ func (i *Instance) AskPrimaryClosed(ctx context.Context, held datadir.WALPositio
 		f.Started = time.Now().Add(-i.RunsFor(pid.PID))
 	}
 	u, err := i.AskAs(ctx, f)
-	u.Delayed = found["recovery_min_apply_delay"] != "0" && held.Closed != datadir.Inconsistent && u.Refusal == ""
+	u.Delayed = found["recovery_min_apply_delay"] != "0" && u.DelayMayExplain(held.Closed)
 	return u, err
 }
 

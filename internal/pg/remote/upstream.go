@@ -12,6 +12,7 @@ import (
 
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/conninfo"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/textparse"
 	"pgsqlms/internal/wal"
@@ -89,6 +90,12 @@ func WasTooSlow(ctx context.Context, u Upstream, err error) bool {
 
 // LetsStream reports whether the server would let this standby stream, and it would follow.
 func (u Upstream) LetsStream() bool { return u.Refusal == "" && u.Divergence == nil }
+
+// DelayMayExplain reports whether recovery_min_apply_delay may be all that keeps a closed standby from streaming. Such a standby cannot
+// be asked what it waits for. If its target timeline is stale, it needs a restart, whether or not it waits for the delay, too.
+func (u Upstream) DelayMayExplain(closed datadir.Closed) bool {
+	return closed != datadir.Inconsistent && u.Refusal == "" && u.StaleTargetTimeline == 0
+}
 
 // RefusedConnection reports whether a server has refused the standby before it has identified itself. That is no sign of a primary: a
 // standby that has kept the virtual IP is refused by its own pg_hba.conf.

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 )
 
@@ -20,6 +21,11 @@ func TestANewPrimaryMayHaveTheSlotInUse(t *testing.T) {
 	assert.True(t, inUse.IsNewPrimaryFor(2))
 	assert.False(t, inUse.IsNewPrimaryFor(3))
 	assert.False(t, inUse.LacksSlot())
+}
+
+func TestADelayDoesNotExplainAStaleTargetTimeline(t *testing.T) {
+	assert.True(t, Upstream{Timeline: 24}.DelayMayExplain(datadir.LacksSnapshot))
+	assert.False(t, Upstream{Timeline: 24, StaleTargetTimeline: 19}.DelayMayExplain(datadir.LacksSnapshot))
 }
 
 func TestASlowServerIsNotAbsent(t *testing.T) {

@@ -72,7 +72,7 @@ func (i *instance) AskPrimaryClosed(ctx context.Context, held datadir.WALPositio
 	f := offline(held)
 	f.Complete, f.slot, f.needs, f.started = true, found[slotName], held.Replayed, i.node.cluster.Started(i.node.Node)
 	u, err := i.ask(ctx, f)
-	u.Delayed = found[applyDelay] != "" && held.Closed != datadir.Inconsistent && u.Refusal == ""
+	u.Delayed = found[applyDelay] != "" && u.DelayMayExplain(held.Closed)
 	return u, err
 }
 
