@@ -42,26 +42,31 @@ func KeptRule(setting, primary string, nodes, connected []string) (Rule, error) 
 
 // Keep returns the record that a primary with a managed list needs, and whether it differs from r. Commits are
 // acknowledged under have, the rule of the setting in force, and will be under want once the setting is changed. Before
-// that happens, votes that settle the record must settle both. An obsolete rule is dropped when the new setting is in
-// force and as many standbys as it requires have flushed WAL up to since; see Update.
+// that happens, votes that settle the record must settle both. Obsolete rules are dropped when have was in force at since, and as
+// many standbys as it requires have flushed WAL up to there; see Update. That does not depend on want, or each standby that joins
+// would keep a primary on record as alone for two more monitors.
 func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN) (kept Record, changed bool) {
 	kept = r.clone()
+	if r.hasRuleFor(have) && since != 0 && have.countFlushed(since, flushed) >= have.Need {
+		kept.Sync = []Rule{have}
+	}
 	for _, rule := range []Rule{have, want} {
-		// An earlier primary's rule is settled by that node's vote, which says nothing about this primary's commits.
-		if !slices.ContainsFunc(kept.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) }) {
+		if !kept.hasRuleFor(rule) {
 			older := kept.Sync
 			kept.Sync = []Rule{rule}
 			kept.keepUncovered(older)
 		}
 	}
-	if !slices.EqualFunc(kept.Sync, r.Sync, Rule.Same) {
-		return kept, true
-	}
-	if len(kept.Sync) == 1 && kept.Sync[0].Same(want) || !have.Same(want) || since == 0 || want.countFlushed(since, flushed) < want.Need {
+	if slices.EqualFunc(kept.Sync, r.Sync, Rule.Same) {
 		return r, false
 	}
-	kept.Sync = []Rule{want}
 	return kept, true
+}
+
+// hasRuleFor reports whether a rule of the record covers this one. An earlier primary's rule does not: it is settled by that node's
+// vote, which says nothing about this primary's commits.
+func (r Record) hasRuleFor(rule Rule) bool {
+	return slices.ContainsFunc(r.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) })
 }
 
 // AssumingAlone returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is the latest

@@ -54,6 +54,14 @@ func TestAnEarlierPrimarysRuleDoesNotStandForGoingOnAlone(t *testing.T) {
 	assert.True(t, kept.Alone())
 }
 
+func TestAJoiningStandbyDoesNotKeepAPrimaryOnRecordAsAlone(t *testing.T) {
+	one, both := Rule{Primary: "a", Need: 1, Of: names("b")}, Rule{Primary: "a", Need: 1, Of: names("b", "c")}
+	for flushed, want := range map[wal.LSN]Rule{499: AloneRule("a"), 500: both} {
+		kept, _ := Record{Node: "a", Sync: []Rule{AloneRule("a")}}.Keep(one, both, 500, map[string]wal.LSN{"b": flushed, "c": 500})
+		assert.Equal(t, []Rule{want}, kept.Sync, "b has flushed %s", flushed)
+	}
+}
+
 func TestAStandbyStaysInTheRecordUntilAnotherHasItsCommits(t *testing.T) {
 	both, one := Rule{Primary: "a", Need: 1, Of: names("b", "c")}, Rule{Primary: "a", Need: 1, Of: names("b")}
 	for flushed, want := range map[wal.LSN]Rule{499: both, 500: one} {

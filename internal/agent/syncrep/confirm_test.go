@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/syncrep"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
 )
@@ -78,7 +79,7 @@ func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
 		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
-		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
+		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, ""), published)
 	}
 }
 
@@ -104,4 +105,21 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 		})
 		assert.Equal(t, majority, a.Records.CheckAllCopies(t.Context(), c.Record) == nil)
 	}
+}
+
+// Commits that only c has confirmed may lie between the LSN and the administrator's change.
+func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
+	const ours, theirs = `ANY 1 ("a", "c")`, `ANY 1 ("a")`
+	a, _, record := agenttest.MonitoredWith(t, "b", "serial=1 timeline=2 node=b sync=b:1:a,c", nil)
+	heldSince := func(setting string) wal.LSN {
+		have, err := a.List.RuleOf(setting, "b", []string{"a", "b", "c"}, nil)
+		require.NoError(t, err)
+		return a.List.HeldSince(t.Context(), record, have, setting)
+	}
+	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: ours})
+	a.Records.SetRuleHeldAt(500)
+	require.Equal(t, wal.LSN(500), heldSince(ours))
+	assert.Zero(t, heldSince(theirs), "before a monitor has seen the change")
+	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: theirs})
+	assert.Zero(t, heldSince(theirs))
 }

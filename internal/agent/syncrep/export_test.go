@@ -17,8 +17,8 @@ func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have el
 	return sy.confirmed(ctx, record, have, want)
 }
 
-func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	return sy.heldSince(ctx, record, have)
+func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule, setting string) wal.LSN {
+	return sy.heldSince(ctx, record, have, setting)
 }
 
 func (sy *Keeper) MakeDurable(ctx context.Context, proposed election.Record) error {

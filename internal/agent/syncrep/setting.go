@@ -43,6 +43,7 @@ func (sy *Keeper) CheckOverwritten(status query.Status) {
 		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
 	case sy.managedList().CheckOverwritten(status.SynchronousStandbyNames):
 		sy.State.Update(func(st *State) { st.ListReady = false })
+		sy.Records.SetRuleHeldAt(0) // commits have waited for another list since then
 	}
 }
 
