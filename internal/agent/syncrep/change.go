@@ -116,9 +116,7 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 // heldSince returns an LSN from which commits have waited for the current list. Zero keeps the earlier rules in the record. The rule
 // that the primary was alone stays until a standby is unbroken, because before that no election could do without the primary.
 func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule, setting string) wal.LSN {
-	if last := sy.State.Get().ListManaged; last.Known && last.Value != setting { // no monitor has seen that change yet
-		return 0
-	}
+	sy.forgetLSNIfChanged(setting) // a probe or a notification may come before a monitor has seen a change
 	at := sy.Records.LastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at

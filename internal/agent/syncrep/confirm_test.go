@@ -78,6 +78,7 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
+		a.List.CheckOverwritten(query.Status{})
 		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
 		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, ""), published)
 	}
@@ -116,10 +117,16 @@ func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
 		require.NoError(t, err)
 		return a.List.HeldSince(t.Context(), record, have, setting)
 	}
+	a.Records.SetRuleHeldAt(500)
 	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: ours})
+	assert.Zero(t, heldSince(ours), "the LSN is from before the list was managed")
+
 	a.Records.SetRuleHeldAt(500)
 	require.Equal(t, wal.LSN(500), heldSince(ours))
 	assert.Zero(t, heldSince(theirs), "before a monitor has seen the change")
+	assert.Zero(t, heldSince(ours), "the change is undone")
+
+	a.Records.SetRuleHeldAt(500)
 	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: theirs})
 	assert.Zero(t, heldSince(theirs))
 }

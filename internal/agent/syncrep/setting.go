@@ -38,12 +38,20 @@ func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 
 // CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so anyway.
 func (sy *Keeper) CheckOverwritten(status query.Status) {
-	switch {
-	case !sy.Records.KeepsList():
+	if !sy.Records.KeepsList() {
 		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
-	case sy.managedList().CheckOverwritten(status.SynchronousStandbyNames):
+		return
+	}
+	sy.forgetLSNIfChanged(status.SynchronousStandbyNames)
+	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
 		sy.State.Update(func(st *State) { st.ListReady = false })
-		sy.Records.SetRuleHeldAt(0) // commits have waited for another list since then
+	}
+}
+
+// forgetLSNIfChanged forgets from which LSN commits have waited for the list, unless the setting is known to be the same as it was then.
+func (sy *Keeper) forgetLSNIfChanged(setting string) {
+	if last := sy.State.Get().ListManaged; !last.Known || last.Value != setting {
+		sy.Records.SetRuleHeldAt(0)
 	}
 }
 
