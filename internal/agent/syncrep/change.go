@@ -37,12 +37,13 @@ func (sy *Keeper) keepList(
 		}
 		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
 	}
+	sy.forgetLSNIfChanged(status.SynchronousStandbyNames) // a probe or a notification may come before a monitor has seen a change
 	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleHeldAt != 0
 
 	record, begins := recordOfTimeline(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
 	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have, status.SynchronousStandbyNames), at)
+	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
 	identified := sy.Records.Identify(ctx, &record)
 	counted := sy.keepMajority(ctx, &record, status)
 	p.record, p.RecordOutdated = record, changed || begins || identified || counted || record.Revision == 0
@@ -115,8 +116,7 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 
 // heldSince returns an LSN from which commits have waited for the current list. Zero keeps the earlier rules in the record. The rule
 // that the primary was alone stays until a standby is unbroken, because before that no election could do without the primary.
-func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule, setting string) wal.LSN {
-	sy.forgetLSNIfChanged(setting) // a probe or a notification may come before a monitor has seen a change
+func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
 	at := sy.Records.LastSeen().RuleHeldAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at

@@ -1,6 +1,9 @@
 package syncrep_test
 
 import (
+	"context"
+	"errors"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -9,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/syncrep"
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/query"
@@ -78,9 +82,8 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
-		a.List.CheckOverwritten(query.Status{})
 		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
-		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}, ""), published)
+		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
 	}
 }
 
@@ -108,25 +111,48 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 	}
 }
 
-// Commits that only c has confirmed may lie between the LSN and the administrator's change.
+// unreachable is an instance that accepts no connection.
+type unreachable struct{ agenttest.FakeInstance }
+
+func (*unreachable) Connect(context.Context) (system.Conn, error) {
+	return nil, errors.New("no server")
+}
+
+// The standby c is stopped, and an administrator takes it out of the list before the agent does. Commits that only c has confirmed may
+// lie between the LSN and that change.
 func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
-	const ours, theirs = `ANY 1 ("a", "c")`, `ANY 1 ("a")`
-	a, _, record := agenttest.MonitoredWith(t, "b", "serial=1 timeline=2 node=b sync=b:1:a,c", nil)
-	heldSince := func(setting string) wal.LSN {
-		have, err := a.List.RuleOf(setting, "b", []string{"a", "b", "c"}, nil)
+	const wide, narrow = `ANY 1 ("a", "c")`, `ANY 1 ("a")`
+	for name, tc := range map[string]struct {
+		before, after []string // the settings that monitors see before and after the LSN is taken
+		keepsC        bool
+	}{
+		"the agent's own list":         {before: []string{narrow}},
+		"no monitor has seen it":       {before: []string{wide}, keepsC: true},
+		"a monitor has seen it":        {before: []string{wide}, after: []string{narrow}, keepsC: true},
+		"the list was not managed yet": {after: []string{narrow}, keepsC: true},
+	} {
+		a, c, record := agenttest.MonitoredWith(t, "b", "serial=1 timeline=2 node=b revision=1 sync=b:1:a,c", nil)
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
+		a.DB = &unreachable{}
+		a.Assemble()
+		a.Remember(func(m *assembly.ActionState) { m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}} })
+		monitor := func(settings []string) {
+			for _, setting := range settings {
+				a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: setting})
+			}
+		}
+		monitor(tc.before)
+		a.Records.SetRuleHeldAt(500)
+		monitor(tc.after)
+
+		flushed := wal.LSN(600)
+		status := query.Status{
+			SynchronousStandbyNames: narrow,
+			Standbys:                []query.Standby{{ApplicationName: "a", State: "streaming", Sent: &flushed, Flush: &flushed}},
+		}
+		_ = a.List.KeepList(t.Context(), status, &record) // a step after the record may need a server
+		kept, err := election.ParseRecord(c.Record)
 		require.NoError(t, err)
-		return a.List.HeldSince(t.Context(), record, have, setting)
+		assert.Equal(t, tc.keepsC, slices.ContainsFunc(kept.Sync, func(r election.Rule) bool { return slices.Contains(r.Of, "c") }), name)
 	}
-	a.Records.SetRuleHeldAt(500)
-	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: ours})
-	assert.Zero(t, heldSince(ours), "the LSN is from before the list was managed")
-
-	a.Records.SetRuleHeldAt(500)
-	require.Equal(t, wal.LSN(500), heldSince(ours))
-	assert.Zero(t, heldSince(theirs), "before a monitor has seen the change")
-	assert.Zero(t, heldSince(ours), "the change is undone")
-
-	a.Records.SetRuleHeldAt(500)
-	a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: theirs})
-	assert.Zero(t, heldSince(theirs))
 }

@@ -17,8 +17,13 @@ func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have el
 	return sy.confirmed(ctx, record, have, want)
 }
 
-func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule, setting string) wal.LSN {
-	return sy.heldSince(ctx, record, have, setting)
+func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	return sy.heldSince(ctx, record, have)
+}
+
+// KeepList is keepList for the primary that the record names.
+func (sy *Keeper) KeepList(ctx context.Context, status query.Status, record *election.Record) error {
+	return sy.keepList(ctx, record.Node, status, record.History, record, nil)
 }
 
 func (sy *Keeper) MakeDurable(ctx context.Context, proposed election.Record) error {
