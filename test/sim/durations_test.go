@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/election"
 	"pgsqlms/metadata"
 	"pgsqlms/test/sim/machine"
 )
@@ -73,17 +74,19 @@ func TestTheFirstMonitorOfANewPrimaryLeavesItsWorkToTheNext(t *testing.T) {
 		defer c.world.Close()
 		var first *machine.Process
 		var calls []string
+		var score int
 		c.world.OnCall = func(call machine.Call) time.Duration {
 			if p := call.Process; first == nil && p.Name == metadata.Monitor && c.postgres.IsPrimary(p.Node) {
 				first = p
 			}
 			if call.Process == first {
-				calls = append(calls, call.Name)
+				calls, score = append(calls, call.Name), c.score(c.console(), c.of(first.Node))
 			}
 			return 0
 		}
 		c.start()
 		require.Nil(t, c.result.Violation)
 		assert.Equal(t, []string{"Connect", "Status", "Remove", "TryLock", "Property", "exit"}, calls)
+		assert.Equal(t, election.ScorePrimary, score, "the promotion has set the score, so the monitor need not")
 	})
 }
