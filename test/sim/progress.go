@@ -181,7 +181,7 @@ func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 	if last == nil || last.heldStandby == 0 || last.startBegan > lastCommit {
 		return false
 	}
-	if !slices.Contains(slices.Concat(last.lastStop.Promote, last.lastStop.Unpromoted), candidate.Name) && candidate.startBegan > lastCommit {
+	if !staysUp(last.lastStop, candidate.Name) && candidate.startBegan > lastCommit {
 		return false
 	}
 	voters := slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool {
@@ -190,6 +190,13 @@ func (c *cluster) hasHandedOver(candidate *node, since time.Duration) bool {
 	return last == c.lastTerm.node && c.canVote(last) && c.canVote(candidate) &&
 		!c.mayIncludePrimary(c.absentFrom(voters), voters) &&
 		c.onlyFaults(lastCommit, StandbyMode, StopNode, PowerLoss, BulkWrite, SlowReplay)
+}
+
+// staysUp reports whether a transition promotes a node, or leaves it a standby. A primary that is stopped in that transition can vote only
+// for such a node: an election would wait for a candidate that is down.
+func staysUp(lists ocf.Notification, name string) bool {
+	staysDown := slices.Contains(lists.Stop, name) && !slices.Contains(lists.Start, name)
+	return slices.Contains(lists.Promote, name) || slices.Contains(lists.Unpromoted, name) && !staysDown
 }
 
 // checkReceivers reports a WAL receiver that stays halted beside a primary to which nothing has happened. Commits may wait for it.
