@@ -83,6 +83,20 @@ func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
 	return c.deleteClusterProperty(ctx, n.Name())
 }
 
+// DeleteNoteAndConstraint deletes both in one change. Of two changes, another node's copy of the CIB may miss the first and get the
+// second. If that copy wins later, it has a constraint that no note marks as a command's. What is missing is not an error.
+func (c *Cluster) DeleteNoteAndConstraint(ctx context.Context, n CommandNote) error {
+	if err := checkXPathSafe(n.Constraint); err != nil {
+		return err
+	}
+	both := fmt.Sprintf("//constraints/rsc_location[@id='%s'] | //crm_config//nvpair[@name='%s']", n.Constraint, n.Name())
+	_, err := c.run(ctx, "cibadmin", "--delete-all", "--force", "--xpath", both)
+	if isAbsent(err) {
+		return nil
+	}
+	return err
+}
+
 // DeleteLocation removes a location constraint. A missing one is not an error.
 func (c *Cluster) DeleteLocation(ctx context.Context, id string) error {
 	if err := checkXPathSafe(id); err != nil {

@@ -46,9 +46,9 @@ func (f *FakeCluster) State(context.Context) (crm.State, error) { return f.Clust
 
 func (f *FakeCluster) CIB(context.Context) (crm.CIB, error) { return f.Configuration, f.Failing }
 
-func (f *FakeCluster) DeleteLocation(_ context.Context, id string) error {
-	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool { return l.ID == id })
-	return f.Failing
+func (f *FakeCluster) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
+	f.Configuration.Locations = slices.DeleteFunc(f.Configuration.Locations, func(l crm.Location) bool { return l.ID == n.Constraint })
+	return f.DeleteCommandNote(ctx, n)
 }
 
 func (f *FakeCluster) UnmarkTarget(_ context.Context, node, resource string) error {

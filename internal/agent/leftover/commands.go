@@ -44,18 +44,19 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	return failed
 }
 
-// end removes a command's constraint, the attribute of a switchover's target, and then the note.
+// end removes the attribute of a switchover's target, and then the command's note and its constraint.
 func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) error {
-	if hasConstraint {
-		if err := f.CRM.DeleteLocation(ctx, note.Constraint); err != nil {
-			return err
-		}
-		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
-	}
 	if crm.IsMove(note.Constraint) {
 		if err := f.CRM.UnmarkTarget(ctx, note.On, f.Req.Instance); err != nil {
 			return err
 		}
 	}
-	return f.CRM.DeleteCommandNote(ctx, note)
+	if !hasConstraint {
+		return f.CRM.DeleteCommandNote(ctx, note)
+	}
+	err := f.CRM.DeleteNoteAndConstraint(ctx, note)
+	if err == nil {
+		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
+	}
+	return err
 }

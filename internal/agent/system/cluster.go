@@ -25,7 +25,7 @@ type Cluster interface {
 	KeepCrashedDown(ctx context.Context, clone, node string, until time.Time) error
 	LetCrashedStart(ctx context.Context, clone, node string) error
 	UnmarkTarget(ctx context.Context, node, resource string) error
-	DeleteLocation(ctx context.Context, id string) error
+	DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error
 	DeleteCommandNote(ctx context.Context, n crm.CommandNote) error
 	MayHavePermanentScores(ctx context.Context, resource string) bool
 	DeletePermanentScore(ctx context.Context, node, resource string) error

@@ -35,8 +35,11 @@ func (t tools) SetRepairs(ctx context.Context, resource, node, value string) err
 	return t.configure(ctx, "SetRepairs", node, setClusterProperty(crm.RepairsProperty(resource, node), value))
 }
 
-func (t tools) DeleteLocation(ctx context.Context, id string) error {
-	return t.configure(ctx, "DeleteLocation", id, deleteLocation(id))
+func (t tools) DeleteNoteAndConstraint(ctx context.Context, n crm.CommandNote) error {
+	return t.configure(ctx, "DeleteNoteAndConstraint", n.Constraint, func(c *configuration) bool {
+		hadConstraint := deleteLocation(n.Constraint)(c)
+		return setClusterProperty(n.Name(), "")(c) || hadConstraint
+	})
 }
 
 func (t tools) WriteCommandNote(ctx context.Context, n crm.CommandNote) error {
