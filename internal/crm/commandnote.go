@@ -84,7 +84,7 @@ func (c *Cluster) DeleteCommandNote(ctx context.Context, n CommandNote) error {
 }
 
 // DeleteNoteAndConstraint deletes both in one change. Of two changes, another node's copy of the CIB may miss the first and get the
-// second. If that copy wins later, it has a constraint that no note marks as a command's. What is missing is not an error.
+// second. If that copy wins later, it has a constraint that no note marks as a command's. A missing one is not an error.
 func (c *Cluster) DeleteNoteAndConstraint(ctx context.Context, n CommandNote) error {
 	if err := checkXPathSafe(n.Constraint); err != nil {
 		return err

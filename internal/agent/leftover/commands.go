@@ -44,19 +44,15 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 	return failed
 }
 
-// end removes the attribute of a switchover's target, and then the command's note and its constraint.
-func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) error {
-	if crm.IsMove(note.Constraint) {
-		if err := f.CRM.UnmarkTarget(ctx, note.On, f.Req.Instance); err != nil {
-			return err
-		}
-	}
+// end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing by itself.
+func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) (err error) {
 	if !hasConstraint {
-		return f.CRM.DeleteCommandNote(ctx, note)
-	}
-	err := f.CRM.DeleteNoteAndConstraint(ctx, note)
-	if err == nil {
+		err = f.CRM.DeleteCommandNote(ctx, note)
+	} else if err = f.CRM.DeleteNoteAndConstraint(ctx, note); err == nil {
 		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
 	}
-	return err
+	if err != nil || !crm.IsMove(note.Constraint) {
+		return err
+	}
+	return f.CRM.UnmarkTarget(ctx, note.On, f.Req.Instance)
 }
