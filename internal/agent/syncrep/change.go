@@ -25,6 +25,7 @@ type plan struct {
 func (sy *Keeper) keepList(
 	ctx context.Context, self string, status query.Status, h wal.History, present *election.Record, stopped []string,
 ) error {
+	sy.CheckOverwritten(status) // a probe or a notification may come before a monitor has seen a change
 	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
@@ -37,7 +38,6 @@ func (sy *Keeper) keepList(
 		}
 		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
 	}
-	sy.forgetLSNIfChanged(status.SynchronousStandbyNames) // a probe or a notification may come before a monitor has seen a change
 	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleHeldAt != 0
 
 	record, begins := recordOfTimeline(present, self, h, have)

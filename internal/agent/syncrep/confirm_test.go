@@ -2,7 +2,6 @@ package syncrep_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"testing"
 
@@ -111,46 +110,51 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 	}
 }
 
-// unreachable is an instance that accepts no connection.
-type unreachable struct{ agenttest.FakeInstance }
+// atLSN500 is a primary on which commits wait for the present list from LSN 500 on.
+type atLSN500 struct{ agenttest.FakeInstance }
 
-func (*unreachable) Connect(context.Context) (system.Conn, error) {
-	return nil, errors.New("no server")
-}
+type connAtLSN500 struct{ system.Conn }
 
-// The standby c is stopped, and an administrator takes it out of the list before the agent does. Commits that only c has confirmed may
-// lie between the LSN and that change.
+func (*atLSN500) Connect(context.Context) (system.Conn, error)        { return connAtLSN500{}, nil }
+func (connAtLSN500) CommitsWaitFrom(context.Context) (wal.LSN, error) { return 500, nil }
+func (connAtLSN500) Close()                                           {}
+
+// The record has a and c. In the end c is stopped, the list has only a, and a has flushed up to LSN 600. If the list had c after the LSN
+// 500 was noted, c alone may have confirmed later commits.
 func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
-	const wide, narrow = `ANY 1 ("a", "c")`, `ANY 1 ("a")`
+	flushed := wal.LSN(600)
+	wide := query.Status{SynchronousStandbyNames: `ANY 1 ("a", "c")`}
+	narrow := query.Status{
+		SynchronousStandbyNames: `ANY 1 ("a")`,
+		Standbys:                []query.Standby{{ApplicationName: "a", State: "streaming", Sent: &flushed, Flush: &flushed}},
+	}
+	type step func(*agenttest.Agent, election.Record)
+	monitor := func(s query.Status) step {
+		return func(a *agenttest.Agent, _ election.Record) { a.List.CheckOverwritten(s) }
+	}
+	notification := func(s query.Status) step {
+		return func(a *agenttest.Agent, r election.Record) { require.NoError(t, a.List.KeepList(t.Context(), s, &r)) }
+	}
+	noteLSN := func(a *agenttest.Agent, _ election.Record) { a.Records.SetRuleHeldAt(500) }
 	for name, tc := range map[string]struct {
-		before, after []string // the settings that monitors see before and after the LSN is taken
-		keepsC        bool
+		steps  []step
+		keepsC bool
 	}{
-		"the agent's own list":         {before: []string{narrow}},
-		"no monitor has seen it":       {before: []string{wide}, keepsC: true},
-		"a monitor has seen it":        {before: []string{wide}, after: []string{narrow}, keepsC: true},
-		"the list was not managed yet": {after: []string{narrow}, keepsC: true},
+		"the list has not changed":     {[]step{monitor(narrow), noteLSN}, false},
+		"no monitor has seen a change": {[]step{monitor(wide), noteLSN}, true},
+		"a monitor has seen it":        {[]step{monitor(wide), noteLSN, monitor(narrow)}, true},
+		"the change is undone":         {[]step{monitor(narrow), noteLSN, notification(wide), monitor(narrow)}, true},
+		"the list was not managed yet": {[]step{noteLSN, monitor(narrow)}, true},
 	} {
 		a, c, record := agenttest.MonitoredWith(t, "b", "serial=1 timeline=2 node=b revision=1 sync=b:1:a,c", nil)
-		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
-		a.DB = &unreachable{}
+		a.DB = &atLSN500{}
 		a.Assemble()
 		a.Remember(func(m *assembly.ActionState) { m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}} })
-		monitor := func(settings []string) {
-			for _, setting := range settings {
-				a.List.CheckOverwritten(query.Status{SynchronousStandbyNames: setting})
-			}
+		for _, take := range tc.steps {
+			take(a, record)
 		}
-		monitor(tc.before)
-		a.Records.SetRuleHeldAt(500)
-		monitor(tc.after)
-
-		flushed := wal.LSN(600)
-		status := query.Status{
-			SynchronousStandbyNames: narrow,
-			Standbys:                []query.Standby{{ApplicationName: "a", State: "streaming", Sent: &flushed, Flush: &flushed}},
-		}
-		_ = a.List.KeepList(t.Context(), status, &record) // a step after the record may need a server
+		c.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
+		notification(narrow)(a, record)
 		kept, err := election.ParseRecord(c.Record)
 		require.NoError(t, err)
 		assert.Equal(t, tc.keepsC, slices.ContainsFunc(kept.Sync, func(r election.Rule) bool { return slices.Contains(r.Of, "c") }), name)

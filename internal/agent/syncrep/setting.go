@@ -42,16 +42,11 @@ func (sy *Keeper) CheckOverwritten(status query.Status) {
 		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
 		return
 	}
-	sy.forgetLSNIfChanged(status.SynchronousStandbyNames)
+	if last := sy.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
+		sy.Records.SetRuleHeldAt(0) // commits may have waited for another list since that LSN
+	}
 	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
 		sy.State.Update(func(st *State) { st.ListReady = false })
-	}
-}
-
-// forgetLSNIfChanged forgets from which LSN commits have waited for the list, unless the setting is known to be the same as it was then.
-func (sy *Keeper) forgetLSNIfChanged(setting string) {
-	if last := sy.State.Get().ListManaged; !last.Known || last.Value != setting {
-		sy.Records.SetRuleHeldAt(0)
 	}
 }
 
