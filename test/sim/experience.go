@@ -87,7 +87,7 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		n.stopped = n.stopped && !keepsUp
 		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
-		} else if c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed {
+		} else if c.pacemaker.Monitors(n.Node) && c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed {
 			c.inform(n, primary)
 		}
 	}

@@ -148,6 +148,13 @@ func (c *Cluster) Private(on, of *machine.Node, name string) string {
 	return ""
 }
 
+// Monitors reports whether a node's instance has a recurring monitor. Pacemaker begins that only after the last notification of a
+// transition, so an instance that was just started may run without it until another node is fenced.
+func (c *Cluster) Monitors(on *machine.Node) bool {
+	d := c.nodes[on.Index].daemons
+	return d != nil && len(d.executors[scheduler.Database].monitors) > 0
+}
+
 // ShutsDown reports whether Pacemaker on a node was asked to shut down, and has not ended yet.
 func (c *Cluster) ShutsDown(on *machine.Node) bool {
 	d := c.nodes[on.Index].daemons
