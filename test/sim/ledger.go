@@ -30,7 +30,7 @@ func (d commit) String() string {
 type term struct {
 	node     *node
 	timeline wal.Timeline
-	begin    wal.LSN // a number may be used again when a rewind has removed its timeline
+	parent   wal.Ancestor // a number may be used again when a rewind has removed its timeline, even at the same LSN
 }
 
 // ledger has what clients were told.
@@ -74,7 +74,7 @@ func (c *cluster) acknowledge(d commit) {
 // followTerms counts the changes of the primary, and checks that a former one acknowledges nothing more. It may answer late, after
 // a freeze, for a commit that was begun in its time; its successor has to hold that one like any other.
 func (c *cluster) followTerms(d commit) {
-	l, t := &c.ledger, term{d.node, d.Position.Timeline, c.postgres.History(d.node.Node).Parent().End}
+	l, t := &c.ledger, term{d.node, d.Position.Timeline, c.postgres.History(d.node.Node).Parent()}
 	if t == l.current {
 		return
 	}
