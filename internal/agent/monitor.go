@@ -178,6 +178,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 	a.Crashes.NoteParameters()
 	inTime := !a.Scores.Last().UpkeepLate && time.Since(began) < max(timing.MonitorQueryTimeout, a.Req.Timeout/3)
 	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
+		a.Ballots.AllowPromotion(ctx)
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)

@@ -33,3 +33,15 @@ func TestEachNodePublishesItsVersionAfterARestartOfAttrd(t *testing.T) {
 		})
 	}
 }
+
+// A candidate whose attrd hangs bans itself from the promoted role. It can be promoted once the DC takes that ban for expired.
+func TestAPrimaryRemovesItsOwnBan(t *testing.T) {
+	t.Parallel()
+	assert.Empty(t, sabotage(t, DefaultSetup(), func(c *cluster) {
+		primary := c.primary()
+		c.pacemaker.Ban(primary.Node, crm.PromotionBanID(c.clone, primary.Name), primary.Node, primary.Now().Add(-time.Minute))
+		assert.True(t, c.runUntil(time.Second, func() bool { return c.held() != "" }))
+		assert.True(t, c.runUntil(2*time.Minute, func() bool { return c.held() == "" }))
+		assert.Same(t, primary, c.primary())
+	}))
+}

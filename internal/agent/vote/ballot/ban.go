@@ -39,7 +39,8 @@ func (b *Box) BanPromotion(ctx context.Context) {
 	b.Log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
 }
 
-// AllowPromotion removes the constraint once attrd answers. Every monitor of a standby calls it.
+// AllowPromotion removes the constraint once attrd answers. A primary's monitor calls it, too: the constraint may have expired by the
+// clock of the DC that promoted this node, and be in effect again under a DC whose clock is behind.
 func (b *Box) AllowPromotion(ctx context.Context) {
 	clone := b.State.Get().BannedClone
 	if clone == "" {
