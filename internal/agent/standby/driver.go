@@ -22,7 +22,7 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 	if err := sb.Receiver.RefuseDiverged(ctx); err != nil {
 		return err
 	}
-	lacksPrimary, settled := !status.Streams() || sb.Receiver.StaysHalted(), true
+	lacksPrimary, settled := !status.Streams() || sb.Receiver.StaysHalted() || sb.repeatsEndOfTimeline(status), true
 	if !lacksPrimary {
 		lacksPrimary, settled = sb.streamsWithoutPrimary(ctx, status)
 	}
@@ -41,6 +41,17 @@ func (sb *Monitor) check(ctx context.Context, status query.Status) error {
 		sb.Slots.MonitorStandby(ctx, status)
 	}
 	return nil
+}
+
+// repeatsEndOfTimeline reports whether the WAL receiver streams a timeline that the cluster has left, and that is replayed to its end.
+// A standby whose target timeline is stale requests the last segment again and again, and shows "streaming" while that arrives.
+func (sb *Monitor) repeatsEndOfTimeline(status query.Status) bool {
+	record := sb.Records.Stored().Record
+	if record == nil || status.Replay == nil {
+		return false
+	}
+	end, left := record.History.SwitchPoint(status.Receiver.Timeline)
+	return left && *status.Replay == end
 }
 
 // MonitorRefused monitors a standby that refuses the agent's connection. It votes if no node has a promotion score.

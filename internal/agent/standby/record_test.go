@@ -5,10 +5,14 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/wal"
 )
 
 func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
@@ -23,3 +27,15 @@ func TestAStandbyThatDoesNotStreamConfirmsARecord(t *testing.T) {
 type justSavedCIB struct{ system.Host }
 
 func (justSavedCIB) CIBSaved() (time.Time, error) { return time.Now(), nil }
+
+func TestAStandbyThatRepeatsTheEndOfATimelineDoesNotStream(t *testing.T) {
+	for replayed, want := range map[wal.LSN]standby.Health{0x3000100: standby.Streaming, 0x3000200: standby.Disconnected} {
+		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=3 node=b from=1@0/3000200 sync=b:0", nil)
+		a.Conf.Sync = ""
+		require.NoError(t, a.Standby.Check(t.Context(), query.Status{
+			InRecovery: true, Closed: datadir.LacksSnapshot,
+			Receive: &replayed, Replay: &replayed, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+		}))
+		assert.Equal(t, want, a.Standby.State.Get().Health(), replayed)
+	}
+}
