@@ -85,9 +85,11 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		}
 		n.steppedAside = !keepsUp && (n.steppedAside || c.lagsByReplay(n, primary))
 		n.stopped = n.stopped && !keepsUp
-		if !keepsUp || !undisturbed {
+		switch {
+		case !keepsUp || !undisturbed:
 			n.following = stopwatch{}
-		} else if c.pacemaker.Monitors(n.Node) && c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed {
+		case n != primary && !c.pacemaker.Monitors(n.Node) && spend(&n.following.pacemaker, progressEvery, maxInformedPause) > 0:
+		case c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed:
 			c.inform(n, primary)
 		}
 	}

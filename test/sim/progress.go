@@ -290,7 +290,8 @@ func (c *cluster) checkCall(call machine.Call) {
 }
 
 // checkVote reports a standby's monitor that deletes the vote which a notification has just given. The promotion may fail for it.
-// If Pacemaker is idle, it has given up that promotion, and the next one asks for new votes. Nor is a vote needed whose server has crashed since.
+// If Pacemaker is idle, it has given up that promotion, and the next one asks for new votes.
+// A primary's monitor clears old votes, and may still do so when its server has just crashed.
 func (c *cluster) checkVote(call machine.Call) {
 	n, now := c.of(call.Process.Node), c.world.Elapsed()
 	if c.progress.voted == nil || !strings.HasPrefix(call.Detail, n.Name+" ballot-") {
@@ -303,7 +304,7 @@ func (c *cluster) checkVote(call machine.Call) {
 	case process != metadata.Monitor:
 		delete(c.progress.voted, n)
 	case call.Name == "DeletePrivate" && voted && now < at+hold.FreshFor && !c.anyWritable() && !c.pacemaker.Idle() &&
-		n.server.running() && c.onlyFaults(at, Crash, BulkWrite, SlowReplay, Load, SlowCIB, AttrdSlow):
+		(n.server.running() || n != c.ledger.current.node) && c.onlyFaults(at, Crash, BulkWrite, SlowReplay, Load, SlowCIB, AttrdSlow):
 		c.violate(VoteWithdrawn, "on %s, %s after it was given", n.Name, (now - at).Round(time.Millisecond))
 	}
 }
