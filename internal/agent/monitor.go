@@ -178,7 +178,6 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 	a.Crashes.NoteParameters()
 	inTime := !a.Scores.Last().UpkeepLate && time.Since(began) < max(timing.MonitorQueryTimeout, a.Req.Timeout/3)
 	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
-		a.Ballots.AllowPromotion(ctx)
 		a.Status.ShowText(ctx, "")
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)
@@ -187,6 +186,7 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 		a.Slots.MonitorPrimary(ctx, status)
 		a.Divergence.HastenCheckpoint(ctx, status.Current.Timeline)
 		a.SelfTest.Monitor(ctx, status, a.Nodes.Last())
+		a.Ballots.AllowPromotion(ctx)
 	}
 	return ocf.RunningPromoted, nil
 }
