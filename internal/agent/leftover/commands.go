@@ -45,6 +45,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 }
 
 // end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing by itself.
+// So that last step is not tried again if it fails.
 func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) (err error) {
 	if !hasConstraint {
 		err = f.CRM.DeleteCommandNote(ctx, note)

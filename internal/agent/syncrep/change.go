@@ -25,7 +25,7 @@ type plan struct {
 func (sy *Keeper) keepList(
 	ctx context.Context, self string, status query.Status, h wal.History, present *election.Record, stopped []string,
 ) error {
-	sy.CheckOverwritten(status) // a probe or a notification may come before a monitor has seen a change
+	sy.CheckOverwritten(status) // a notification may come before a monitor has seen a change
 	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
