@@ -85,14 +85,21 @@ func (c *cluster) followStandbys(primary *node, undisturbed bool) {
 		}
 		n.steppedAside = !keepsUp && (n.steppedAside || c.lagsByReplay(n, primary))
 		n.stopped = n.stopped && !keepsUp
-		switch {
-		case !keepsUp || !undisturbed:
+		if !keepsUp || !undisturbed {
 			n.following = stopwatch{}
-		case n != primary && !c.pacemaker.Monitors(n.Node) && spend(&n.following.pacemaker, progressEvery, maxInformedPause) > 0:
-		case c.advance(&n.following)+max(0, n.following.paused()-maxInformedPause) > needed:
+		} else if c.advanceFollowing(n, primary) > needed {
 			c.inform(n, primary)
 		}
 	}
+}
+
+// advanceFollowing returns for how long a node has been able to learn what the primary knows. A standby learns that in its monitors.
+func (c *cluster) advanceFollowing(n, primary *node) time.Duration {
+	s := &n.following
+	if n == primary || c.pacemaker.Monitors(n.Node) || spend(&s.pacemaker, progressEvery, maxPacemakerPause) == 0 {
+		c.advance(s)
+	}
+	return s.counted + max(0, s.paused()-maxInformedPause)
 }
 
 // lagsByReplay reports whether a standby that answers has lagged for long, because it has WAL to replay.
