@@ -8,9 +8,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/standby"
 	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
@@ -32,9 +32,10 @@ func TestAStandbyThatRepeatsTheEndOfATimelineDoesNotStream(t *testing.T) {
 	for replayed, want := range map[wal.LSN]standby.Health{0x3000100: standby.Streaming, 0x3000200: standby.Disconnected} {
 		a, _, _ := agenttest.MonitoredWith(t, "a", "serial=5 timeline=3 node=b from=1@0/3000200 sync=b:0", nil)
 		a.Conf.Sync = ""
+		a.Remember(func(m *assembly.ActionState) { m.NextStartChecked = time.Now() }) // that check needs a server
 		require.NoError(t, a.Standby.Check(t.Context(), query.Status{
-			InRecovery: true, Closed: datadir.LacksSnapshot,
-			Receive: &replayed, Replay: &replayed, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
+			InRecovery: true,
+			Receive:    &replayed, Replay: &replayed, Receiver: &query.Receiver{Status: "streaming", Timeline: 1},
 		}))
 		assert.Equal(t, want, a.Standby.State.Get().Health(), replayed)
 	}
