@@ -325,10 +325,11 @@ func (c *cluster) checkLaunch(n *node) {
 }
 
 // mayStartDiverged reports whether the agent cannot see a divergence, or need not. A primary that has taken damage for the end of its WAL
-// goes on with the same timeline, and no history shows that. One on an earlier timeline that is about to shut down sends no WAL.
+// goes on with the same timeline, and no history shows that. One that is about to shut down sends no WAL of a timeline that its history lacks.
 func (c *cluster) mayStartDiverged(n, primary *node) bool {
 	own, theirs := c.postgres.End(n.Node).Timeline, c.postgres.End(primary.Node).Timeline
-	return primary.damagedAt != never && own == theirs || c.hidesDivergence(n, primary) || own > theirs && c.yieldsToRecord(primary)
+	lacksOwn := own != theirs && !c.postgres.History(primary.Node).IsAncestor(own)
+	return primary.damagedAt != never && own == theirs || c.hidesDivergence(n, primary) || lacksOwn && c.yieldsToRecord(primary)
 }
 
 // noteOldPrimary remembers for a node that is being started a primary that has outlived its fencing, if the start could see it.
