@@ -128,7 +128,7 @@ func (c *cluster) healthy(n *node) bool {
 	if primary == nil || n == primary {
 		return primary != nil
 	}
-	follows := c.streamsFrom(n, primary) || c.postgres.AwaitsDelay(n.Node) && n.server.answers()
+	follows := c.streamsFrom(n, primary) && !c.postgres.RepeatsEndOfTimeline(n.Node) || c.postgres.AwaitsDelay(n.Node) && n.server.answers()
 	return follows && !c.postgres.Diverged(n.Node, primary.Node)
 }
 

@@ -65,6 +65,16 @@ func (c *Cluster) CatchesUp(m *machine.Node) bool {
 	return c.StreamsFrom(m) != nil && c.on(m).receiver().sender.state == senderCatchup
 }
 
+// RepeatsEndOfTimeline reports whether a standby streams a timeline that its source has left, and has replayed all of that already.
+func (c *Cluster) RepeatsEndOfTimeline(m *machine.Node) bool {
+	if c.StreamsFrom(m) == nil {
+		return false
+	}
+	w := c.on(m).receiver()
+	end, historic := w.sender.limit()
+	return historic && w.recovery.replayed.end == end
+}
+
 // SeemsToStream reports whether pg_stat_wal_receiver shows streaming, although the other end may be gone.
 func (c *Cluster) SeemsToStream(m *machine.Node) bool {
 	w := c.on(m).receiver()
