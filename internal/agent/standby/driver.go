@@ -50,8 +50,8 @@ func (sb *Monitor) repeatsEndOfTimeline(status query.Status) bool {
 	if record == nil || status.Replay == nil {
 		return false
 	}
-	end, left := record.History.SwitchPoint(status.Receiver.Timeline)
-	return left && *status.Replay == end
+	replayed := wal.Position{Timeline: status.Receiver.Timeline, LSN: *status.Replay}
+	return record.History.Onward(replayed) != replayed
 }
 
 // MonitorRefused monitors a standby that refuses the agent's connection. It votes if no node has a promotion score.
