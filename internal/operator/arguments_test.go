@@ -51,7 +51,8 @@ func TestConfigUsage(t *testing.T) {
 	for _, line := range []string{
 		"config", "config get", "config set --yes", "config set --yes work_mem hunter2", "config set --yes a=1 a=2", "config set a=1",
 		"config set --yes a;b=hunter2", "config unset --yes a=hunter2", "config show a=hunter2",
-		"config hba", "config hba add --yes", "config hba add --yes radiussecrets=hunter2", "config hba remove --yes 1",
+		"config hba", "config hba add --yes", "config hba add --yes radiussecrets=hunter2", "config hba remove --yes 1st",
+		"config hba remove --yes",
 	} {
 		got := runCommand(t, nil, strings.Fields(line)...)
 		assert.Equal(t, cli.ExitUsage, got.code, line)

@@ -57,6 +57,7 @@ type configOptions struct {
 	unset []string
 
 	add, remove []string // rules of pg_hba.conf
+	removeAt    []int    // the numbers of further rules to remove
 	before      int      // the number that the first new rule gets; 0 for the last
 }
 

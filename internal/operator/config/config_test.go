@@ -206,3 +206,33 @@ func TestRiskyRulesCauseAWarning(t *testing.T) {
 		assert.Equal(t, want != "", strings.Contains(fmt.Sprint(p.Checks), rule), rule)
 	}
 }
+
+func TestARuleIsRemovedByItsMeaningOrItsNumber(t *testing.T) {
+	const a, b = "host all x 10.0.0.0 255.255.255.0 md5", "local b b peer"
+	f := configurable(t)
+	f.Resource.Params[metadata.Settings] = settings.List{}.WithAccessRules([]string{a, b}).String()
+	f.validateAccess = func(settings.List) error { return nil }
+	remove := func(args ...string) configPlan {
+		var o configOptions
+		require.NoError(t, readRemovals(&o, args))
+		return planConfig(f, o)
+	}
+	assert.Equal(t, []string{b}, remove("host all x 10.0.0.0/24 md5").Rules)
+	assert.Equal(t, []string{a}, remove("2").Rules)
+	assert.Empty(t, remove("1", "2").Rules)
+	assert.Len(t, planConfig(f, configOptions{add: []string{"host all x 10.0.0.0/24 md5"}}).Rules, 2)
+	for _, arg := range []string{"0", "3"} {
+		assert.True(t, remove(arg).Refused, arg)
+	}
+	assert.Contains(t, fmt.Sprint(remove("host all x 10.0.0.0/24 scram-sha-256").Checks), "stays in effect for the same clients")
+
+	delete(f.Resource.Params, metadata.Settings)
+	assert.False(t, remove(a).Refused, "a repeated command")
+	own := settings.Rule{Type: "host", Databases: "all", Users: "x", Address: "10.0.0.0", Netmask: "255.255.255.0", Method: "md5"}
+	f.Configurations["n3"] = probe.Answered(settings.Snapshot{Rules: probe.Answered([]settings.Rule{own})})
+	assert.True(t, remove(a).Refused, "n3 still admits those clients")
+}
+
+func TestAnUnsetArchiveCommandIsNoSecret(t *testing.T) {
+	assert.Equal(t, "(disabled)", settings.Shown("archive_command", "(disabled)"))
+}

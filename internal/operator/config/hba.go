@@ -2,9 +2,11 @@ package config
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/netip"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -42,7 +44,9 @@ func hbaCommand() cli.Command {
 					if o.before = *before; f.Changed("before") && o.before < 1 {
 						return fmt.Errorf("found --before %d, expected a rule's number, from 1", o.before)
 					}
-					o.add, err = settings.ParseRules(args)
+					if o.add, err = settings.ParseRules(args); err == nil && slices.ContainsFunc(o.add, conftext.HasInnerQuote) {
+						return errors.New(`found a double quote inside a name, expected quotes only around a whole name: PostgreSQL reads al"l" as the keyword all`)
+					}
 					return err
 				})(f)
 			},
@@ -50,17 +54,14 @@ func hbaCommand() cli.Command {
 			Name:    "remove",
 			Purpose: "remove rules that config hba add has added",
 			Effect:  rulesEffect,
-			Args:    " RULE...",
-			Example: strings.Replace(add, "add", "remove", 1),
-			Setup: configSetup("rule", func(o *configOptions, args []string) (err error) {
-				o.remove, err = settings.ParseRules(args)
-				return err
-			}),
+			Args:    " RULE|NUMBER...",
+			Example: strings.Replace(add, "add", "remove", 1) + "pgsqlms config hba remove 2   # by its number in config hba show\n",
+			Setup:   configSetup("rule", readRemovals),
 		}},
 	}
 }
 
-func (o configOptions) editsRules() bool { return len(o.add)+len(o.remove) > 0 }
+func (o configOptions) editsRules() bool { return len(o.add)+len(o.remove)+len(o.removeAt) > 0 }
 
 // planRules works out the new rules. A rule that is there already keeps its place, so a repeated command changes nothing.
 func (p *configPlanner) planRules() {
@@ -77,19 +78,82 @@ func (p *configPlanner) planRules() {
 	}
 	for _, rule := range p.o.add {
 		p.warnOfMethod(conftext.Rules(rule)[0])
-		if n := slices.Index(rules, rule); n < 0 {
+		if n := slices.IndexFunc(rules, sameAs(rule)); n < 0 {
 			rules, at = slices.Insert(rules, at, rule), at+1
 		} else if p.o.before > 0 {
 			p.warn("rule", "", fmt.Sprintf("%q is rule %d already, and stays there", rule, n+1), "", "to move it, remove it first")
 		}
 	}
+	var removed []string
+	for _, number := range p.o.removeAt {
+		if number < 1 || number > len(rules) {
+			p.fail("rule", "", fmt.Sprintf("there is no rule %d", number), "the number of a rule", "pgsqlms config hba show")
+			continue
+		}
+		removed = append(removed, rules[number-1])
+	}
 	for _, rule := range p.o.remove {
-		if !slices.Contains(rules, rule) {
-			p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes; a line outside the block stays in effect", rule), "", "pgsqlms config hba show")
+		removed = append(removed, rule)
+		if !slices.ContainsFunc(rules, sameAs(rule)) {
+			p.reportUnset(rule, rules)
 		}
 	}
-	p.Rules = slices.DeleteFunc(rules, func(rule string) bool { return slices.Contains(p.o.remove, rule) })
+	p.Rules = slices.DeleteFunc(rules, func(rule string) bool {
+		goes := slices.ContainsFunc(removed, sameAs(rule))
+		if goes {
+			p.removed = append(p.removed, rule)
+		}
+		return goes
+	})
 	p.wanted = p.before.WithAccessRules(p.Rules)
+}
+
+// sameAs returns the test for a rule that means the same to PostgreSQL.
+func sameAs(rule string) func(string) bool {
+	meaning := conftext.MeaningOf(rule)
+	return func(other string) bool { return conftext.MeaningOf(other) == meaning }
+}
+
+// reportUnset reports a rule that is to be removed, and is not among those for all nodes. That is no error, so that the command can be
+// repeated, unless a node has that very rule in its own part of the file: the administrator would take its clients for locked out.
+func (p *configPlanner) reportUnset(rule string, rules []string) {
+	meaning := conftext.MeaningOf(rule)
+	if n := slices.IndexFunc(rules, func(other string) bool { return conftext.MeaningOf(other).Connections == meaning.Connections }); n >= 0 {
+		p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes, and %q stays in effect for the same clients", rule, rules[n]), "", "pgsqlms config hba show")
+		return
+	}
+	isSame := func(r settings.Rule) bool {
+		own := conftext.MeaningOf(r.String()) // which lacks the options
+		return own.Connections == meaning.Connections && own.Method == meaning.Method
+	}
+	for _, node := range p.NodeNames() {
+		snapshot, report := p.Snapshots(node)[node], p.ReportOf(node)
+		inFile, err := snapshot.Rules.Get()
+		if err != nil || report == nil {
+			continue
+		}
+		upToDate := progressByNotes(node, settings.NotesOf(report), p.before, []string{settings.Access}).State == configApplied
+		if upToDate && slices.ContainsFunc(inFile, isSame) {
+			p.fail("rule", node, fmt.Sprintf("%q is not set for all nodes, but its pg_hba.conf has such a line of its own", rule), "a rule of pgsqlms config hba add",
+				"delete that line on "+node+", and reload; for the rule of --clients, run pgsqlms join with the other networks on each node")
+			return
+		}
+	}
+	p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes; any other rule that matches its clients stays in effect", rule), "", "pgsqlms config hba show")
+}
+
+// readRemovals takes the rules to remove from the arguments, each of which is a rule or its number.
+func readRemovals(o *configOptions, args []string) (err error) {
+	var texts []string
+	for _, arg := range args {
+		if number, err := strconv.Atoi(strings.TrimSpace(arg)); err == nil {
+			o.removeAt = append(o.removeAt, number)
+		} else {
+			texts = append(texts, arg)
+		}
+	}
+	o.remove, err = settings.ParseRules(texts)
+	return err
 }
 
 // warnOfMethod warns of a rule that locks clients out, or admits other machines without authentication.

@@ -25,6 +25,7 @@ type configPlan struct {
 	Rules    []string           `json:"rules,omitzero"` // of `config hba`: those for all nodes, afterwards
 	Steps    []string           `json:"steps"`
 
+	removed        []string // the rules that go
 	before, wanted settings.List
 	running        []string // the nodes on which Pacemaker runs an instance
 }

@@ -100,6 +100,9 @@ func (r *configurer) change(ctx context.Context) procedure.Outcome {
 	switch {
 	case fatal != nil:
 		r.v.Reason, r.v.ToDo = fatal.Error(), show+"; then run the command again"
+		if len(r.o.removeAt) > 0 {
+			r.v.ToDo += ", with the numbers that the rules have by then"
+		}
 		return procedure.OutcomeFailed
 	case missing != nil && ctx.Err() != nil:
 		r.v.Reason, r.v.ToDo = "interrupted; the nodes apply the change nevertheless", show

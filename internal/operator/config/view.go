@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/pg/settings"
@@ -84,6 +85,9 @@ func (v *View) planText(s console.Style, o configOptions) string {
 	if !v.Refused {
 		b.WriteString("\n")
 		writeSettings(s, &b, v.Settings, "New value", "by postgresql.conf")
+		if len(v.removed) > 0 {
+			b.WriteString("rules that are removed:\n" + cli.Indent(strings.Join(v.removed, "\n")+"\n", "     "))
+		}
 		if o.editsRules() {
 			writeRules(&b, "rules for all nodes, afterwards", v.Rules)
 		}
@@ -100,6 +104,9 @@ func (v *View) EndText(s console.Style) string {
 	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to change")
+		cli.WriteFindings(s, &e.Builder, slices.DeleteFunc(slices.Clone(v.Checks), func(f diagnosis.Finding) bool {
+			return f.Level != diagnosis.LevelWarning || f.Check != "rule" && f.Check != "setting" // these concern the arguments
+		}))
 	case v.Reason != "":
 		e.Line("%s", v.Reason)
 	default:

@@ -18,10 +18,13 @@ type Rule struct {
 }
 
 // Rules splits the text of a pg_hba.conf. Empty lines and comments become rules too.
-func Rules(text string) (rules []Rule) {
+func Rules(text string) []Rule { return splitRules(text, true) }
+
+// splitRules is Rules. continues says whether a backslash continues a line.
+func splitRules(text string, continues bool) (rules []Rule) {
 	whole := ""
 	for line := range strings.Lines(text) {
-		if whole += line; !strings.HasSuffix(strings.TrimRight(line, "\r\n"), `\`) {
+		if whole += line; !continues || !strings.HasSuffix(strings.TrimRight(line, "\r\n"), `\`) {
 			rules, whole = append(rules, parseRule(strings.TrimSuffix(whole, "\n"))), ""
 		}
 	}
@@ -128,7 +131,7 @@ func (r Rule) Allows() bool { return !r.Disabled && r.Address != "" && r.Method 
 func (r Rule) Rejects() bool { return !r.Disabled && r.Method == "reject" }
 
 // Includes reports whether the line reads rules from other files, as PostgreSQL 16 can.
-func (r Rule) Includes() bool { return !r.Disabled && strings.HasPrefix(r.Type, "include") }
+func (r Rule) Includes() bool { return !r.Disabled && strings.HasPrefix(dequote(r.Type), "include") }
 
 // Network returns the rule's address if that is a range of IP addresses.
 func (r Rule) Network() (netip.Prefix, bool) {

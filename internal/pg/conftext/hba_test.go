@@ -1,6 +1,7 @@
 package conftext
 
 import (
+	"slices"
 	"strings"
 	"testing"
 
@@ -27,4 +28,53 @@ func TestACopiedRuleDiffersOnlyInItsAddress(t *testing.T) {
 		want.Text = want.Line()
 		require.Equal(t, []Rule{want, {Text: "local", Type: "local"}}, Rules(want.Text+"\nlocal\n"))
 	})
+}
+
+func TestRulesAreComparedByTheirMeaning(t *testing.T) {
+	for _, c := range []struct {
+		a, b string
+		same bool
+	}{
+		{"host all x 10.0.0.0 255.255.255.0 md5", "host\tall x  10.0.0.7/24 md5", true},
+		{"host all x 2001:DB8:0::/64 md5", "host all x 2001:db8:: ffff:ffff:ffff:ffff:: md5", true},
+		{`host a,b "x" DB.example cert map=m clientname=DN`, `host "b", a x db.example "cert" clientname=DN map="m"`, true},
+		{"local a,b x peer", "local b,a x peer", true},
+		{"local a x peer", "local b x peer", false},
+		{"host all x all md5", `host "all" x all md5`, false},
+		{"host all +x all md5", `host all "+x" all md5`, false},
+		{"host all x all md5", "host all X all md5", false},
+		{"host all x all md5", "host all x all trust", false},
+		{"host all x 10.0.0.0/24 md5", "host all x 10.0.0.0/25 md5", false},
+	} {
+		require.Equal(t, c.same, MeaningOf(c.a) == MeaningOf(c.b), "%+v", c)
+	}
+}
+
+func TestAQuoteInsideANameIsRefused(t *testing.T) {
+	require.True(t, HasInnerQuote(`local al"l" all reject`))
+	require.False(t, HasInnerQuote(`host "a b" +"My Group" all cert map="m"`))
+	_, err := ManagedRule(`local sh"op" all peer`)
+	require.NoError(t, err, "an earlier release may have stored it")
+}
+
+type oneFile string
+
+func (f oneFile) Read(path string) (string, error) {
+	if path == "/hba" {
+		return string(f), nil
+	}
+	return "local all all reject\n", nil
+}
+func (oneFile) List(string) ([]string, error) { return nil, nil }
+
+func TestALineIsReadAsThatVersionReadsIt(t *testing.T) {
+	rules := func(text string, major int) int {
+		loaded, err := Load(oneFile(text), Roots{HBA: "/hba", Major: major})
+		require.NoError(t, err)
+		return len(slices.DeleteFunc(loaded.Rules, func(e Entry) bool { return e.Type != "local" }))
+	}
+	const continued = "# C:\\\nlocal all all reject\n"
+	require.Equal(t, 1, rules(continued, 13))
+	require.Zero(t, rules(continued, 14))
+	require.Equal(t, 1, rules(`"include" other`+"\n", 16))
 }

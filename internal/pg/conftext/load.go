@@ -19,7 +19,14 @@ type Files interface {
 }
 
 // Roots are the paths of the files that a server opens first. An empty one is not read.
-type Roots struct{ Config, AutoConfig, HBA, Ident string }
+type Roots struct {
+	Config, AutoConfig, HBA, Ident string
+
+	Major int // the server's version; zero for the newest
+}
+
+// continuationMajor is the first version in which a backslash continues a line of pg_hba.conf, even a comment.
+const continuationMajor = 14
 
 // Configuration is what a server reads from its files. Values and rules may hold secrets.
 type Configuration struct {
@@ -58,7 +65,7 @@ const maxDepth = 10
 
 // Load reads a configuration with all that it includes, as guc-file.l, hba.c and conffiles.c do. It does not check the syntax.
 func Load(files Files, roots Roots) (Configuration, error) {
-	l := loader{from: files, Configuration: Configuration{Settings: map[string]Assignment{}}}
+	l := loader{from: files, continues: roots.Major == 0 || roots.Major >= continuationMajor, Configuration: Configuration{Settings: map[string]Assignment{}}}
 	l.file(roots.Config, true, l.settings)
 	l.file(roots.AutoConfig, false, l.settings)
 	l.file(roots.HBA, true, l.entriesTo(&l.Rules))
@@ -69,9 +76,10 @@ func Load(files Files, roots Roots) (Configuration, error) {
 // loader holds what has been read so far. It reads nothing after its first error.
 type loader struct {
 	Configuration
-	from  Files
-	depth int
-	err   error
+	from      Files
+	continues bool // see continuationMajor
+	depth     int
+	err       error
 }
 
 type parser func(path, text string)
@@ -131,9 +139,9 @@ func (l *loader) settings(path, text string) {
 func (l *loader) entriesTo(list *[]Entry) parser {
 	return func(path, text string) {
 		number := 1
-		for _, r := range Rules(text) {
-			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(f[0]) {
-				l.follow(f[0], dequote(f[1]), path, l.entriesTo(list))
+		for _, r := range splitRules(text, l.continues) {
+			if f := l.expand(fields(joinLines(r.Text)), path); len(f) == 2 && isDirective(dequote(f[0])) {
+				l.follow(dequote(f[0]), dequote(f[1]), path, l.entriesTo(list))
 			} else if len(f) > 0 {
 				*list = append(*list, Entry{Rule: parseRule(strings.Join(f, " ")), File: path, Number: number})
 			}

@@ -64,10 +64,7 @@ func (l Login) IsFromServer() bool {
 // deciders returns the rules that may decide the login. The last one does if no other does; without a text, it is the end of the file.
 func (l Login) deciders(all []Entry) (rules []Rule) {
 	for _, e := range all {
-		r := e.Rule
-		if f := fields(r.Text); len(f) >= 4 && dequote(r.Type) == "local" {
-			r.Databases, r.Users, r.Method, r.Options = f[1], f[2], f[3], f[4:]
-		}
+		r := e.withLocalFields()
 		if may, certain := l.matches(r); certain {
 			return append(rules, r)
 		} else if may {

@@ -30,6 +30,15 @@ func ManagedRule(text string) (string, error) {
 	return strings.Join(f, " "), nil
 }
 
+// HasInnerQuote reports whether a rule has a name such as al"l". PostgreSQL takes a name for quoted only if it begins with a quote
+// (next_token in hba.c), so that one is the keyword. A group, as in +"My Group", is none.
+func HasInnerQuote(rule string) bool {
+	f := fields(rule)
+	return slices.ContainsFunc(tokens(strings.Join(f[:min(len(f), 4)], ",")), func(token string) bool {
+		return token[0] != '"' && token[0] != '+' && strings.Contains(token, `"`)
+	})
+}
+
 // WithManagedRules returns a pg_hba.conf that has these rules in that block, and no such block without a rule. A new block goes
 // before all rules but those for the nodes, because the first rule that matches decides.
 func WithManagedRules(text string, rules []string) (string, error) {

@@ -36,6 +36,10 @@ const noWALMessage = `required WAL directory "pg_wal" does not exist`
 // parse has PostgreSQL read the whole candidate, since a reload ignores a file with any error. After a failure it tries the block alone,
 // because a message about another line may quote a password.
 func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate string) error {
+	options, err := e.optionsOfRules(ctx)
+	if err != nil {
+		return err
+	}
 	return withTrialDir(e.Config, place, untilRecovery, func(dir string) error {
 		block := filepath.Join(dir, "global", "rules")
 		err := command.AsUser(e.User, func() error {
@@ -46,7 +50,7 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 			return err
 		}
 		for _, file := range []string{candidate, block} {
-			args := []string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c", "hba_file=" + file}
+			args := append([]string{"-D", dir, "-c", "config_file=" + filepath.Join(dir, autoConfName), "-c", "hba_file=" + file}, options...)
 			switch out, err := command.Run(ctx, command.Cmd{Path: e.Program("postgres"), Args: args, User: &e.User, Inherited: e.ServerEnvironment()}); {
 			case err != nil:
 				return fmt.Errorf("trial start: %w", err)
@@ -58,6 +62,21 @@ func (e accessEdit) parse(ctx context.Context, place trialPlace, candidate strin
 		}
 		return fmt.Errorf("%s has an error outside the block %q: select * from pg_hba_file_rules where error is not null", e.path, conftext.Managed)
 	})
+}
+
+// oauthMajor is the first version with the method oauth.
+const oauthMajor = 18
+
+// optionsOfRules returns the instance's settings without which PostgreSQL takes a valid rule for an error (check_oauth_validator in
+// auth-oauth.c).
+func (e accessEdit) optionsOfRules(ctx context.Context) ([]string, error) {
+	const name = "oauth_validator_libraries"
+	db := pg.New(e.Config)
+	if major, err := db.Version(); err != nil || major < oauthMajor {
+		return nil, err
+	}
+	value, err := db.Setting(ctx, name)
+	return []string{"-c", name + "=" + value}, err
 }
 
 // firstComplaint returns a trial's first message about a line of the file, or why it has ended. The trial runs without TLS.
@@ -84,11 +103,12 @@ func (e accessEdit) checkLogins(ctx context.Context, nodes Nodes, candidate stri
 		return err
 	}
 	upstream, upstreamErr := db.ReadConninfo(ctx, values["primary_conninfo"])
-	before, beforeErr := conftext.Load(e.disk, conftext.Roots{HBA: e.path})
-	after, afterErr := conftext.Load(e.disk, conftext.Roots{HBA: candidate})
+	major, versionErr := db.Version()
+	before, beforeErr := conftext.Load(e.disk, conftext.Roots{HBA: e.path, Major: major})
+	after, afterErr := conftext.Load(e.disk, conftext.Roots{HBA: candidate, Major: major})
 	names, namesErr := nodes()
 	own, ownErr := net.InterfaceAddrs()
-	if err := cmp.Or(upstreamErr, beforeErr, afterErr, namesErr, ownErr); err != nil {
+	if err := cmp.Or(upstreamErr, versionErr, beforeErr, afterErr, namesErr, ownErr); err != nil {
 		return err
 	}
 	g := loginGuard{before: before.Rules, after: after.Rules, ssl: values["ssl"] == "on"}

@@ -110,5 +110,8 @@ func endsWithAny(text string, suffixes []string) bool {
 
 // mayHoldSecret reports whether a value that was found on a node must not be shown. A command can hold a secret in any form.
 func mayHoldSecret(name, value string) bool {
-	return value != "" && (strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
+	return value != "" && value != ArchivingOff && (strings.HasSuffix(name, "_command") || strings.HasSuffix(name, "conninfo") || holdsSecret(name, value))
 }
+
+// ArchivingOff is what PostgreSQL shows for archive_command while archive_mode is off (show_archive_command in xlog.c).
+const ArchivingOff = "(disabled)"

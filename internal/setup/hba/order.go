@@ -14,7 +14,7 @@ import (
 
 // RulesIn returns the rules of pg_hba.conf that apply to a client with libpq's defaults, which uses TLS if the setting ssl is on.
 func (h Editor) RulesIn(files conftext.Files) ([]conftext.Entry, error) {
-	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.Layout.HBAFile})
+	loaded, err := conftext.Load(files, conftext.Roots{HBA: h.Layout.HBAFile, Major: h.Layout.Major})
 	types := []string{"host", "hostnogssenc", map[bool]string{true: "hostssl", false: "hostnossl"}[h.SSL == "on"]}
 	return slices.DeleteFunc(loaded.Rules, func(e conftext.Entry) bool { return !slices.Contains(types, e.Type) }), err
 }

@@ -30,7 +30,7 @@ func (h Editor) RulesOutsideBlocks() ([]conftext.Entry, error) {
 		}
 		return text, nil
 	}}
-	loaded, err := conftext.Load(plan.Edited{Files: h.Disk(), Edits: []plan.Edit{emptied}}, conftext.Roots{HBA: h.Layout.HBAFile})
+	loaded, err := conftext.Load(plan.Edited{Files: h.Disk(), Edits: []plan.Edit{emptied}}, conftext.Roots{HBA: h.Layout.HBAFile, Major: h.Layout.Major})
 	return loaded.Rules, err
 }
 
