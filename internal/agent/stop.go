@@ -38,6 +38,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 	}
 	a.withdraw(ctx)
 	a.Divergence.AfterStop(ctx)
+	a.SelfTest.AfterStop(ctx)
 	return ocf.Success, nil
 }
 

@@ -12,10 +12,12 @@ import (
 
 // SBD is the configuration of the daemon that feeds this node's watchdog.
 type SBD struct {
-	File    string
-	Timeout time.Duration // of the watchdog, unless HasDisk
-	HasDisk bool          // a shared disk, whose header has the timeout
-	Changed bool          // the file was written after the daemon had started
+	File     string
+	Timeout  time.Duration // of the watchdog, unless HasDisk
+	HasDisk  bool          // a shared disk, whose header has the timeout
+	Devices  string        // SBD_DEVICE, with semicolons between them
+	Watchdog string        // SBD_WATCHDOG_DEV
+	Changed  bool          // the file was written after the daemon had started
 
 	// SyncUnset means that SBD_SYNC_RESOURCE_STARTUP is left to the defaults of sbd and Pacemaker, which differ on Debian 12.
 	SyncUnset bool
@@ -47,8 +49,23 @@ func ReadSBD(root string) (SBD, error) {
 	started, err := os.Stat(root + "/run/sbd.pid")
 	return SBD{
 		File: path, Timeout: timeout.Truncate(time.Second), HasDisk: variables["SBD_DEVICE"]+optionValue(options, "-d") != "",
+		Devices: variables["SBD_DEVICE"], Watchdog: variables["SBD_WATCHDOG_DEV"],
 		Changed: err == nil && written.ModTime().After(started.ModTime()), SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
 	}, nil
+}
+
+// FeedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io and
+// timeout_loop in sbd-inquisitor.c).
+const FeedingMargin = 5 * time.Second
+
+// AdvisedWatchdogWait returns a safe value of stonith-watchdog-timeout for the files below root. It is zero if they do not tell: a
+// shared disk has the timeout in its header, a qdevice adds its own, and sbd may run with an earlier one.
+func AdvisedWatchdogWait(root string) time.Duration {
+	sbd, err := ReadSBD(root)
+	if qdevice, unread := HasQdevice(root + CorosyncFile); err != nil || unread != nil || qdevice || sbd.HasDisk || sbd.Changed {
+		return 0
+	}
+	return max(2*sbd.Timeout, sbd.Timeout+FeedingMargin)
 }
 
 // optionValue returns the last value of a short option, or "".

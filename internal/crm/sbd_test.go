@@ -24,7 +24,7 @@ func TestReadSBD(t *testing.T) {
 		"#SBD_WATCHDOG_TIMEOUT=9\n#SBD_DEVICE=/a\nSBD_DEVICE=\"\"": {Timeout: 5 * time.Second},
 		"SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\"15s\"\n":   {Timeout: 15 * time.Second},
 		"SBD_WATCHDOG_TIMEOUT=9\nSBD_OPTS=\"-n db-1 -1 20\"":       {Timeout: 20 * time.Second},
-		"SBD_DEVICE=/dev/a": {Timeout: 5 * time.Second, HasDisk: true},
+		"SBD_DEVICE=/dev/a": {Timeout: 5 * time.Second, HasDisk: true, Devices: "/dev/a"},
 	} {
 		write("/etc/sysconfig/sbd", text+"\nSBD_SYNC_RESOURCE_STARTUP=yes", 1)
 		found, err := ReadSBD(root)
@@ -47,5 +47,22 @@ func TestQdeviceSync(t *testing.T) {
 		found, err := parseQdeviceSync(text)
 		require.NoError(t, err)
 		assert.Equal(t, want, found, text)
+	}
+}
+
+func TestAWatchdogWaitIsAdvisedOnlyIfTheFilesTell(t *testing.T) {
+	for _, c := range []struct {
+		sbd, corosync string
+		want          time.Duration
+	}{
+		{"", "", 10 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=3", "", 8 * time.Second}, {"SBD_WATCHDOG_TIMEOUT=30", "", time.Minute},
+		{"SBD_DEVICE=/dev/a", "", 0}, {"", "device {", 0},
+	} {
+		root := t.TempDir()
+		for path, text := range map[string]string{"/etc/default/sbd": c.sbd, CorosyncFile: c.corosync} {
+			require.NoError(t, os.MkdirAll(filepath.Dir(root+path), 0o700))
+			require.NoError(t, os.WriteFile(root+path, []byte(text), 0o600))
+		}
+		assert.Equal(t, c.want, AdvisedWatchdogWait(root), "%+v", c)
 	}
 }

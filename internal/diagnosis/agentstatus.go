@@ -73,9 +73,32 @@ func (d *Diagnosis) stopped(v *Node) []Case {
 	case v.member.Shutdown:
 		return Report(notRunning+": the node is shutting down", "", "wait for its reboot; if it stays away: "+startNodes(v.Name))
 	case !d.Live():
-		return Report(notRunning, "", pacemakerToDo(d.StateErr))
+		return Report(notRunning, "", d.pacemakerToDo())
 	}
 	return Report(notRunning, "", "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
+}
+
+const standbyCrashed Code = "standby-crashed"
+
+// standbyCrashed reports the error with which a standby has ended, and that it will meet again after each start. The reason of a failed
+// start has that error already, or is about something else.
+func (d *Diagnosis) standbyCrashed(v *Node) []Case {
+	fatal := d.SelfTestOf(v.Name).Fatal
+	failure, _ := d.tellingFailure(v.Name)
+	if fatal == "" || !v.withoutStatus() || v.serves() || v.Role == RolePrimary || d.MeantToStop(v) || failure.Task == metadata.Start {
+		return nil
+	}
+	return Report("the standby has crashed: "+fatal, "", "repair that on "+v.Name+"; then "+Cleanup(d.Resource.Name, v.Name))
+}
+
+// oldData reports a node whose data pgsqlms adopt has given up.
+func (d *Diagnosis) oldData(v *Node) []Case {
+	join := "pgsqlms join --discard-data, on " + v.Name
+	if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
+		return Report("it lacks the data that the cluster has adopted", "", "wait for its automatic rebuild, which deletes its old data; if that is refused: "+join)
+	}
+	return Report("it lacks the data that the cluster has adopted, and has kept its old data, which may be the only copy of later commits", "",
+		"save what you need of that data; then delete it for good with "+join)
 }
 
 // failedToRun reports an instance that is down after a failed action, and how to have it started again.

@@ -21,6 +21,11 @@ func (c Cause) Covers(code Code) bool {
 	return c.Code == code || slices.ContainsFunc(c.Covered, func(one Case) bool { return one.Code == code })
 }
 
+// HasRemedy reports whether the cause is shown with something to do.
+func (c Cause) HasRemedy() bool {
+	return c.ToDo != "" || slices.ContainsFunc(c.Below, func(f Finding) bool { return f.ToDo != "" })
+}
+
 // detail is how much of a finding is shown below its cause.
 type detail int
 
@@ -46,7 +51,7 @@ const (
 
 var (
 	nodeAway     = []Code{NodeLost, "node-offline", "node-joining", "node-in-standby"}
-	instanceDown = []Code{Diverged, UnderRepair, StorageHangs, AgentStatus, "stopped", "crashed", "silent", "not-streaming", "receiver-hangs"}
+	instanceDown = []Code{Diverged, UnderRepair, StorageHangs, AgentStatus, standbyCrashed, "stopped", "crashed", "silent", "not-streaming", "receiver-hangs"}
 	lowScore     = []Code{"no-score", "score-banned", "score-held", "score-not-ready", "score-of-not-streaming", ScoreOutdated}
 )
 
@@ -54,6 +59,7 @@ var (
 var links = []link{
 	{[]Code{NoPrimary, ElectionWaits}, []Code{"fencing-trouble"}, holdsUpPacemaker, brief},
 	{[]Code{"stopped", NoFenceDevice, "fence-device-down"}, []Code{"fencing-trouble"}, holdsUpPacemaker, hidden},
+	{ofRestore, []Code{"target-role"}, isBeingRestored, hidden},
 	{[]Code{NoPrimary}, nil, blocksFailover, brief},
 	{[]Code{NoPrimary}, slices.Concat(nodeAway, instanceDown), noInstanceRuns, brief},
 	{append([]Code{"nobody-to-stream-from", "primary-alone", "promotion-unfinished"}, lowScore...), []Code{ElectionWaits, NoneWithinLimit}, nil, hidden},
@@ -69,10 +75,12 @@ var links = []link{
 	{[]Code{"node-offline", "node-joining", "node-in-standby"}, []Code{ElectionWaits}, isAwaited, brief},
 	{[]Code{CommitsHang}, []Code{NodeLost}, ofAnotherNode, brief},
 	{[]Code{CommitsHang}, slices.Concat(nodeAway, instanceDown), ofAnotherNode, withRemedy},
-	{[]Code{"stopped", "crashed"}, []Code{diskSpace, inodes}, isFull, withRemedy},
+	{[]Code{standbyCrashed, "stopped", "crashed"}, []Code{diskSpace, inodes}, isFull, withRemedy},
 	{[]Code{"not-streaming", AgentStatus, "silent", "silent-here"}, []Code{diskSpace, inodes}, isFull, brief},
 	{[]Code{"not-asked"}, []Code{diskSpace, inodes}, isFull, hidden},
+	{[]Code{"stopped", "crashed", "silent", "silent-here", "not-streaming", "not-asked"}, []Code{standbyCrashed}, sameNode, hidden},
 	{[]Code{"silent-here"}, []Code{"crashed", StorageHangs, UnderRepair}, sameNode, hidden},
+	{[]Code{followerAway}, []Code{"constraint"}, bansVirtualIP, brief},
 	{[]Code{Diverged}, []Code{CommitsAtRisk}, sameNode, brief},
 	{[]Code{"rejoin-unfinished"}, []Code{UnderRepair}, sameNode, hidden},
 	{[]Code{"primary-by-hand"}, []Code{TwoPrimaries}, nil, brief},
@@ -84,13 +92,19 @@ var links = []link{
 }
 
 // failureCauses are the conditions whose findings say why a node's actions have failed.
-var failureCauses = []Code{Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, StorageHangs, "stopped", "crashed"}
+var failureCauses = []Code{Diverged, UnderRepair, ElectionWaits, NoneWithinLimit, StorageHangs, standbyCrashed, "stopped", "crashed"}
 
 func sameNode(_ *Diagnosis, result, cause Case) bool      { return result.About == cause.About }
 func ofAnotherNode(_ *Diagnosis, result, cause Case) bool { return result.About != cause.About }
 func isAwaited(_ *Diagnosis, result, cause Case) bool {
 	return slices.Contains(cause.awaits, result.About)
 }
+func isBeingRestored(d *Diagnosis, result, _ Case) bool { return d.isRestoredOn(result.About) }
+
+func bansVirtualIP(_ *Diagnosis, result, cause Case) bool {
+	return result.virtualIP != "" && result.virtualIP == cause.virtualIP && result.About == cause.About
+}
+
 func blocksFailover(_ *Diagnosis, _, cause Case) bool  { return cause.Blocks&BlocksFailover != 0 }
 func withoutFailure(d *Diagnosis, result, _ Case) bool { return len(d.failuresOf(result.About)) == 0 }
 func hasFenceDevices(d *Diagnosis, _, _ Case) bool     { return len(d.CIB.FenceDevices) > 0 }
@@ -126,12 +140,15 @@ func noInstanceRuns(d *Diagnosis, _, _ Case) bool {
 
 func explainsAllFailures(d *Diagnosis, _, _ Case) bool {
 	return !slices.ContainsFunc(d.State.Failures, func(f crm.Failure) bool {
+		if d.isEndedWait(f) {
+			return false
+		}
 		return f.Resource() != d.Resource.Name || len(d.Select(func(one Case) bool { return one.About == f.Node && slices.Contains(failureCauses, one.Code) })) == 0
 	})
 }
 
 // Causes returns the findings of status, each below its cause. A cause is an error if one of its results is. What keeps clients from
-// writing comes first.
+// writing comes first, and of that a missing virtual IP: standbys may stream through it, so it can be the cause of the rest.
 func (d *Diagnosis) Causes() (causes []Cause) {
 	all := d.Select(func(one Case) bool { return one.Shown&InStatus != 0 })
 	results := make([]Cause, len(all))
@@ -154,10 +171,15 @@ func (d *Diagnosis) Causes() (causes []Cause) {
 }
 
 func (c Cause) rank() int {
-	if c.Covers(NoPrimary) || c.Covers(CommitsHang) || c.Covers(TwoPrimaries) {
+	switch {
+	case c.Covers(TwoPrimaries):
 		return 0
+	case c.isVirtualIPDown() || slices.ContainsFunc(c.Covered, Case.isVirtualIPDown):
+		return 1
+	case c.Covers(NoPrimary) || c.Covers(CommitsHang):
+		return 2
 	}
-	return 1
+	return 3
 }
 
 // rootOf returns the index of a finding's first cause, which is n if it has none, and how it is shown there.

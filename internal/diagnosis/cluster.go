@@ -32,7 +32,7 @@ var clusterConditions = []Condition{
 			if d.FromDisk {
 				found += "; shown is this node's copy of the configuration, which may be old"
 			}
-			return ReportOn(d.Node, ReportIf(!d.Live(), found, "an answer on this node", pacemakerToDo(d.StateErr)))
+			return ReportOn(d.Node, ReportIf(!d.Live(), found, "an answer on this node", d.pacemakerToDo()))
 		}},
 	{Code: "no-coordinator", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
@@ -97,7 +97,7 @@ var clusterConditions = []Condition{
 			if !d.InMaintenanceMode() {
 				return AsExpected("maintenance mode off")
 			}
-			return Report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", SetProperty("maintenance-mode", "false"))
+			return Report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", d.maintenanceToDo())
 		}},
 	{Code: "transition", Check: "transition", Level: LevelWarning, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case { return d.underWay(d.State.UnderWay("")) }},
@@ -181,7 +181,7 @@ var primaryConditions = []Condition{
 		Find: func(d *Diagnosis) []Case {
 			role := d.TargetRole()
 			return ReportIf(d.unpromoted() && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
-				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.Resource.UnsetCommand("target-role"))
+				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.enableToDo(d.Resource.UnsetCommand("target-role")))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
@@ -228,7 +228,7 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 	return fmt.Sprintf("%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there", promoted[0], others)
 }
 
-// hangingCommits reports commits that wait for standbys which are not connected, or still catch up.
+// hangingCommits reports commits that wait for standbys which are not connected, still catch up, or acknowledge nothing.
 func (d *Diagnosis) hangingCommits() []Case {
 	if d.NoInstance {
 		return d.hangingByRecord()
@@ -238,8 +238,11 @@ func (d *Diagnosis) hangingCommits() []Case {
 	}
 	connected, gone, catchUp := d.listedStandbys()
 	rule, err := election.RuleFor(d.upstream.SynchronousStandbyNames, d.Primary, d.NodeNames(), connected)
-	if err != nil || len(connected) >= rule.Need {
+	if err != nil {
 		return nil
+	}
+	if len(connected) >= rule.Need {
+		return d.stalledCommits(connected, rule.Need)
 	}
 	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
 	todo := "bring standbys back"
@@ -253,6 +256,20 @@ func (d *Diagnosis) hangingCommits() []Case {
 		text += "; the connections of " + strings.Join(gone, ", ") + " are dead, and end after wal_sender_timeout"
 	}
 	return Report(text, "", d.hangingRemedy(todo))
+}
+
+// stalledCommits reports the commits that PostgreSQL shows as waiting, although enough standbys are connected. A connection whose packets
+// are dropped stays in pg_stat_replication until wal_sender_timeout.
+func (d *Diagnosis) stalledCommits(connected []string, need int) []Case {
+	stall, err := d.Stall.Get()
+	silent := slices.DeleteFunc(slices.Clone(connected), func(name string) bool { return !slices.Contains(stall.Standbys, name) })
+	if err != nil || len(connected)-len(silent) >= need {
+		return nil
+	}
+	names := strings.Join(silent, ", ")
+	return Report(fmt.Sprintf("commits hang: PostgreSQL shows %s as waiting, and gets no acknowledgement over the connections of %s",
+		console.Plural(stall.Commits, "commit"), names), "",
+		d.hangingRemedy("check the network and the firewall between "+d.Primary+" and "+names+", and the disks there"))
 }
 
 // listedStandbys sorts the primary's connections from standbys that commits may wait for: those that can acknowledge, those of nodes
@@ -325,7 +342,7 @@ var pastConditions = []Condition{
 	{Code: FailedActions, Check: "failed actions", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			var all, cleanups []string
-			for _, f := range d.State.Failures {
+			for _, f := range slices.DeleteFunc(slices.Clone(d.State.Failures), d.isEndedWait) {
 				all = append(all, f.Operation+" on "+f.Node)
 				if command := Cleanup(f.Resource(), f.Node); !slices.Contains(cleanups, command) {
 					cleanups = append(cleanups, command)
@@ -339,6 +356,11 @@ var pastConditions = []Condition{
 			}
 			return Report(fmt.Sprintf("Pacemaker remembers %s: %s", console.Plural(len(all), "failed action"), strings.Join(all, ", ")),
 				"none", "repair the cause, then "+strings.Join(cleanups, "; "))
+		}},
+	{Code: "promotion-waited", Level: LevelWarning, Shown: InStatus,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			return ReportIf(slices.ContainsFunc(d.failuresOf(v.Name), d.isEndedWait),
+				"its promotion had to wait for votes, which Pacemaker still counts as a failure", "", Cleanup(d.Resource.Name, v.Name))
 		}},
 	{Code: "can-be-forced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -382,6 +404,11 @@ var pastConditions = []Condition{
 			}
 			return found
 		}},
+}
+
+// isEndedWait reports whether a failure is only a promotion that waited for an election, which has a winner by now.
+func (d *Diagnosis) isEndedWait(f crm.Failure) bool {
+	return f.Task == metadata.Promote && f.Resource() == d.Resource.Name && d.PromotedNode() != "" && election.IsAwaitedPromotion(f.Reason)
 }
 
 // constraintConditions concern the administrator's constraints, and safeguards that were switched off.
@@ -435,6 +462,7 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 		if of.Name == d.Resource.Name {
 			one.Blocks = d.blockedBy(l)
 		}
+		one.virtualIP = d.ifVirtualIP(of.Name)
 		found = append(found, one)
 	}
 	if strong && len(found) == 0 {

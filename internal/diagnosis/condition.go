@@ -99,6 +99,8 @@ type Case struct {
 
 	NotAsked bool // with LevelUnknown: no probe failed, but it cannot be queried from here
 
+	virtualIP string // the resource that it is about, if that is a virtual IP
+
 	brief  string   // replaces Found below a cause
 	awaits []string // the nodes that an election waits for
 	place  int      // the condition's index in the list
@@ -197,6 +199,9 @@ func (d *Diagnosis) add(place int, c Condition, about string, found []Case) {
 		one.Check, one.Level, one.About = cmp.Or(one.Check, c.Check), cmp.Or(one.Level, c.Level), cmp.Or(one.About, about)
 		if one.Level != LevelOK {
 			one.Node = cmp.Or(one.Node, one.About)
+		}
+		if one.ToDo != "" && slices.Contains(ofRestore, one.Code) && d.isRestoredOn(one.About) {
+			one.ToDo = d.finishRestore()
 		}
 		d.Found = append(d.Found, one)
 	}

@@ -144,6 +144,15 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"not-self-tested":            func(f *cluster) { f.Readiness.Published = probe.Answered(map[string]nodereport.SelfTest{}) },
 	"readiness-unknown":          func(f *cluster) { f.Readiness.OwnErr = errSilent },
 	"libraries-unknown":          func(f *cluster) { f.lacksHstore(""); f.Readiness.Needs = probe.Failed[readiness.Needs](errSilent) },
+	"libraries-differ": func(f *cluster) {
+		f.lacksHstore("")
+		f.Readiness.Needs = probe.Answered(readiness.Needs{Unsearched: 190})
+	},
+	"promotion-waited":   func(f *cluster) { f.refusedPromotion("waits for n1") },
+	"primary-reloaded":   (*cluster).reloaded,
+	"standby-crashed":    (*cluster).crashedStandby,
+	"stall-unknown":      func(f *cluster) { f.Stall = probe.Failed[query.Stall](errSilent) },
+	"too-few-for-quorum": func(f *cluster) { f.CIB.NodeNames = append(f.CIB.NodeNames, "n4", "n5") },
 	"login-unanswered": func(f *cluster) {
 		f.refused("n2", "n3", remote.LoginUnanswered)
 		f.report("n3", func(r *query.Report) { r.Started = f.Taken.Add(-time.Hour) })

@@ -1,12 +1,12 @@
 package diagnosis
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/probe"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/survey"
 )
@@ -15,9 +15,9 @@ import (
 const FencingPage = "docs/fencing.md (/usr/share/doc/pgsqlms)"
 
 // Fencing returns the findings about a cluster's fencing that are not at LevelOK. The cluster needs no resource of this agent.
-// qdevice is the result of crm.HasQdevice, and matters only to two nodes with watchdogs.
-func Fencing(cib crm.CIB, state crm.State, qdevice probe.Result[bool]) []Case {
-	d := &Diagnosis{Survey: survey.Survey{CIB: cib, State: state, Qdevice: qdevice}}
+// Of the survey, it needs only CIB, State, Qdevice and WatchdogWait.
+func Fencing(f survey.Survey) []Case {
+	d := &Diagnosis{Survey: f}
 	conditions := slices.DeleteFunc(slices.Clone(clusterConditions), func(c Condition) bool {
 		return c.Check != "fencing" && c.Check != FenceDevicesCheck
 	})
@@ -48,8 +48,12 @@ func (d *Diagnosis) workingFencing() []Case {
 	case d.NeedsQdevice():
 		return d.watchdogsOfTwoNodes()
 	case d.CIB.HasWatchdog():
+		todo := FencingPage
+		if property, _ := d.CIB.WatchdogWait(); d.WatchdogWait > 0 {
+			todo = "if all nodes have this one's SBD_WATCHDOG_TIMEOUT, then: " + SetProperty(property, fmt.Sprintf("%g", d.WatchdogWait.Seconds()))
+		}
 		return Report("no fence device runs, and SBD's watchdog is not used, because stonith-watchdog-timeout is unset or 0"+result,
-			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", FencingPage)
+			"a fence device that runs, or twice SBD_WATCHDOG_TIMEOUT in stonith-watchdog-timeout", todo)
 	}
 	return Report("no fence device runs"+result, "a fence device that runs", FencingPage)
 }

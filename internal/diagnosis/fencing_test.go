@@ -59,7 +59,7 @@ func (f fenced) survey(t *testing.T) survey.Survey {
 func (f fenced) findings(t *testing.T) string {
 	s := f.survey(t)
 	var lines []string
-	for _, one := range diagnosis.Fencing(s.CIB, s.State, s.Qdevice) {
+	for _, one := range diagnosis.Fencing(survey.Survey{CIB: s.CIB, State: s.State, Qdevice: s.Qdevice}) {
 		lines = append(lines, fmt.Sprintf("%s %s: %s; %s; %s", one.Level, one.Code, one.Sentence(), one.Expected, one.ToDo))
 	}
 	return strings.Join(lines, "\n")

@@ -8,6 +8,11 @@ import (
 	"pgsqlms/internal/shell"
 )
 
+const (
+	followerFailed Code = "follower-failed"
+	followerAway   Code = "follower-away"
+)
+
 // followerConditions concern the resources that are colocated with the primary, and remote nodes.
 var followerConditions = []Condition{
 	{Code: "remote-node", Check: "nodes", Level: LevelWarning, Shown: InStatus | InCheck,
@@ -28,12 +33,12 @@ var followerConditions = []Condition{
 			}
 			return found
 		}},
-	{Code: "follower-failed", Level: LevelError, Shown: InStatus,
+	{Code: followerFailed, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(_ *Diagnosis, f Follower) []Case {
 			return ReportIf(f.Failed, f.Name+" has failed", "", "repair the cause, then crm_resource --cleanup -r "+shell.Word(f.Name))
 		}),
 	},
-	{Code: "follower-away", Level: LevelError, Shown: InStatus,
+	{Code: followerAway, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			where := "on " + strings.Join(f.Nodes, " and ")
 			if len(f.Nodes) == 0 {
@@ -75,11 +80,29 @@ type Follower struct {
 func ofFollowers(look func(*Diagnosis, Follower) []Case) func(*Diagnosis) []Case {
 	return func(d *Diagnosis) (found []Case) {
 		for _, f := range d.FollowersOfPrimary() {
-			found = append(found, look(d, f)...)
+			for _, one := range look(d, f) {
+				one.virtualIP = d.ifVirtualIP(f.Name)
+				found = append(found, one)
+			}
 		}
 		return found
 	}
 }
+
+// ifVirtualIP returns the name of a resource if that is an address which must run with the primary, and "" otherwise.
+func (d *Diagnosis) ifVirtualIP(resource string) string {
+	if slices.Contains(d.CIB.MandatoryFollowers(d.Resource), resource) && len(d.CIB.Addresses([]string{resource})) > 0 {
+		return resource
+	}
+	return ""
+}
+
+func (c Case) isVirtualIPDown() bool {
+	return c.virtualIP != "" && (c.Code == followerFailed || c.Code == followerAway)
+}
+
+// LacksVirtualIP reports whether a virtual IP has failed, or does not run with the primary.
+func (d *Diagnosis) LacksVirtualIP() bool { return len(d.Select(Case.isVirtualIPDown)) > 0 }
 
 func (d *Diagnosis) FollowersOfPrimary() []Follower {
 	all := []Follower{}

@@ -42,11 +42,7 @@ var instanceConditions = []Condition{
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if d.CIB.HasOldData(d.Resource.Clone, v.Name) {
-				todo := "pgsqlms join --discard-data, on " + v.Name
-				if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
-					todo = "wait for its automatic rebuild; if that is refused, or repair is off: " + todo
-				}
-				return ReportIf(true, "it lacks the data that the cluster has adopted", "", todo)
+				return d.oldData(v)
 			}
 			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
 			return ReportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
@@ -61,6 +57,7 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusInconsistent, "the standby ", "wait; it streams that WAL as soon as there is a primary")
 		}},
+	{Code: standbyCrashed, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).standbyCrashed},
 	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).otherStatus},
 	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).stopped},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
@@ -160,13 +157,17 @@ var instanceConditions = []Condition{
 			return ReportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker probes the instance again, as after a cleanup or a refresh, and does not know it yet", "", "")
 		}},
+	{Code: "primary-reloaded", Level: LevelWarning, Shown: InStatus | InTitle,
+		OfNode: func(d *Diagnosis, v *Node) []Case {
+			return ReportIf(d.isReloaded(v), "Pacemaker has reloaded the primary's parameters, and shows it as unpromoted until its next monitor", "", "")
+		}},
 	{Code: "primary-by-hand", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			role := crm.RoleStopped
 			if v.runs {
 				role = v.instance.Role
 			}
-			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted,
+			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted && !d.isReloaded(v),
 				fmt.Sprintf("PostgreSQL is a primary there, and Pacemaker has not promoted it (it says %q): it was promoted by hand, or a transition is under way", role),
 				"", d.ifMonitored(v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
 		}},
@@ -324,6 +325,14 @@ func (d *Diagnosis) doesNotStream(v *Node) bool {
 // no action is pending.
 func (d *Diagnosis) canBeCompared(v *Node) bool {
 	return d.Live() && v.hasAnswered() && !v.instance.UnderWay()
+}
+
+// isReloaded reports whether Pacemaker shows the cluster's own primary as unpromoted. A promotion by hand begins a timeline that the
+// record does not have.
+func (d *Diagnosis) isReloaded(v *Node) bool {
+	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
+	return err == nil && d.PrimaryAwaitingMonitor() == v.Name && v.instance.Role != crm.RolePromoted &&
+		record.Node == v.Name && record.History.Timeline == v.report.End.Timeline
 }
 
 // wasProbed reports whether Pacemaker has probed the instance since the last cleanup.

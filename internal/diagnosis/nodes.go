@@ -64,9 +64,15 @@ var machineConditions = []Condition{
 // rebootTime is how long a fenced node may take to come back.
 const rebootTime = 5 * time.Minute
 
+// ReplacePage is the procedure for a node that is lost for good.
+const ReplacePage = "docs/nodes.md#replace-a-node"
+
 // offlineNode reports a node that is not in the cluster.
 func (d *Diagnosis) offlineNode(node string) []Case {
 	todo := "check the machine; then " + startNodes(node)
+	if d.Primary != "" && d.Primary != node { // otherwise its disks may have commits that no other node has
+		todo += "; if it is lost for good, prepare a new machine (" + ReplacePage + "), then pgsqlms remove --replace " + shell.Word(node)
+	}
 	for _, f := range d.State.Fencings {
 		if ago := d.Taken.Sub(f.Completed); f.Target == node && f.Status == "success" && f.Action == "reboot" && ago < rebootTime {
 			return Report("the node is not in the cluster: it was fenced "+console.Duration(ago)+" ago", "online", "wait for its reboot; if it stays away, "+todo)
@@ -77,6 +83,12 @@ func (d *Diagnosis) offlineNode(node string) []Case {
 
 // NodeLost is the code of a node that waits to be fenced.
 const NodeLost Code = "node-lost"
+
+// AwaitsFencing reports whether a node is lost, and its fencing can be expected to succeed.
+func (d *Diagnosis) AwaitsFencing() bool {
+	failed := slices.ContainsFunc(d.State.Fencings, func(f crm.Fencing) bool { return f.Status == "failed" && !d.FencingResolved(f) })
+	return d.Has(NodeLost) && d.CIB.Fencing() && !d.Has(NoFenceDevice) && !awaitsQuorum(d) && !failed
+}
 
 // lostNode reports the progress of a lost node's fencing. Nothing that ran there is recovered elsewhere until that
 // succeeds.

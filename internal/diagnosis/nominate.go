@@ -57,6 +57,11 @@ func promotionScores(d *Diagnosis) map[string]int {
 	return scores
 }
 
+// WillVote reports whether a standby runs on the node, or Pacemaker is about to start one.
+func (d *Diagnosis) WillVote(v *Node) bool {
+	return (survey.RunsResources(v.member) || v.member.Pending) && !d.MeantToStop(v) && !d.IsStandbySite() && (v.runs || !d.hasFailed(v.Name))
+}
+
 // NoVoteToDo returns the remedy for an election in which no node has voted.
 func (d *Diagnosis) NoVoteToDo() string {
 	if slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.runs && !v.member.Standby }) {

@@ -24,6 +24,7 @@ var readinessConditions = []Condition{
 	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, Find: (*Diagnosis).refusedLogins},
 	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLocales},
 	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLibraries},
+	{Code: "libraries-differ", Check: readinessCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).differentLibraries},
 	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return append(d.sortOrders(readiness.Libc, "the C library"), d.sortOrders(readiness.ICU, "ICU")...)
@@ -170,6 +171,16 @@ func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
 	return found
 }
 
+// differentLibraries reports the libraries that a node lacks, and that only a database which was not searched could use.
+func (d *Diagnosis) differentLibraries(v *Node) []Case {
+	needs, err := d.Readiness.Needs.Get()
+	lacking := slices.DeleteFunc(d.LibrariesLacking(v.Name), func(library string) bool { return len(needs.Libraries[library]) > 0 })
+	return ReportIf(err == nil && needs.Unsearched > 0 && len(lacking) > 0,
+		fmt.Sprintf("it lacks libraries that %s has (%s); whether one of %s uses them was not checked",
+			d.PromotedNode(), strings.Join(lacking, ", "), console.Plural(needs.Unsearched, "further database")),
+		"the same libraries on all nodes", "install the same packages on "+v.Name+" as on "+d.PromotedNode())
+}
+
 // databasesText names the first of some databases. An empty name stands for a role's sessions.
 func databasesText(names []string) string {
 	switch {
@@ -184,13 +195,17 @@ func databasesText(names []string) string {
 // sortOrders reports nodes with different versions of collations that are in use. For a check that is an error.
 func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case {
 	versions := d.CollationVersions(provider)
-	if needs, err := d.Readiness.Needs.Get(); len(versions) < 2 || err == nil && !slices.Contains(needs.Providers, provider) {
+	needs, err := d.Readiness.Needs.Get()
+	unseen := err == nil && !slices.Contains(needs.Providers, provider)
+	if len(versions) < 2 || unseen && needs.Unsearched == 0 {
 		return nil
 	}
 	all := WhoHasEach(slices.Sorted(maps.Keys(versions)), versions, "")
 	found := Report("the collation versions of "+name+" differ, so a promotion can corrupt indexes on text: "+strings.Join(all, ", "),
 		"the same on all nodes", "the same release of the operating system on all nodes; until then REINDEX after each failover")
-	if d.Details.Asked {
+	if unseen {
+		found[0].Found += "; whether one of " + console.Plural(needs.Unsearched, "further database") + " uses them was not checked"
+	} else if d.Details.Asked {
 		found[0].Level = LevelError
 	}
 	return found

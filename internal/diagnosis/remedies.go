@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/console"
@@ -231,12 +232,28 @@ const (
 )
 
 // pacemakerToDo returns the remedy for a Pacemaker that is down, or for one that hangs.
-func pacemakerToDo(err error) string {
+func (d *Diagnosis) pacemakerToDo() string {
 	var tool *crm.ToolError
-	if errors.As(err, &tool) {
-		return "pcs cluster start"
+	switch {
+	case !errors.As(d.StateErr, &tool):
+		return "systemctl status pacemaker corosync"
+	case d.InMaintenanceMode(): // a start arms the watchdog, which resets a node without a quorum
+		return "finish the work for which it was stopped; when all nodes reach each other: pcs cluster start --all --wait"
 	}
-	return "systemctl status pacemaker corosync"
+	return "pcs cluster start"
+}
+
+// maintenanceToDo returns how to end maintenance mode. A node on which Pacemaker was stopped meanwhile may still run PostgreSQL, and
+// Pacemaker would promote another one.
+func (d *Diagnosis) maintenanceToDo() string {
+	first := "finish your work"
+	switch {
+	case !d.Live():
+		return "leave it on until Pacemaker runs again"
+	case slices.ContainsFunc(d.State.Nodes, func(n crm.Node) bool { return !n.Online }):
+		first = "make sure that each node is online or powered off, or Pacemaker could promote a second primary"
+	}
+	return first + ", then: " + SetProperty("maintenance-mode", "false")
 }
 
 // SlotSetting is the setting that names the slot from which a standby streams.

@@ -37,6 +37,7 @@ var listConditions = []Condition{
 			}
 			return nil
 		}},
+	{Code: "too-few-for-quorum", Check: "synchronous", Level: LevelWarning, Shown: InCheck, Find: (*Diagnosis).tooFewForQuorum},
 	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
 }
 

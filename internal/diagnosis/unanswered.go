@@ -45,6 +45,10 @@ var unansweredConditions = []Condition{
 			_, err := election.ParseSynchronousStandbyNames(d.upstream.SynchronousStandbyNames)
 			return ReportOn(d.Primary, Unanswered("whether commits hang", err, "write synchronous_standby_names as in ANY 1 (n1, n2), then reload"))
 		}},
+	{Code: "stall-unknown", Check: "synchronous", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
+		Find: func(d *Diagnosis) []Case {
+			return Unanswered("whether the commits that wait make progress", d.Stall.Failure(), askLonger)
+		}},
 	{Code: "votes-unknown", Level: LevelUnknown, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			return Unanswered("which nodes have voted", d.Votes.Failure(), LookAtAttributes)

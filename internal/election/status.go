@@ -28,6 +28,14 @@ func (c StatusCode) Text(rest string) string { return string(c) + rest }
 // IsClosed reports whether the code is that of a standby which needs a primary in order to accept connections.
 func (c StatusCode) IsClosed() bool { return c == StatusClosed || c == StatusInconsistent }
 
+// NotPromoted begins the exit reason of a promotion that the election does not allow. The election's status follows.
+const NotPromoted = "not promoted: "
+
+// IsAwaitedPromotion reports whether an exit reason is that of a promotion which waits for an election.
+func IsAwaitedPromotion(reason string) bool {
+	return strings.HasPrefix(reason, NotPromoted+string(StatusWaits))
+}
+
 // catchUpStatus begins the status of a candidate whose catch-up has failed. Its code is StatusWaits.
 const catchUpStatus = string(StatusWaits) + "WAL: "
 

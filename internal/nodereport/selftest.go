@@ -6,6 +6,7 @@ import "pgsqlms/internal/pg/readiness"
 type SelfTest struct {
 	readiness.SelfTest
 	Failure Failure `json:"failure,omitzero"` // if the test has followed one
+	WALEnd  string  `json:"walEnd,omitempty"` // a wal.Position, in place of a test after all instances were stopped
 }
 
 // Failure is the whole exit reason of an action.

@@ -3,6 +3,7 @@ package nodereport
 import (
 	"context"
 	"errors"
+	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
@@ -14,9 +15,10 @@ type Status struct {
 	// Text is for crm_mon, and for a reader that does not know Code. It begins with an election.StatusCode.
 	Text string `json:"text"`
 
-	Code    Code     `json:"code,omitempty"`
-	Message string   `json:"message,omitempty"` // of the server or the operating system
-	Nodes   []string `json:"nodes,omitempty"`   // with AwaitsVotes
+	Code    Code      `json:"code,omitempty"`
+	Message string    `json:"message,omitempty"` // of the server or the operating system
+	Nodes   []string  `json:"nodes,omitempty"`   // with AwaitsVotes
+	Time    time.Time `json:"time,omitzero"`     // with the codes of a rebuild: when the attempt has ended
 }
 
 // Code says what the values of a Status mean.
@@ -30,6 +32,9 @@ const (
 	LoginRefused Code = "login-refused"
 	WALRemoved   Code = "wal-removed"
 	SlotRefused  Code = "slot-refused"
+
+	RebuildRefused Code = "rebuild-refused" // after pgsqlms adopt: a person has to correct something on this node
+	RebuildFailed  Code = "rebuild-failed"  // the next attempt may succeed
 )
 
 // CodeOfAnswer returns why a standby does not stream, from the result of pg.Instance.AskPrimary. It is empty for any other cause.

@@ -1,6 +1,7 @@
 package pg
 
 import (
+	"cmp"
 	"io"
 	"os"
 	"path/filepath"
@@ -21,16 +22,21 @@ const (
 // exitReason returns why the server exited, from its output in LogPath; empty if it finds no reason. After its first steps, a
 // server with logging_collector writes to a file of its own.
 func (l *Launched) exitReason() string {
-	output := l.logEnd(l.instance.cfg.LogPath, l.offset)
+	output := l.instance.logEnd(l.instance.cfg.LogPath, l.offset)
 	if fatal := serverlog.FatalIn(output); fatal != "" || !strings.Contains(output, "redirecting log output") {
 		return fatal
 	}
 	complete := l.awaitCollector()
-	path := l.collectorFile()
+	path := l.instance.collectorFile()
 	if path == "" || !complete && !l.wroteTo(path) { // it would end with an earlier start
 		return ""
 	}
-	return serverlog.FatalIn(l.logEnd(path, 0))
+	return serverlog.FatalIn(l.instance.logEnd(path, 0))
+}
+
+// CrashReason returns the error that has ended the replay in the server's last run; empty if there is none, or the log does not tell.
+func (i *Instance) CrashReason() string {
+	return serverlog.CrashIn(i.logEnd(cmp.Or(i.collectorFile(), i.cfg.LogPath), 0))
 }
 
 // awaitCollector reports whether the logging collector exits in time. The postmaster does not wait for it, so until then its
@@ -45,14 +51,14 @@ func (l *Launched) awaitCollector() bool {
 }
 
 // collectorFile returns the path of the logging collector's file in plain text, or "".
-func (l *Launched) collectorFile() string {
-	current, _ := l.instance.ReadFile("current_logfiles", safefile.MaxSmall)
+func (i *Instance) collectorFile() string {
+	current, _ := i.ReadFile("current_logfiles", safefile.MaxSmall)
 	for line := range strings.Lines(string(current)) {
 		if path, found := strings.CutPrefix(strings.TrimSuffix(line, "\n"), "stderr "); found {
 			if filepath.IsAbs(path) {
 				return path
 			}
-			return l.instance.Path(path)
+			return i.Path(path)
 		}
 	}
 	return ""
@@ -70,9 +76,9 @@ func (l *Launched) wroteTo(path string) (modified bool) {
 
 // logEnd reads the end of a log file, from offset at the earliest, as the system user. It returns "" if the file cannot be
 // read.
-func (l *Launched) logEnd(path string, offset int64) string {
+func (i *Instance) logEnd(path string, offset int64) string {
 	var text []byte
-	_ = l.instance.AsUser(func() error {
+	_ = i.AsUser(func() error {
 		f, err := safefile.Open(path, os.O_RDONLY, 0)
 		if err != nil {
 			return err

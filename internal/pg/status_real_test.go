@@ -121,6 +121,7 @@ func TestRealStatusWhileCommitsHang(t *testing.T) {
 		return s.sql("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep'") == "1"
 	})
 	require.False(t, s.status().InRecovery)
+	s.wait("the report shows it", func() bool { report, err := s.Report(t.Context()); return err == nil && report.WaitingCommits == 1 })
 	cancel()
 	require.Error(t, <-hanging)
 }

@@ -18,15 +18,23 @@ import (
 	"pgsqlms/internal/probe"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
 	"pgsqlms/metadata"
 )
 
 // agentDir is where Pacemaker looks for the agents of the provider heartbeat.
 const agentDir = "/usr/lib/ocf/resource.d/heartbeat/"
 
+const checkCluster = "cluster"
+
+// IsAboutOthers reports whether a finding of a plan concerns Pacemaker or the primary, and so may end without a change on this node.
+func IsAboutOthers(f diagnosis.Finding) bool {
+	return f.Check == checkCluster || f.Check == checkPrimary
+}
+
 // lookAtCluster asks Pacemaker, and checks that it could start a resource on this node.
 func (p *planner) lookAtCluster(ctx context.Context) (err error) {
-	const check = "cluster"
+	const check = checkCluster
 	if p.cib, err = p.Cluster.CIB(ctx); err == nil {
 		p.state, err = p.Cluster.State(ctx)
 	}
@@ -46,7 +54,7 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 	node, known := p.state.Node(p.Node)
 	switch {
 	case !known || !node.Online || p.state.DC == "":
-		p.Refuse(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
+		p.RefuseForNow(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
 	case !p.state.Quorum:
 		p.Refuse(check, "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")
 	case p.state.Maintenance || node.Maintenance:
@@ -92,7 +100,9 @@ func (p *planner) checkAgent(name, todo string) {
 // the cluster has run that way, and its old data may be overwritten already.
 func (p *planner) checkFencing() {
 	restores := p.adopts || slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return p.cib.HasOldData(r.Clone, p.Node) })
-	found := diagnosis.Fencing(p.cib, p.state, probe.Of(crm.HasQdevice(p.Root+crm.CorosyncFile)))
+	found := diagnosis.Fencing(survey.Survey{
+		CIB: p.cib, State: p.state, Qdevice: probe.Of(crm.HasQdevice(p.Root + crm.CorosyncFile)), WatchdogWait: crm.AdvisedWatchdogWait(p.Root),
+	})
 	for _, c := range found {
 		if c.Level == diagnosis.LevelUnknown {
 			c.Level = diagnosis.LevelError

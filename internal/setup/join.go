@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/query"
@@ -18,6 +19,7 @@ import (
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
 )
 
 // JoinOptions are the choices of `pgsqlms join`.
@@ -101,7 +103,7 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 		return err
 	}
 	if p.o.DiscardData {
-		p.Warn(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "to re-clone it: pgsqlms rejoin --clone")
+		p.Ignore(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "to re-clone it: pgsqlms rejoin --clone")
 	}
 	if !p.isActive() || p.withStatus(ctx, doesNotStream) != nil {
 		p.addCleanup(p.Resource)
@@ -255,7 +257,12 @@ func (p *joinPlanner) adviseOthers() {
 	}
 	if len(waiting) > 0 {
 		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(waiting, " and ")+", unless that is done by now")
-	} else {
-		p.Next = append(p.Next, "pgsqlms check, on every node")
+		return
 	}
+	cluster := &survey.Survey{CIB: p.cib, State: p.state, Resource: p.resource}
+	for _, one := range diagnosis.TooFewForQuorum(cluster, append(joined, p.Node), p.source.report.SynchronousStandbyNames) {
+		p.Warn("synchronous", one.Found, one.Expected, one.ToDo)
+		p.Next = append(p.Next, "so that every quorum can elect a primary: "+one.ToDo)
+	}
+	p.Next = append(p.Next, "pgsqlms check, on every node")
 }

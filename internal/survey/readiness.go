@@ -1,6 +1,7 @@
 package survey
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -28,7 +29,7 @@ type Readiness struct {
 	Needs   probe.Result[readiness.Needs]              // queried only if the nodes differ
 }
 
-// needsWait is the time for opening all databases.
+// needsWait is the time for opening the databases.
 const needsWait = 3 * time.Second
 
 // askAgents reads what the agents report about their nodes.
@@ -112,14 +113,14 @@ func (s *Survey) askNeeds(ctx context.Context) {
 	s.Readiness.Needs = probe.Of(Ask(ctx, s.Instance, func(i *pg.Instance) (readiness.Needs, error) { return readiness.ReadNeeds(ctx, i) }))
 }
 
-// SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the disk space after a failure.
+// SelfTestOf returns the latest that is known of a node's self-test. It leaves out what no monitor renews, except the cause and the disk space after a failure.
 func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 	if published, err := s.Readiness.Published.Get(); err == nil {
 		t = published[node]
 	}
 	if i, runs := s.State.On(s.Resource.Name, node); !runs || i.Role == crm.RoleStopped || !i.Managed {
 		low := t.LowSpace
-		if t.SelfTest = (readiness.SelfTest{}); slices.ContainsFunc(s.State.Failures, func(f crm.Failure) bool { return f.Node == node }) {
+		if t.SelfTest = (readiness.SelfTest{Fatal: t.Fatal}); slices.ContainsFunc(s.State.Failures, func(f crm.Failure) bool { return f.Node == node }) {
 			t.LowSpace = low
 		}
 	}
@@ -127,7 +128,9 @@ func (s *Survey) SelfTestOf(node string) (t nodereport.SelfTest) {
 		t.Locales = locales
 	}
 	if node == s.Node && s.Readiness.Own != nil {
+		published := t.Fatal // the agent knows the log file, and has looked before the next start
 		t.SelfTest = *s.Readiness.Own
+		t.Fatal = cmp.Or(t.Fatal, published)
 	}
 	return t
 }

@@ -18,8 +18,11 @@ func (s Surveyor) MayLook(ctx context.Context, uid int) error {
 	if err != nil || int(owner.UID) == uid {
 		return nil //nolint:nilerr // the look finds it again, and says it
 	}
-	return fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s; to do: run it as root", uid, owner.Name)
+	return NeedsRoot(fmt.Errorf("PostgreSQL cannot be asked by the user with uid %d, expected root or %s", uid, owner.Name))
 }
+
+// NeedsRoot returns the error of a command that lacks rights. Its first words say so, because the cause can be long.
+func NeedsRoot(cause error) error { return fmt.Errorf("needs root: %w; to do: run it as root", cause) }
 
 // systemUser returns the owner of this node's data, with as few queries as possible.
 func (s Surveyor) systemUser(ctx context.Context) (command.User, error) {

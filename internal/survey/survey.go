@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 	"sync"
@@ -61,7 +62,10 @@ type Survey struct {
 	ProcessesErr error
 	Control      datadir.ControlData // set if it did not answer, and none of its processes runs
 	ControlErr   error
-	BinariesErr  error // set if the instance answers: datadir.ErrBinary, or why that is unknown
+	HasBackup    probe.Result[bool] // asked if it did not answer: whether it has a backup that was never started
+
+	Stall       probe.Result[query.Stall] // of the primary's commits
+	BinariesErr error                     // set if the instance answers: datadir.ErrBinary, or why that is unknown
 
 	Others    map[string]Answer                    // by node
 	Waits     map[string]probe.Result[query.Waits] // by node
@@ -89,6 +93,8 @@ type Survey struct {
 
 	Corosync probe.Result[crm.Quorum]
 	Qdevice  probe.Result[bool] // whether Corosync has one; queried only if NeedsQdevice
+
+	WatchdogWait time.Duration // see crm.AdvisedWatchdogWait; only if sbd runs
 }
 
 // Answer is one instance's report, or the error of querying it.
@@ -176,6 +182,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 		asked.Go(func() { site = f.AskHosts(ctx, address) })
 	}
 	f.askOtherNodes(ctx)
+	asked.Go(func() { f.Stall = f.askStall(ctx) })
 	f.Resolve(ctx, LookWait, f.senders()...)
 	f.askReadiness(ctx)
 	asked.Wait()
@@ -189,7 +196,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	f := Survey{Taken: now, Waited: max(ToolWait, command.Patience(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
-	s.askQdevice(&f)
+	s.askWatchdog(&f)
 	var err error
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err
@@ -262,6 +269,9 @@ func notChosen(format string, args ...any) error { return ChoiceError{fmt.Errorf
 
 // choose returns the requested resource, or the only one.
 func (s Surveyor) choose(f Survey) (crm.Resource, error) {
+	if errors.Is(f.cibErr, fs.ErrPermission) {
+		return crm.Resource{}, NeedsRoot(fmt.Errorf("the cluster's configuration cannot be read: %w", f.cibErr))
+	}
 	if f.cibErr != nil {
 		return crm.Resource{}, fmt.Errorf("the cluster's configuration cannot be read: %w; to do: run it as root on a node of the cluster", f.cibErr)
 	}
@@ -293,6 +303,7 @@ func (s *Survey) askLocal(ctx context.Context) {
 		return
 	}
 	s.Processes, s.ProcessesErr = Look(ctx, s.Instance, (*pg.Instance).Processes)
+	s.HasBackup = probe.Of(Look(ctx, s.Instance, (*pg.Instance).BackupLabel))
 	s.ControlErr = ErrNotAsked
 	if s.ProcessesErr == nil && !s.Processes.Running() {
 		s.Control, s.ControlErr = QueryFor(ctx, LookWait, s.Instance, (*pg.Instance).Control)

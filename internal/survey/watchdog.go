@@ -14,8 +14,11 @@ func (s *Survey) WatchdogFences(node string) bool {
 	return s.CIB.WatchdogCovers(node) && (!s.NeedsQdevice() || err == nil && qdevice)
 }
 
-// askQdevice reads Corosync's file, because Corosync itself answers only root.
-func (s Surveyor) askQdevice(f *Survey) {
+// askWatchdog reads the files of Corosync and sbd, because Corosync itself answers only root, and sbd nobody.
+func (s Surveyor) askWatchdog(f *Survey) {
+	if f.CIB.HasWatchdog() {
+		f.WatchdogWait = crm.AdvisedWatchdogWait("")
+	}
 	if f.NeedsQdevice() {
 		f.Qdevice = probe.Of(crm.HasQdevice(s.CorosyncFile))
 	}

@@ -29,7 +29,7 @@ var mayImport = map[string][]string{
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/rejoin",
-		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes",
+		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey", "internal/nodereport", "internal/past",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
 	},

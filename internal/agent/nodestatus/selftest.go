@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
+	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
 	"pgsqlms/internal/topology"
@@ -70,6 +71,31 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	t.Republish()
 	found, _ := t.run(ctx, nil) // the server is probably down
 	t.publish(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
+}
+
+// walEndTimeout bounds the search for the end of the WAL. A delayed standby may have too much to read, and then publishes none.
+const walEndTimeout = 2 * time.Second
+
+// AfterStop publishes where the WAL ends if Pacemaker stops all instances, as when the resource is disabled. pgsqlms adopt can then tell
+// which nodes hold commits that it gives up. No other stop pays for this, because a failover may wait for it.
+func (t *SelfTester) AfterStop(ctx context.Context) {
+	if n := t.Req.Notify; len(n.Stop) == 0 || len(n.Start) > 0 || len(action.Without(n.Active, n.Stop...)) > 0 {
+		return
+	}
+	if st := t.State.Get(); st.SelfTestedAt.IsZero() && st.SelfTestChecksum != 0 { // what AfterFailure has published says more
+		return
+	}
+	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
+	defer cancel()
+	reading, cancel := context.WithTimeout(ctx, walEndTimeout)
+	defer cancel()
+	var report nodereport.SelfTest
+	found, err := command.Within(reading, 0, func() (datadir.WALPosition, error) { return t.DB.WALPositionOnDisk(reading) })
+	if err == nil && found.Read {
+		report.WALEnd = found.End.String()
+	}
+	t.Republish()
+	t.publish(ctx, report)
 }
 
 // Republish makes the next monitor run the test and publish it.

@@ -2,6 +2,7 @@ package nodestatus_test
 
 import (
 	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/readiness"
+	"pgsqlms/internal/wal"
 )
 
 type instance struct {
@@ -55,4 +57,31 @@ func TestOnlyAChangeIsPublished(t *testing.T) {
 		assert.Contains(t, cluster.Attributes[attribute], "/srv")
 		assert.NotEmpty(t, after(0), "the first monitor after a start replaces that")
 	})(t)
+}
+
+func (i *instance) WALPositionOnDisk(context.Context) (datadir.WALPosition, error) {
+	return datadir.WALPosition{End: wal.Position{Timeline: 3, LSN: 100}, Read: true}, nil
+}
+
+// A failover may wait for any other stop.
+func TestTheEndOfTheWALIsPublishedOnlyIfAllInstancesStop(t *testing.T) {
+	all := []string{"a", "b"}
+	for want, n := range map[bool][]ocf.Notification{
+		true:  {{Active: all, Stop: all}},
+		false: {{Active: all, Stop: all[1:]}, {Active: all, Stop: all, Start: all[1:]}, {}},
+	} {
+		for _, one := range n {
+			a, cluster := agenttest.New(nil)
+			a.DB = &instance{}
+			a.UseRequest(agenttest.PromotedMonitor())
+			a.Req.Notify = one
+			a.Wire()
+			a.SelfTest.AfterStop(t.Context())
+			assert.Equal(t, want, strings.Contains(cluster.Attributes[attribute], "3#100"), one)
+
+			a.SelfTest.AfterFailure(t.Context(), &ocf.Error{Name: "start", Text: "it has exited"})
+			a.SelfTest.AfterStop(t.Context())
+			assert.Contains(t, cluster.Attributes[attribute], "it has exited")
+		}
+	}
 }

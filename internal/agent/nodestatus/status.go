@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/metadata"
 )
 
 // rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
@@ -54,6 +55,23 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.Host, m.StatusWrittenAt, rewriteInterval) {
 		return
 	}
+	r.write(ctx, n)
+}
+
+// Doubt notes that the attribute may have a text which the state file lacks. The repair process writes the status for as long as no
+// monitor does, and may end before the cause of its text has.
+func (r *Reporter) Doubt() { r.State.Update(func(m *State) { m.StatusWrittenAt = time.Time{} }) }
+
+// Reclaim writes the status once after Doubt, or after the loss of the state file. It is for the monitor of a healthy instance, from
+// which on the agent is the only writer again.
+func (r *Reporter) Reclaim(ctx context.Context) {
+	if m := r.State.Get(); r.Conf.Repair != metadata.RepairOff && m.StatusWrittenAt.IsZero() && m.StatusText == "" {
+		r.write(ctx, Notice{})
+	}
+}
+
+func (r *Reporter) write(ctx context.Context, n Notice) {
+	text, same := n.Text, r.State.Get().StatusText == n.Text
 	ctx, cancel := r.Req.FinalContext(ctx)
 	defer cancel()
 	self, err := r.Req.NodeName(ctx)

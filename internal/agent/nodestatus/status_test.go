@@ -6,9 +6,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/nodestatus"
+	"pgsqlms/metadata"
 )
 
 // Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at every monitor.
@@ -44,4 +46,19 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 		time.Sleep(nodestatus.RewriteInterval)
 		show(other, other)
 	})(t)
+}
+
+// The repair process leaves a status that the state file lacks.
+func TestAHealthyMonitorEndsTheStatusOfARepair(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	a.Conf.Repair = metadata.RepairRewind
+	reclaimed := func() bool {
+		require.NoError(t, cluster.SetStatus(t.Context(), "b", "pgsqld", "not rebuilt"))
+		a.Status.Reclaim(t.Context())
+		return cluster.Status["b"] == ""
+	}
+	assert.True(t, reclaimed(), "without a state file")
+	assert.False(t, reclaimed(), "no monitor writes without a cause")
+	a.Status.Doubt()
+	assert.True(t, reclaimed())
 }

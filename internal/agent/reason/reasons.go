@@ -427,7 +427,7 @@ var (
 	})
 	AwaitsVotes = register(ocf.Reason{
 		Name: "awaits-votes", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s",
+		Text: election.NotPromoted + "%s",
 		Help: "start that node, the promotion then goes on automatically; if it is lost permanently, and what only it held may be lost: pgsqlms failover",
 	})
 	CatchUpFailed = register(ocf.Reason{
@@ -447,7 +447,7 @@ var (
 	})
 	AwaitsReplay = register(ocf.Reason{
 		Name: "awaits-replay", Code: ocf.ErrGeneric,
-		Text: "not promoted: %s",
+		Text: election.NotPromoted + "%s",
 		Help: "nothing to do: the promotion goes on when that node has replayed its WAL, and pgsqlms status shows how far it is",
 	})
 	UnrecordedPrimary = register(ocf.Reason{

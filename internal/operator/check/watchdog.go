@@ -10,10 +10,6 @@ import (
 
 const WatchdogCheck = "watchdog"
 
-// feedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io and
-// timeout_loop in sbd-inquisitor.c).
-const feedingMargin = 5 * time.Second
-
 // watchdogTimeouts compares the timeout of this node's watchdog with those of Corosync and Pacemaker.
 func (j *checker) watchdogTimeouts() {
 	sbd, err := j.Watchdog.SBD.Get()
@@ -63,12 +59,12 @@ func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
 	if wait < 0 { // pcmk__auto_fencing_watchdog_timeout
 		wait = 2 * sbd.Timeout
 	}
-	least, parts := sbd.Timeout+feedingMargin, "the watchdog's timeout"
+	least, parts := sbd.Timeout+crm.FeedingMargin, "the watchdog's timeout"
 	if sync > 0 {
 		least, parts = least+sync.Round(time.Second), parts+" plus the qdevice's sync_timeout"
 	}
 	j.Add("watchdog-wait-short", WatchdogCheck, j.Node, wait >= least, diagnosis.LevelError,
 		fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(), sbd.Timeout.Seconds()),
-		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, feedingMargin.Seconds()),
+		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, crm.FeedingMargin.Seconds()),
 		diagnosis.SetProperty(property, fmt.Sprintf("%g", max(least, 2*sbd.Timeout).Seconds())))
 }

@@ -105,6 +105,7 @@ var NotNeeded = map[string]string{
 	"Site.Report.Backlog":       "the other site reports its own archiving",
 	"Resolved[n1]":              "the query of that host fails too, and is reported",
 	"ProcessesErr":              "asked only after Local has failed",
+	"HasBackup":                 "asked only after Local has failed",
 	"ControlErr":                "asked only after Local has failed",
 	"ByAddress.Err":             "stands in for the primary's entry of Others",
 	"ByAddress.Report.Backlog":  "stands in for the primary's entry of Others",

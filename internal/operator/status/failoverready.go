@@ -60,7 +60,7 @@ func writableIfKnown(d *diagnosis.Diagnosis) (writes, known bool) {
 		return false, d.Live() || d.Primary != ""
 	}
 	primary := d.ReportOf(d.Primary)
-	return true, primary != nil && (primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
+	return true, primary != nil && d.Stall.Failure() == nil && (primary.UnprivilegedRole == "" || primary.SynchronousStandbyNames == "")
 }
 
 // quorumRemains reports whether Pacemaker would continue without the primary's node, which is assumed to have one vote.
@@ -88,5 +88,5 @@ func writable(d *diagnosis.Diagnosis) bool {
 		// A server that refuses only this program, as when its socket is gone, does not hang.
 		closedToUs := n.Name == d.Node && n.State == diagnosis.StateSilent && (query.IsRefused(d.Local.Err) || query.IsAuth(d.Local.Err))
 		return n.Name == d.Primary && n.State != diagnosis.StateRunning && !closedToUs
-	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary)
+	}) && !d.Has(diagnosis.CommitsHang) && !d.Has(diagnosis.TwoPrimaries) && !d.HasFullVolume(d.Primary) && !d.LacksVirtualIP()
 }

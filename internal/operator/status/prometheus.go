@@ -23,7 +23,7 @@ var metrics = []metadata.Metric{
 	{Name: "pgsqlms_problem", Labels: "code, node", Help: "What is wrong, by the code of pgsqlms status: how often it was found."},
 	{Name: "pgsqlms_notice", Labels: "code, node", Help: "What is intentional, or is temporary: how often it was found."},
 	{Name: "pgsqlms_unknown", Labels: "code, node", Help: "What could not be asked, by the code of pgsqlms status: how often it was found."},
-	{Name: "pgsqlms_writable", Help: "1 if there is one primary, and commits do not wait for standbys that are not there."},
+	{Name: "pgsqlms_writable", Help: "1 if there is one primary with its virtual IP, and commits do not wait for standbys that are absent or silent."},
 	{Name: "pgsqlms_failover_ready", Help: "1 if another node would be promoted automatically after the loss of the primary's node."},
 	{Name: "pgsqlms_standby_site", Help: "1 if the cluster is the standby of another site. It is then neither writable nor ready for a failover."},
 	{Name: "pgsqlms_primary", Labels: "node", Help: "1 for the node that the promotion record names as the primary."},

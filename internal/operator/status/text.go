@@ -51,10 +51,20 @@ func (v View) title(s console.Style) string {
 		verdict = s.Paint("no other node could be promoted", console.Yellow)
 	case len(v.alerts()) > 0:
 		verdict = s.Paint(console.Plural(len(v.alerts()), "warning"), console.Yellow)
-	case slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InTitle != 0 }):
+	case v.isSettling():
 		verdict = s.Paint("not ready yet", console.Yellow)
+	case slices.ContainsFunc(v.causes, diagnosis.Cause.HasRemedy):
+		verdict = s.Paint(console.Plural(len(v.causes), "notice"), console.Yellow)
 	}
 	return fmt.Sprintf("%s, %s: %s\n\n", s.Paint(console.Clean(name), console.Bold), console.Time(v.Taken), verdict)
+}
+
+// isSettling reports whether something is under way that ends without a person.
+func (v View) isSettling() bool {
+	return slices.ContainsFunc(v.causes, func(c diagnosis.Cause) bool { return c.Shown&diagnosis.InTitle != 0 }) ||
+		slices.ContainsFunc(v.Nodes, func(n diagnosis.Node) bool {
+			return n.State == diagnosis.StateStarting || n.Role == diagnosis.RoleStandby && !n.Follows() && n.State != diagnosis.StateUnknown
+		})
 }
 
 // alerts returns the notices that somebody should act on.

@@ -50,6 +50,7 @@ type Report struct {
 
 	SynchronousStandbyNames string          // set on a standby too, without effect there
 	Standbys                []StandbyReport // who streams from this instance
+	WaitingCommits          int             // see waitingCommitsSQL
 
 	SlotLimit string // max_slot_wal_keep_size, as in 10GB; -1 for none, empty before PostgreSQL 13
 	Slots     []Slot
@@ -127,7 +128,8 @@ SELECT role.standby,
        pg_catalog.current_setting('max_slot_wal_keep_size', true),
        pg_catalog.current_setting('pgsqlms.settings', true),
        pg_catalog.current_setting('pgsqlms.settings_refused', true),
-       ` + applyDelaySQL + `
+       ` + applyDelaySQL + `,
+       ` + waitingCommitsSQL + `
 FROM role LEFT JOIN ` + connectedReceiverSQL + ` ON role.standby;
 SELECT application_name, state, sync_state, sent_lsn, write_lsn, flush_lsn, replay_lsn,
        pg_catalog.host(client_addr),
@@ -172,6 +174,7 @@ func readReport(self, standbys []Row) (Report, error) {
 		Sizes: ParseSizes(r.Text(23)), Archived: duration(r, 24), SlotLimit: r.Text(25),
 		SettingsApplied: r.Text(26), SettingsRefused: r.Text(27), ApplyDelay: parseTime(r.Text(28)),
 	}
+	p.WaitingCommits, _ = strconv.Atoi(r.Text(29)) // a count is a number
 	if !r.Bool(19) {
 		p.UnprivilegedRole = r.Text(20)
 	}

@@ -12,6 +12,8 @@ import (
 type Needs struct {
 	Libraries map[string][]string // the databases, by library; an empty name stands for a role's sessions in all
 	Providers []Provider          // of the collations by which a database or an index sorts
+
+	Unsearched int // how many databases were not opened, and may need more
 }
 
 const databasesSQL = `
@@ -24,7 +26,10 @@ UNION
 SELECT '', collprovider::text FROM pg_collation
 WHERE oid IN (SELECT unnest(indcollation::oid[]) FROM pg_index) AND (collprovider = 'i' OR collcollate !~* '` + bytewise + `')`
 
-// ReadNeeds opens every database, so it is only for nodes that differ. It skips a database that the server refuses to open: that one is
+// mostSearched is how many databases ReadNeeds opens, so that its time does not grow with their number.
+const mostSearched = 10
+
+// ReadNeeds opens databases, so it is only for nodes that differ. It skips a database that the server refuses to open: that one is
 // being dropped, or lacks its locale or a preloaded library, which the shared catalogs show.
 func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
 	needs := Needs{Libraries: map[string][]string{}}
@@ -36,8 +41,12 @@ func ReadNeeds(ctx context.Context, i *pg.Instance) (Needs, error) {
 		needs.add(r[0], r[1], "")
 	}
 	databases, err := rowsIn(ctx, i, "", databasesSQL, 2)
-	for _, database := range databases {
+	for n, database := range databases {
 		needs.add(database[0], "", Provider(database[1]))
+		if n >= mostSearched {
+			needs.Unsearched++
+			continue
+		}
 		used, err := rowsIn(ctx, i, database[0], usedSQL, 2)
 		if err != nil && (!query.IsServerError(err) || query.IsTransient(err) || query.IsAuth(err)) {
 			return needs, err

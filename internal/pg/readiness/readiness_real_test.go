@@ -3,6 +3,7 @@
 package readiness
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -80,6 +81,16 @@ func TestRealLocalesAndLibraries(t *testing.T) {
 }
 
 // The password file has an entry only for the virtual IP, at which nothing listens.
+func TestRealOnlySomeDatabasesAreSearched(t *testing.T) {
+	i, run := started(t, "fsync = off")
+	for n := range mostSearched { // beside postgres and template1
+		run("", fmt.Sprint("CREATE DATABASE customer", n))
+	}
+	needs, err := ReadNeeds(t.Context(), i)
+	require.NoError(t, err)
+	assert.Equal(t, 2, needs.Unsearched)
+}
+
 func TestRealLoginAsAStandby(t *testing.T) {
 	passfile := filepath.Join(machine.User.Home, "passwords")
 	require.NoError(t, os.WriteFile(passfile, []byte("127.0.0.9:*:replication:standby:first\n"), 0o600))

@@ -20,6 +20,8 @@ type SelfTest struct {
 	Libraries []string                       `json:"libraries,omitempty"` // nil if the server has not answered
 	Locales   Locales                        `json:"locales,omitzero"`    // for a command that cannot ask the server
 	Refusals  map[string]remote.LoginRefusal `json:"refusals,omitempty"`  // by the node that would refuse this one as its standby
+
+	Fatal string `json:"fatal,omitempty"` // if the server has not answered: the error with which it has crashed, if any
 }
 
 // Test tests the instance, and its login at other nodes. With an error it returns what it has found.
@@ -42,6 +44,7 @@ func (t *SelfTest) askServers(ctx context.Context, i *pg.Instance, nodes []strin
 	}
 	conn, err := i.Connect(ctx)
 	if err != nil {
+		t.Fatal = i.CrashReason()
 		return err
 	}
 	defer conn.Close()

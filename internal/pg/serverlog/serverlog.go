@@ -50,6 +50,20 @@ func FatalIn(output string) (fatal string) {
 	return fatal
 }
 
+// CrashIn returns the error that has ended the replay in the server's last run, with its level; empty if there is none. The FATAL of a
+// client's session is none: the postmaster must have reported the end of the startup process.
+func CrashIn(output string) string {
+	before, after, crashed := strings.Cut(lastRun(output), "LOG:  startup process (PID ")
+	fatal := FatalIn(before)
+	switch {
+	case !crashed || fatal == "" || strings.Contains(command.FirstLine(after), "by signal 9"): // a killed process logs nothing
+		return ""
+	case strings.Contains(before, "PANIC:  "):
+		return "PANIC: " + fatal
+	}
+	return "FATAL: " + fatal
+}
+
 // lastRun returns the output of the server's last run: the logging collector may append to the file of an earlier one. PostgreSQL 12
 // does not mark a start in that file. There a run begins with the first message after a shutdown, other than a late connection's error.
 func lastRun(output string) string {

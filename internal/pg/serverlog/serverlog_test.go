@@ -38,3 +38,12 @@ LOG:  database system is shut down
 	assert.Empty(t, FatalIn("PANIC:  no space left\n"+start), "a crash has ended the earlier run")
 	assert.Equal(t, "bad", FatalIn(start+"FATAL:  bad\nLOG:  database system is shut down\nLOG:  connection received\n"))
 }
+
+func TestOnlyAnErrorOfTheReplayIsTheCauseOfACrash(t *testing.T) {
+	const start, client = "LOG:  starting PostgreSQL 15\n", "FATAL:  role \"x\" does not exist\n"
+	const crash = "FATAL:  directory \"/srv/space\" does not exist\nLOG:  startup process (PID 7) exited with exit code 1\n"
+	assert.Equal(t, `FATAL: directory "/srv/space" does not exist`, CrashIn(start+client+crash+client))
+	assert.Empty(t, CrashIn(start+client))
+	assert.Empty(t, CrashIn(start+crash+start), "an earlier run")
+	assert.Empty(t, CrashIn(start+client+"LOG:  startup process (PID 7) was terminated by signal 9: Killed\n"))
+}

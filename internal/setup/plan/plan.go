@@ -23,6 +23,9 @@ type Plan struct {
 	Downtime string   // for how long a running PostgreSQL will be down, in words
 	Next     []string // what to do after the steps
 
+	Passing string             // the refusal that probably ends within seconds, if there is one
+	Ignored diagnosis.Findings // those of Checks that say why a flag has no effect
+
 	// Remember stores what a later run needs to know of this one. It is called after the last step, or if there is none, but not in
 	// a dry run. It is no step, since it changes nothing that PostgreSQL or Pacemaker reads. It may be nil.
 	Remember func() error
@@ -99,6 +102,18 @@ func (b *Builder) Warn(check, found, expected, todo string) {
 
 func (b *Builder) Refuse(check, found, expected, todo string) {
 	b.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
+}
+
+// RefuseForNow is Refuse for an obstacle that ends without a person, so that the command waits for that.
+func (b *Builder) RefuseForNow(check, found, expected, todo string) {
+	b.Refuse(check, found, expected, todo)
+	b.Passing = found
+}
+
+// Ignore is Warn for a flag without effect. That is shown even if there is nothing to do.
+func (b *Builder) Ignore(check, found, expected, todo string) {
+	b.Warn(check, found, expected, todo)
+	b.Ignored = append(b.Ignored, b.Checks[len(b.Checks)-1])
 }
 
 // Add appends a step that only does something, within StepWait.

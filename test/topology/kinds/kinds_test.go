@@ -129,8 +129,8 @@ func TestNoSyncAndAVotingNode(t *testing.T) {
 	c.run("n1", fmt.Sprintf(constraint, `id="votes" node="n3" resource-discovery="never"`)+" && crm_resource --wait", 0)
 	c.run("n3", "sed -i /^postgres:/d /etc/passwd && rm -r /var/lib/postgresql/*", 0)
 	c.await("n1", list, `ANY 1 ("n2")`)
-	for _, node := range []string{"n1", "n3"} {
-		c.await(node, "pgsqlms status", "all is well", "only votes")
+	for node, verdict := range map[string]string{"n1": "all is well", "n3": "1 notice"} {
+		c.await(node, "pgsqlms status", verdict, "only votes")
 		c.await(node, "pgsqlms status --output nagios", "OK - n1 is the primary")
 		assert.NotContains(t, c.await(node, "pgsqlms check"), "votes")
 	}
@@ -163,7 +163,7 @@ func TestAVoterWithoutAnySoftware(t *testing.T) {
 			c.await("n2", "pgsqlms status --output nagios", "OK - n2 is the primary")
 
 			c.installCommand("n3")
-			c.await("n3", "pgsqlms status", "all is well", "only votes", "this node has no PostgreSQL")
+			c.await("n3", "pgsqlms status", "1 notice", "only votes", "this node has no PostgreSQL")
 			c.await("n3", "pgsqlms status --output nagios", "OK - n2 is the primary, as far as Pacemaker and the agents know")
 			c.await("n3", "pgsqlms check", "no instance is checked")
 

@@ -1,0 +1,47 @@
+package diagnosis
+
+import (
+	"slices"
+	"strings"
+)
+
+// ofRestore are the conditions that a restore causes on its node. Their usual remedies would have Pacemaker act on the instance, or end
+// its recovery.
+var ofRestore = append([]Code{"silent-here", "unknown-to-pacemaker", "primary-by-hand", "replay-paused", "nobody-to-stream-from"}, instanceDown...)
+
+// restoringNodes returns the nodes on which an administrator is seen to work on the data of a disabled resource, as in a restore or an
+// upgrade. The signs are a server that Pacemaker has not started, and on this node a backup that awaits its recovery.
+func (d *Diagnosis) restoringNodes() (nodes []string) {
+	if !d.Live() || !d.ToldToStop() {
+		return nil
+	}
+	hasBackup, err := d.HasBackup.Get()
+	for _, v := range d.Nodes {
+		if !v.runs && !v.instance.UnderWay() && (v.report != nil || v.Here && (err == nil && hasBackup || d.Processes.Running())) {
+			nodes = append(nodes, v.Name)
+		}
+	}
+	return nodes
+}
+
+func (d *Diagnosis) isRestoredOn(node string) bool { return slices.Contains(d.restoringNodes(), node) }
+
+const adoptDeletes = "pgsqlms adopt on the node with the right data, which deletes the data of all others unless --keep names them"
+
+// finishRestore is the remedy while data is being worked on. A server may also have been started only to read old rows.
+func (d *Diagnosis) finishRestore() string {
+	return "finish your work on " + strings.Join(d.restoringNodes(), " and ") + "; after a restore or an upgrade, run " + adoptDeletes +
+		"; otherwise stop that server, and ask again"
+}
+
+// enableToDo returns the remedy for a disabled resource. enable is the command that ends that. During a restore, Pacemaker would
+// promote a node with the old data, or replay past the recovery target.
+func (d *Diagnosis) enableToDo(enable string) string {
+	switch {
+	case len(d.restoringNodes()) > 0:
+		return d.finishRestore()
+	case d.ToldToStop():
+		return "after a restore or an upgrade, run " + adoptDeletes + "; if no node's data is being replaced, then: " + enable
+	}
+	return enable
+}
