@@ -27,6 +27,7 @@ type Style struct {
 	Colors  bool
 	Moves   bool // the terminal can move the cursor to its top
 	Columns int  // the maximum width; see NewStyle
+	Brief   bool // a plan leaves out the checks that have passed
 }
 
 // The widths of the output. A terminal's own width is limited to the range of the first two. The third applies without a

@@ -60,11 +60,8 @@ func changesVotes(name, value string, nodes int) bool {
 // LinkAddresses returns the addresses or host names of all nodes' links in corosync.conf; none if that cannot be read.
 func LinkAddresses(path string) (found []string) {
 	text, _ := os.ReadFile(path)
-	for line := range strings.Lines(string(text)) {
-		name, value, _ := strings.Cut(strings.Join(strings.Fields(line), ""), ":")
-		if strings.HasPrefix(name, "ring") && strings.HasSuffix(name, "_addr") {
-			found = append(found, value)
-		}
+	for _, node := range ListedNodes(string(text)) {
+		found = append(found, node.Addresses...)
 	}
 	return found
 }

@@ -38,6 +38,10 @@ func CauseText(cause election.Cause, subject, from string) string {
 // Reason is CauseText for people: it names what an administrator has done. The words of CauseText are in JSON, and stay.
 func (p Promotion) Reason() string {
 	switch {
+	case p.Forced:
+		return "forced by pgsqlms failover"
+	case p.Adopted:
+		return "pgsqlms adopt"
 	case p.Command != "":
 		return "pgsqlms " + p.Command
 	case p.Cause == election.CauseShutdown:

@@ -36,6 +36,7 @@ type Promotion struct {
 	Subject  string // what Cause refers to
 	Command  string // of pgsqlms, if one has asked for it
 	Forced   bool   // by pgsqlms failover
+	Adopted  bool   // the first one after pgsqlms adopt
 	Replaced string // the node that began the parent timeline, which From need not be; empty if unknown
 	Lost     election.Loss
 	LostOn   string // the node that came back with the lost WAL
@@ -76,6 +77,7 @@ func (s Sources) Promotions() []Promotion {
 		promotions = append(promotions, *p)
 	}
 	h.markRisks(promotions)
+	h.markAdoptions(promotions)
 	h.explainLast(promotions)
 	return promotions
 }
@@ -219,6 +221,21 @@ func fillFrom(all []*Promotion) {
 		}
 		if p.Cause != election.CauseNoPrimary {
 			p.From = cmp.Or(p.From, p.Replaced)
+		}
+	}
+}
+
+// markAdoptions marks the first promotion of a node after each adoption of its data. Both times are by that node's clock.
+func (h *builder) markAdoptions(all []Promotion) {
+	for _, a := range past.Adoptions(h.CIB, h.Resource.Name) {
+		var first *Promotion
+		for n, p := range all {
+			if p.To != "" && !p.AtMost && !p.Time.Before(a.Time) && (first == nil || p.Time.Before(first.Time)) {
+				first = &all[n]
+			}
+		}
+		if first != nil && first.To == a.Node && first.Cause == election.CauseNoPrimary {
+			first.Adopted = true
 		}
 	}
 }

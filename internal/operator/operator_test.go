@@ -228,8 +228,10 @@ func TestSlowPacemakerIsWaitedFor(t *testing.T) {
 	all.Go(func() { hasty = runCommand(t, environ, "status") })
 	all.Go(func() { status = runCommand(t, environ, "status", "--query-timeout", "1m") })
 	all.Go(func() { check = runCommand(t, environ, "check", "--verbose", "--query-timeout", "1m") })
-	all.Go(func() { move = runCommand(t, environ, "switchover", "n2", "--dry-run", "--query-timeout", "1m") })
-	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run", "--query-timeout", "1m") })
+	all.Go(func() {
+		move = runCommand(t, environ, "switchover", "n2", "--dry-run", "--verbose", "--query-timeout", "1m")
+	})
+	all.Go(func() { rejoin = runCommand(t, environ, "rejoin", "--dry-run", "--verbose", "--query-timeout", "1m") })
 	all.Wait()
 	require.Contains(t, hasty.out, "Pacemaker has not answered on this node within 5.0 s")
 	for name, got := range map[string]runResult{"status": status, "check": check, "switchover": move, "rejoin": rejoin} {

@@ -79,8 +79,12 @@ func repairNote(e Entry) string {
 	return strings.Join(fields, " ")
 }
 
+func noteFields(note string) (url.Values, error) {
+	return url.ParseQuery(strings.Join(strings.Fields(note), "&"))
+}
+
 func parseRepairNote(note string) (Entry, bool) {
-	fields, err := url.ParseQuery(strings.Join(strings.Fields(note), "&"))
+	fields, err := noteFields(note)
 	if err != nil {
 		return Entry{}, false
 	}

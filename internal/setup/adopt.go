@@ -8,10 +8,12 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/past"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -30,7 +32,8 @@ type adoptPlanner struct {
 	planner
 	o AdoptOptions
 
-	changed map[string]string // the parameters that get another value; an empty one is deleted
+	oldDataDir string            // the resource's
+	changed    map[string]string // the parameters that get another value; an empty one is deleted
 }
 
 const targetRole = "target-role"
@@ -51,11 +54,14 @@ func (p *adoptPlanner) chooseWay(ctx context.Context) error {
 	}
 	switch disabled := isDisabled(p.resource); {
 	case disabled && !p.runsAnywhere(p.state):
-		return p.Run(ctx, p.lookAtData, p.checkNewData, p.checkPort, p.endRecovery, p.prepareInstance, p.leaveHistory, p.handOver)
+		return p.Run(ctx, p.lookAtData, p.checkNewData, p.warnOfOtherSystem, p.warnOfLostSlots, p.checkPort, p.endRecovery, p.prepareInstance,
+			p.leaveHistory, p.handOver)
 	case !disabled && len(p.changed) == 0 && (p.primary() == p.Node || p.isOnlyAdmitted()):
 		p.finish(ctx)
+	case disabled:
+		p.RefuseForNow("resource", p.resource.Clone+" has not stopped yet", "PostgreSQL to be stopped on all nodes", "crm_resource --wait")
 	default:
-		p.Refuse("resource", p.resource.Clone+" is enabled, or has not stopped yet", "PostgreSQL to be stopped on all nodes",
+		p.Refuse("resource", p.resource.Clone+" is enabled", "PostgreSQL to be stopped on all nodes",
 			shell.Line("pcs", "resource", "disable", p.resource.Clone)+"; crm_resource --wait")
 	}
 	return nil
@@ -149,7 +155,7 @@ func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 
 // handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
 // admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
-func (p *adoptPlanner) handOver(context.Context) error {
+func (p *adoptPlanner) handOver(ctx context.Context) error {
 	p.addRecheck()
 	p.addAdminEpoch()
 	repairs := parametersOf(p.resource.Params).Repair != metadata.RepairOff
@@ -159,6 +165,7 @@ func (p *adoptPlanner) handOver(context.Context) error {
 		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value), shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
 			func(ctx context.Context) error { return p.Cluster.SetParameter(ctx, p.Resource, name, value) })
 	}
+	p.addNote()
 	p.Add("reset the promotion record", shell.Line("crm_attribute", "--delete", "--name", crm.PropertyName(p.Resource)),
 		func(ctx context.Context) error { return p.Cluster.DeleteRecord(ctx, p.Resource) })
 	p.addAdminEpoch()
@@ -170,10 +177,19 @@ func (p *adoptPlanner) handOver(context.Context) error {
 	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
 	p.addWaitForRecord()
 	p.addFunctionUpdate()
-	p.addRebuilds(rebuilt)
+	p.addRebuilds(ctx, rebuilt)
 	p.Downtime = p.downtime()
 	p.Next = append(p.Next, "take a backup")
 	return nil
+}
+
+// addNote appends the step by which pgsqlms history can name this run.
+func (p *adoptPlanner) addNote() {
+	notes := func() string {
+		return past.AdoptionNotes(append(past.Adoptions(p.cib, p.Resource), past.Adoption{Node: p.Node, Time: time.Now()}))
+	}
+	p.Add("note the adoption for pgsqlms history", shell.Line("crm_attribute", "--name", crm.AdoptionsProperty(p.Resource), "--update", notes()),
+		func(ctx context.Context) error { return p.Cluster.SetAdoptions(ctx, p.Resource, notes()) })
 }
 
 // downtime says when clients can commit again. A primary runs without a synchronous standby only if half of the nodes know it.
@@ -195,7 +211,7 @@ func (p *adoptPlanner) finish(ctx context.Context) {
 	}
 	for _, node := range p.o.Keep {
 		if !p.cib.HasOldData(p.resource.Clone, node) || election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusRepair {
-			p.Warn("standbys", "the old data on "+node+" may be deleted already", "--keep in the first run", "")
+			p.Ignore("standbys", "the old data on "+node+" may be deleted already", "--keep in the first run", "")
 		}
 	}
 	rebuilt := p.banStandbys(func(node string) bool { return p.cib.AwaitsRebuild(p.resource.Clone, node) })
@@ -208,7 +224,7 @@ func (p *adoptPlanner) finish(ctx context.Context) {
 	if p.primary() == "" || len(rebuilt) > 0 {
 		p.addFunctionUpdate()
 	}
-	p.addRebuilds(rebuilt)
+	p.addRebuilds(ctx, rebuilt)
 }
 
 // addFunctionUpdate appends that step in a cluster that init has made. Restored or upgraded data has the function that it had before.

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/plan"
 )
@@ -36,6 +37,7 @@ func withTable(t *testing.T) *instance {
 // adoption returns the plan for a disabled resource, with c offline.
 func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
 	p := &adoptPlanner{planner: i.planner}
+	p.Cluster = crm.New(i.t.TempDir(), nil) // without tools, so no other node has published anything
 	p.resource = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"}, Meta: map[string]string{targetRole: "Stopped"}}
 	p.cib.NodeNames, p.cib.Resources = []string{"a", "b", "c"}, []crm.Resource{p.resource}
 	p.state = crm.State{Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c"}}}
@@ -327,4 +329,55 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 		i.ctl("start")
 		i.sql("postgres", "insert into t default values")
 	}
+}
+
+// restoredBefore returns an instance whose WAL has max_connections raised to 150 before the restore point "target".
+func restoredBefore(t *testing.T) *instance {
+	i := withTable(t)
+	backup := i.Layout.DataDir + ".backup"
+	require.NoError(t, exec.Command("cp", "-a", i.Layout.DataDir, backup).Run())
+	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "max_connections = 150", "wal_level = replica"))
+	i.ctl("start")
+	i.sql("postgres", "select pg_create_restore_point('target')")
+	require.NoError(t, i.db.Shutdown(t.Context(), pg.Immediate))
+	script := `cp -a "$1"/pg_wal/0* "$2"/pg_wal/ && rm -r "$1" && mv "$2" "$1" && touch "$1"/recovery.signal`
+	require.NoError(t, exec.Command("sh", "-c", script, "sh", i.Layout.DataDir, backup).Run())
+	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "recovery_target_name = 'target'", "restore_command = 'false'"))
+	return i
+}
+
+func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
+	i := restoredBefore(t)
+	if i.Layout.Major < query.SizesMajor {
+		t.Skip("this version exits instead of pausing")
+	}
+	pauses := func() {
+		i.ctl("start")
+		require.Eventually(t, func() bool { report, err := i.db.Report(t.Context()); return err == nil && report.ReplayPaused }, time.Minute, 10*time.Millisecond)
+	}
+	pauses()
+	assert.Contains(t, refusalsIn(i.adoption(nil)), "max_connections=150")
+	p := &adoptPlanner{planner: i.planner}
+	_, fatal := p.resumeRecovery(t.Context())
+	require.ErrorContains(t, fatal, "max_connections=150")
+	i.ctl("stop")
+	_, fatal = p.resumeRecovery(t.Context())
+	require.ErrorContains(t, fatal, "has exited")
+
+	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "max_connections = 150"))
+	pauses()
+	require.Empty(t, refusalsIn(i.adoption(nil)))
+	require.Eventually(t, func() bool { missing, _ := p.resumeRecovery(t.Context()); return missing == nil }, time.Minute, 10*time.Millisecond)
+}
+
+func TestRealAdoptNamesTheLogicalSlotsThatAnUpgradeLoses(t *testing.T) {
+	old := newInstance(t)
+	require.NoError(t, here.Configure(old.db.Path(autoConfigName), "wal_level = logical"))
+	old.ctl("start")
+	old.sql("postgres", "select pg_create_logical_replication_slot('feed', 'pgoutput'), pg_create_physical_replication_slot('standby')")
+	old.ctl("stop")
+	p := &adoptPlanner{planner: newInstance(t).planner, oldDataDir: old.Layout.DataDir}
+	require.NoError(t, p.warnOfLostSlots(t.Context()))
+	require.Len(t, p.Checks, 1)
+	assert.Contains(t, p.Checks[0].Found, `are lost: ["feed"]`)
 }

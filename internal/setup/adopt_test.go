@@ -1,12 +1,17 @@
 package setup
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/wal"
 )
 
 func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
@@ -86,4 +91,53 @@ func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
 	require.NoError(t, p.checkVersions(t.Context()))
 	require.Len(t, p.Checks, 1)
 	assert.Equal(t, "b has run pgsqlms 1", p.Checks[0].Found)
+}
+
+func TestAdoptNamesTheNodesThatHoldMoreWAL(t *testing.T) {
+	at := func(lsn wal.LSN) wal.Position { return wal.Position{Timeline: 3, LSN: lsn} }
+	record := election.Record{Node: "b", History: wal.History{Timeline: 3, Ancestors: []wal.Ancestor{{Timeline: 2, End: 40}}}}
+	for want, ends := range map[string]map[string]wal.Position{
+		"ok no other node holds":                           {"b": at(100), "c": {Timeline: 2, LSN: 40}},
+		"warning b holds 28 B of WAL that this data lacks": {"b": at(128), "c": at(100)},
+		"warning it is not known how much WAL is on c;":    {"b": at(100)},
+		"warning c has diverged":                           {"b": at(100), "c": {Timeline: 2, LSN: 50}},
+	} {
+		p := adopting(t, "")
+		p.cib.NodeNames = append(p.cib.NodeNames, "c")
+		p.compareWAL(record, at(100), ends)
+		assert.Contains(t, string(p.Checks[0].Level)+" "+p.Checks[0].Found, want)
+	}
+}
+
+func TestAdoptWarnsOfAnotherDatabase(t *testing.T) {
+	for system, warns := range map[string]bool{"7": false, "8": true} {
+		p := adopting(t, "")
+		p.Environ = []string{recordfile.DirVariable + "=" + p.Root, "HA_RSCTMP=" + p.Root}
+		p.cib.Properties[crm.PropertyName("pgsqld")], p.data.control.SystemIdentifier = "serial=1 timeline=1 node=b system=7", system
+		require.NoError(t, p.warnOfOtherSystem(t.Context()))
+		assert.Equal(t, warns, len(p.Checks) > 0)
+	}
+}
+
+func TestAdoptWaitsForNoRebuildThatWillNotSucceed(t *testing.T) {
+	p := adopting(t, "")
+	report := func(code nodereport.Code, second int) {
+		value := fmt.Sprintf("{'text':'not rebuilt: why','code':'%s','time':'2027-01-01T00:00:0%dZ'}", code, second)
+		fakeTool(t, p.Root+"/attrd_updater", `name="status-pgsqld" host="b" value="`+value+`"`)
+	}
+	report(nodereport.RebuildRefused, 1)
+	watch := func() *rebuildWatch {
+		return &rebuildWatch{adoptPlanner: p, nodes: []string{"b"}, seen: p.failedRebuilds(t.Context()), failures: map[string]int{}}
+	}
+	w := watch()
+	require.NoError(t, w.newFailure(t.Context()), "that is of an earlier run")
+	report(nodereport.RebuildRefused, 2)
+	require.ErrorContains(t, w.newFailure(t.Context()), "b is not rebuilt: why")
+
+	w = watch()
+	report(nodereport.RebuildFailed, 3)
+	require.NoError(t, w.newFailure(t.Context()), "the agents try again")
+	require.NoError(t, w.newFailure(t.Context()))
+	report(nodereport.RebuildFailed, 4)
+	require.Error(t, w.newFailure(t.Context()))
 }

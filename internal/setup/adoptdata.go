@@ -3,7 +3,6 @@ package setup
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -24,7 +23,7 @@ import (
 // locate finds the instance that the options name, and the parameters that have to change for it.
 func (p *adoptPlanner) locate(ctx context.Context) error {
 	old := p.Layout
-	p.changed = map[string]string{}
+	p.changed, p.oldDataDir = map[string]string{}, old.DataDir
 	if p.o.BinDir != "" {
 		p.Layout.BinDir, p.changed[metadata.BinDir] = p.o.BinDir, p.o.BinDir
 	}
@@ -111,7 +110,7 @@ func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (va
 
 func (p *adoptPlanner) warnOfArchive(s values) {
 	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
-	archives := !slices.Contains([]string{"", "(disabled)"}, s["archive_command"]) // see show_archive_command in xlog.c
+	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
 	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {
 		p.Warn("archive", "the data has another system identifier than before, and uses a WAL archive", "an archive without the other system's WAL",
 			"check archive_command and restore_command first")
@@ -119,40 +118,6 @@ func (p *adoptPlanner) warnOfArchive(s values) {
 	if s["archive_command"] == "false" {
 		p.Warn("archive", "archive_command is \"false\", as Barman leaves it", "your own command", "set it again first: the standbys get this configuration")
 	}
-}
-
-// endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
-// start it as a standby, which replays past the target.
-func (p *adoptPlanner) endRecovery(ctx context.Context) error {
-	targets, err := p.db.Settings(ctx, datadir.RecoveryTargets...)
-	hasTarget := cmp.Or(slices.Collect(maps.Values(targets))...) != ""
-	has := func(name string) bool { return local.Exists(p.Layout.User, p.db.Path(name)) }
-	recovers := has("recovery.signal") || has("backup_label") || p.data.control.BackupStart != 0 || p.data.standby && hasTarget
-	if err != nil || !recovers {
-		return err
-	}
-	var paused bool
-	err = p.withConn(ctx, func(conn *query.Conn) (err error) { paused, err = conn.IsReplayPaused(ctx); return err })
-	if err != nil || !paused || !hasTarget {
-		p.Refuse("recovery", "the recovery in "+p.Layout.DataDir+" is not finished", "one that has ended, or pauses at its target",
-			"start PostgreSQL here if it does not run, and wait; its log says how far it is")
-		return nil
-	}
-	p.Steps = append(p.Steps, plan.Step{
-		Text: "end the recovery at its target", ByHand: p.sqlByHand(query.ResumeReplaySQL), Timeout: plan.ShutdownWait,
-		Do: plan.WithoutProgress(func(ctx context.Context) error {
-			return p.withConn(ctx, func(conn *query.Conn) error { _, err := conn.Query(ctx, query.ResumeReplaySQL); return err })
-		}),
-		Until: func(ctx context.Context) (missing, fatal error) { return p.withStatus(ctx, isInRecovery), nil },
-	})
-	return nil
-}
-
-func isInRecovery(s query.Status) error {
-	if s.InRecovery {
-		return errors.New("PostgreSQL is still in recovery")
-	}
-	return nil
 }
 
 // prepareInstance appends the steps that stop the instance, and make it one that the agent can start.

@@ -190,8 +190,12 @@ func (p *joinPlanner) addBaseBackup() {
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User}
+	text := "clone " + s.node + " into " + l.DataDir + " with pg_basebackup"
+	if p.data.contents != nothing {
+		text += "; all files in that directory are deleted first"
+	}
 	p.Steps = append(p.Steps, plan.Step{
-		Text:   "clone " + s.node + " into " + l.DataDir + " with pg_basebackup",
+		Text:   text,
 		ByHand: strings.Join([]string{p.emptyByHand(f), plan.ByHand(backup), plan.ByHand(signal), copyLinkedByHand, reset.Shown}, "\n"),
 		Do: func(ctx context.Context, progress rejoin.Progress) error {
 			if err := p.checkStillDisposable(ctx); err != nil {

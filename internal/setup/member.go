@@ -22,7 +22,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	p.Pass(checkInstance, p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
 	if !p.cib.NeedsJoin(p.resource) { // the administrator has written the files
 		if password != "" || len(clients) > 0 {
-			p.Warn("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
+			p.Ignore("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
 		}
 		return p.host().MendUnits(ctx)
 	}

@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -22,7 +24,7 @@ import (
 const rebuildWait = 24 * time.Hour
 
 // addRebuilds appends the steps that have these nodes rebuilt, as far as they can run PostgreSQL now.
-func (p *adoptPlanner) addRebuilds(all []string) {
+func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
 	var nodes []string
 	for _, node := range all {
 		if n, _ := p.state.Node(node); !n.Online || n.Standby {
@@ -35,37 +37,73 @@ func (p *adoptPlanner) addRebuilds(all []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	var began time.Time
+	w := &rebuildWatch{adoptPlanner: p, nodes: nodes, seen: p.failedRebuilds(ctx), failures: map[string]int{}}
 	p.Steps = append(p.Steps, plan.Step{
 		Text: "wait for streaming on " + strings.Join(nodes, " and ") + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
-		Timeout: rebuildWait, Every: 2 * time.Second,
-		Do:    plan.WithoutProgress(func(context.Context) error { began = time.Now(); return nil }),
-		Until: func(ctx context.Context) (missing, fatal error) { return p.notRebuilt(ctx, nodes, &began) },
+		Timeout: rebuildWait, Every: 2 * time.Second, Until: w.notRebuilt,
+		Do: plan.WithoutProgress(func(context.Context) error { w.active = time.Now(); return nil }),
 	})
 }
 
-// notRebuilt is the condition that the nodes have joined and stream. It gives up if none has been under repair for startWait. That time
-// counts from active, which it updates.
-func (p *adoptPlanner) notRebuilt(ctx context.Context, nodes []string, active *time.Time) (missing, fatal error) {
-	cib, err := p.Cluster.CIB(ctx)
+// failedRebuilds returns the last report of each node whose rebuild has failed, now or in an earlier run.
+func (p *adoptPlanner) failedRebuilds(ctx context.Context) map[string]nodereport.Status {
+	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.StatusAttribute(p.Resource)) // the wait ends without it, only later
+	decoded, _ := nodereport.Decode[nodereport.Status](values)
+	all := map[string]nodereport.Status{}
+	maps.Copy(all, decoded)
+	maps.DeleteFunc(all, func(_ string, s nodereport.Status) bool {
+		return s.Code != nodereport.RebuildRefused && s.Code != nodereport.RebuildFailed
+	})
+	return all
+}
+
+// rebuildWatch follows the rebuilds of some nodes.
+type rebuildWatch struct {
+	*adoptPlanner
+	nodes    []string
+	active   time.Time                    // when a node was last under repair
+	seen     map[string]nodereport.Status // the failure of each node that was counted last, or is older than this run
+	failures map[string]int
+}
+
+// newFailure returns why a rebuild will not succeed without a person. The agents repeat one that has failed, which helps if the
+// primary was only slow, so it takes a refusal or a second failure.
+func (w *rebuildWatch) newFailure(ctx context.Context) error {
+	now := w.failedRebuilds(ctx)
+	for _, node := range w.nodes {
+		status, failed := now[node]
+		if !failed || status.Time.Equal(w.seen[node].Time) {
+			continue
+		}
+		w.seen[node] = status
+		if w.failures[node]++; status.Code == nodereport.RebuildRefused || w.failures[node] > 1 {
+			return fmt.Errorf("%s is the primary, but %s is %s", w.Node, node, strings.ReplaceAll(status.Text, "on this node", "on "+node))
+		}
+	}
+	return nil
+}
+
+// notRebuilt is the condition that the nodes have joined and stream. It also gives up if none has been under repair for startWait.
+func (w *rebuildWatch) notRebuilt(ctx context.Context) (missing, fatal error) {
+	cib, err := w.Cluster.CIB(ctx)
 	if err != nil {
 		return err, nil
 	}
-	for _, node := range nodes {
-		status := cib.Status(node, p.Resource)
+	for _, node := range w.nodes {
+		status := cib.Status(node, w.Resource)
 		if election.StatusCodeOf(status) == election.StatusRepair {
-			*active = time.Now()
+			w.active = time.Now()
 		}
-		if cib.HasJoinBan(p.resource.Clone, node) {
+		if cib.HasJoinBan(w.resource.Clone, node) {
 			missing = fmt.Errorf("on %s: %s", node, cmp.Or(status, "no repair process runs"))
 		} else if missing == nil {
-			missing = p.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
+			missing = w.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
 		}
 	}
-	if time.Since(*active) > startWait {
+	if missing == nil || time.Since(w.active) > startWait {
 		return nil, missing
 	}
-	return missing, nil
+	return missing, w.newFailure(ctx)
 }
 
 func lacksStandby(s query.Status, node string) error {
@@ -101,7 +139,7 @@ func (p *joinPlanner) rebuild(ctx context.Context) error {
 	case !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
 		p.Refuse(checkData, "pgsqlms adopt has not given up this node's data", "its constraint", "pgsqlms status")
 	case record.Node != p.source.node:
-		p.Refuse(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
+		p.RefuseForNow(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
 	}
 	p.o.DiscardData = p.data.control.SystemIdentifier == p.source.report.System
 	return p.Run(ctx, p.replaceData)

@@ -67,7 +67,9 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	}
 	last := end.Timeline
 	if found {
-		p.reportFork(record.History.Shared(h, end), record.History.Timeline)
+		at := record.History.Shared(h, end)
+		p.reportFork(at, record.History.Timeline)
+		p.compareWAL(record, at, p.walEnds(ctx))
 		last = election.HighestTimeline(election.Vote{}, nil, &record)
 	}
 	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {

@@ -73,12 +73,10 @@ func (c *clients) replaceAtSecondAttempt() {
 	stop := forth[2]
 	stop.script, _, _ = strings.Cut(stop.script, " &&\npcs cluster node add")
 	quorum := slices.DeleteFunc(r.stepsOf(twoLost), func(s step) bool { return s.kind == "until" }) // n3 stays the primary
-	r.rename("/etc/corosync/corosync.conf.TIME", "$(ls /etc/corosync/corosync.conf.[0-9]* | tail -n 1)")
 	assert.Less(r.t, c.keepsPrimary(replaceBesideOne, slices.Concat(forth[:2], []step{stop}, back[:1], quorum, back[1:])...), briefGap)
 	assert.Contains(r.t, r.output("n3", "cat /etc/corosync/corosync.conf"), "name: n2")
 
 	r.asked("n3", 0, `"nothing"`, "pgsqlms remove n2 --dry-run --output json")
-	forth[0].answers = forth[0].answers[1:] // so remove asks no question
 	assert.Less(r.t, c.keepsPrimary(replaceBesideOne, forth...), briefGap)
 }
 

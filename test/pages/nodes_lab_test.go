@@ -32,7 +32,7 @@ func TestNodesOnHosts(t *testing.T) {
 	assert.Less(t, c.keepsPrimary(replaceNode), briefGap)
 	r.as("n2", "pgrep -f 'sb[d]: inquisitor'; grep -e '-n n2' /etc/default/sbd; grep STARTUP=yes /etc/default/sbd")
 	r.asked("n2", 0, "all is well", "pgsqlms status")
-	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run") // n2 becomes synchronous a few monitors after its join
+	r.asked("n1", 0, "in place of n3: n2", "pgsqlms remove n3 --dry-run --verbose") // n2 becomes synchronous a few monitors after its join
 
 	_, lost := c.during("a removal that is interrupted, and the way back", func() {
 		r.killAt("n1", "pgsqlms remove n3 --yes", "waits until PostgreSQL is stopped", 1)

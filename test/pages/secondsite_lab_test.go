@@ -79,7 +79,7 @@ const stallPostmaster = "pid=$(head -1 /var/lib/postgresql/15/main/postmaster.pi
 
 // staysStandby wants the standby site to be healthy, and neither a command nor a promotion score to promote a node there.
 func (s sites) staysStandby() {
-	s.asked("n1", 0, "it has no primary yet", "pgsqlms site follow 198.51.100.10 --dry-run")
+	s.asked("n1", 0, "it has no primary yet", "pgsqlms site follow 198.51.100.10 --dry-run --verbose")
 	s.as("n4", "crm_resource -r pgsqld-clone --meta -p target-role -v Started; attrd_updater -n master-pgsqld -N n4 -U 1000; crm_resource --wait")
 	s.asked("n5", 0, "PGSQLMS OK - standby of the site", "pgsqlms status --output nagios")
 	s.asked("n5", 0, "", "pgsqlms check")

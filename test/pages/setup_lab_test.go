@@ -40,7 +40,7 @@ func TestSetupContinuesAfterAPowerLossOnHosts(t *testing.T) {
 	h.until("primary n1")
 
 	h.losePowerIn("n2", "pgsqlms join --yes", "test -e /srv/pg/data/backup_label")
-	assert.Contains(t, h.output("n2", "pgsqlms join --yes"), "what an interrupted run has left")
+	assert.Contains(t, h.output("n2", "pgsqlms join --yes --verbose"), "what an interrupted run has left")
 
 	shown, err := h.block("n3", step{script: "pgsqlms join", answers: []answer{{"yes or no:", "yes"}}})
 	require.NoError(t, err)

@@ -156,7 +156,7 @@ func (c *cluster) joinsAfterAKill(node string) {
 	c.run(node, "kill -9 $(cat /tmp/join.pid); cd /usr/lib/postgresql/$V/bin; mv real pg_basebackup")
 	c.await(node, "flock -n /run/pgsqlms-setup.lock true")
 	assert.Contains(c.t, c.run("n1", "pgsqlms status || true"), node+": it has not joined")
-	assert.Contains(c.t, c.run(node, "pgsqlms join --yes"), "what an interrupted run has left")
+	assert.Contains(c.t, c.run(node, "pgsqlms join --yes --verbose"), "what an interrupted run has left")
 }
 
 func (c *cluster) keepsItsSecrets() {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/console"
@@ -60,7 +61,11 @@ func Section(s console.Style, b *strings.Builder, heading string, c console.Colo
 
 // WritePlanHead writes the title of a plan and its checks.
 func WritePlanHead(s console.Style, b *strings.Builder, resource, title string, checks diagnosis.Findings) {
-	fmt.Fprintf(b, "%s: %s\n\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
+	fmt.Fprintf(b, "%s: %s\n", s.Paint(console.Clean(resource), console.Bold), console.Clean(title))
+	checks = slices.DeleteFunc(slices.Clone(checks), func(f diagnosis.Finding) bool { return s.Brief && f.Level == diagnosis.LevelOK })
+	if len(checks) > 0 || !s.Brief {
+		b.WriteByte('\n')
+	}
 	WriteFindings(s, b, checks)
 }
 

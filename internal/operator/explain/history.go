@@ -103,7 +103,7 @@ func (p promotionView) lostCell() console.Cell {
 	switch {
 	case p.Risk != "" && p.LostBytes != nil && p.LostOn != "":
 		return console.Cell{Text: console.Bytes(*p.LostBytes) + " of " + console.Clean(p.LostOn) + ", commits at risk", Color: console.Red}
-	case p.Risk != "":
+	case p.Risk != "", p.Forced && !p.Settled:
 		return console.Cell{Text: "commits at risk", Color: console.Red}
 	case p.LostBytes != nil && *p.LostBytes == 0:
 		return console.Cell{Text: "nothing"}
@@ -127,6 +127,12 @@ func (p promotionView) kept() string {
 // footnotes returns the notes on the table's symbols and sources.
 func (v HistoryView) footnotes() (notes []string) {
 	has := func(is func(promotionView) bool) bool { return slices.ContainsFunc(v.Promotions, is) }
+	for _, a := range v.Adoptions {
+		notes = append(notes, fmt.Sprintf("%s: pgsqlms adopt made the data of %s the cluster's, and gave up all commits that it lacked", console.Time(a.Time), a.Node))
+	}
+	if has(func(p promotionView) bool { return p.Forced }) {
+		notes = append(notes, "a forced promotion has given up the commits that only the awaited nodes had, even acknowledged ones")
+	}
 	if has(func(p promotionView) bool { return p.At != nil && p.AtMost }) {
 		notes = append(notes, "<= at that time or before: this node heard of the timeline then")
 	}

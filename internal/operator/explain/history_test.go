@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/past"
@@ -116,4 +117,15 @@ func TestHistoryOfWhatOthersLost(t *testing.T) {
 	require.Equal(t, uint64(40), *last.LostBytes)
 	_, ok = past.ParseDivergence("3#1#x")
 	require.False(t, ok)
+}
+
+func TestHistoryNamesTheCommandsThatGiveUpData(t *testing.T) {
+	const record = "serial=3 timeline=4 node=n1 from=3@0/175EAA0,2@0/175E9C0,1@0/1742110 past=4:2000:%:n1:noprimary:%:?-,3:1000:n1:n2:fenced:%:?-:forced"
+	f := historySituations(t)["no-journal"]
+	f.CIB.Properties[crm.PropertyName("pgsqld")] = record
+	f.CIB.Properties[crm.AdoptionsProperty("pgsqld")] = past.AdoptionNotes([]past.Adoption{{Node: "n1", Time: time.Unix(1990, 0)}})
+	text := HistoryOf(f).Text(console.Style{Columns: console.MostColumns})
+	require.Regexp(t, `(?m)^ 3 .* forced by pgsqlms failover +commits at risk$`, text)
+	require.Regexp(t, `(?m)^ 4 .* pgsqlms adopt `, text)
+	require.Contains(t, text, "pgsqlms adopt made the data of n1 the cluster's")
 }

@@ -21,6 +21,7 @@ type HistoryView struct {
 	Promotions []promotionView `json:"promotions"` // the oldest first
 	Repairs    []RepairView    `json:"repairs"`    // automatic repairs: all of this node and the last five of each other one, the oldest first
 	Crashes    []crashView     `json:"crashes"`    // recovered in place: all of this node and the last ten of the cluster, the oldest first
+	Adoptions  []past.Adoption `json:"adoptions"`  // the last five runs of `adopt`, the oldest first
 	Log        *logSpan        `json:"log"`        // the agent's journal on this node; null: there is none
 	Notes      []string        `json:"notes"`      // commits at risk, what could not be read, and where the journal begins
 
@@ -44,6 +45,8 @@ type promotionView struct {
 	LSN       string       `json:"lsn,omitempty"`    // where it left the timeline before it
 	Reason    string       `json:"reason,omitempty"`
 	Command   string       `json:"command,omitempty"` // `switchover` or `restart`, if that command has asked for it
+	Forced    bool         `json:"forced,omitempty"`  // by `failover --allow-data-loss`
+	Adopted   bool         `json:"adopted,omitempty"` // the first promotion after `adopt`
 	LostBytes *uint64      `json:"wal_lost_bytes"`    // WAL that the new primary lacked: of wal_lost_on, otherwise of the old primary; null if not known
 	LostOn    string       `json:"wal_lost_on,omitempty"`
 	Settled   bool         `json:"acknowledged_commits_kept"`    // false: not proved, so some may be lost
@@ -59,6 +62,7 @@ type promotionView struct {
 func HistoryOf(f Facts) HistoryView {
 	v := HistoryView{AskedOn: f.Node, Resource: f.Resource.Name, Promotions: []promotionView{}, Notes: []string{}}
 	v.Repairs = RepairsOf(past.KnownRepairs(f.CIB, f.Resource.Name, f.Journal))
+	v.Adoptions = past.Adoptions(f.CIB, f.Resource.Name)
 	v.Crashes = crashesOf(past.KnownCrashes(f.Crashes, f.Journal))
 	for _, p := range f.Sources().Promotions() {
 		v.Promotions = append(v.Promotions, promotionViewOf(p))
@@ -71,7 +75,7 @@ func HistoryOf(f Facts) HistoryView {
 func promotionViewOf(p history.Promotion) promotionView {
 	v := promotionView{
 		At: cli.TimeOrNil(p.Time), AtMost: p.AtMost, From: cmp.Or(p.Replaced, p.From), Command: p.Command, To: p.To, Timeline: p.Timeline, Parent: p.Parent.Timeline,
-		LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
+		Forced: p.Forced, Adopted: p.Adopted, LostOn: p.LostOn, Settled: p.Lost.Settled, Skipped: p.Skipped, Risk: p.Risk, RiskOn: p.RiskOn,
 	}
 	if belongs := p.Belongs == history.InHistory; p.Belongs != history.BelongingUnknown {
 		v.Lineage = &belongs

@@ -173,3 +173,20 @@ func TestANodeInStandbyModeIsToBeBroughtBack(t *testing.T) {
 	f.Votes, f.State.Nodes[2].Standby = probe.Answered(map[string]string{}), true
 	assert.Regexp(t, "no node has voted.*pcs node unstandby n2 n3", says(makePlan(f, options{})))
 }
+
+func TestTheCommandWaitsForWhatEndsByItself(t *testing.T) {
+	noVotes := func(f *facts) { f.Votes = probe.Answered(map[string]string{}) }
+	for want, changes := range map[string][]func(*facts){
+		"n3 has not voted yet":                {noVotes},
+		"a lost node is not fenced yet":       {func(f *facts) { f.State.Nodes[0].Unclean = true }},
+		"the nodes have not elected a DC yet": {func(f *facts) { f.State.DC = "" }},
+		"":                                    {noVotes, func(f *facts) { f.State.Quorum, f.State.Nodes[0].Unclean = false, true }},
+	} {
+		f := waiting(t)
+		for _, change := range changes {
+			change(&f)
+		}
+		assert.Equal(t, want, makePlan(f, options{}).passing)
+	}
+	assert.Empty(t, makePlan(waiting(t), options{}).passing, "n2 is in standby mode")
+}

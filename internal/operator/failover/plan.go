@@ -26,6 +26,7 @@ type failoverPlan struct {
 	Lost    []string           `json:"may_be_lost"`
 	Steps   []string           `json:"steps"`
 
+	passing  string          // see planner.passingObstacle
 	needless string          // why there is nothing to do
 	permit   election.Permit // without its end
 	hang     *diagnosis.Case // why commits hang, if they do
@@ -66,9 +67,27 @@ func makePlan(f facts, o options) failoverPlan {
 	default:
 		p.refuse("election", primary+" is the primary", "an election that waits", "pgsqlms switchover "+shell.Word(o.node))
 	}
-	p.plan.hang = hangingCommits(p.Diagnosis)
+	p.plan.hang, p.plan.passing = hangingCommits(p.Diagnosis), p.passingObstacle()
+	if p.plan.passing != "" && p.plan.Target != "" {
+		p.plan.Checks.Add("election", "", false, diagnosis.LevelWarning, p.plan.passing+", and may have the commits", "a vote of each standby that runs", "pgsqlms status")
+	}
 	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
 	return p.plan
+}
+
+// passingObstacle returns what has yet to happen before the election can be judged, as just after the quorum is back; empty if nothing
+// has. A standby that is about to vote may have more WAL than those that have voted.
+func (p *planner) passingObstacle() string {
+	if obstacle := procedure.PassingObstacle(p.Diagnosis); obstacle != "" || p.Primary != "" || !p.Live() || len(p.Select(procedure.IsBlocker)) > 0 {
+		return obstacle
+	}
+	voters := election.NodesOf(diagnosis.Vacancy(p.Diagnosis).Votes)
+	for _, v := range p.Nodes {
+		if p.WillVote(&v) && !slices.Contains(voters, v.Name) {
+			return v.Name + " has not voted yet"
+		}
+	}
+	return ""
 }
 
 func (p *planner) refuse(check, found, expected, todo string) {

@@ -29,16 +29,23 @@ func (r *forcer) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if r.o.DryRun {
 		idle = nil
 	}
+	var plan failoverPlan
 	var err error
-	idle.Retry(ctx, func() (survey.Survey, bool) {
-		r.found, err = r.s.Look(ctx, r.Call.Now())
-		return r.found, err == nil
+	r.AwaitPassing(ctx, r.o.DryRun, func() string {
+		idle.Retry(ctx, func() (survey.Survey, bool) {
+			r.found, err = r.s.Look(ctx, r.Call.Now())
+			return r.found, err == nil
+		})
+		if err != nil {
+			return ""
+		}
+		r.s.AskVotes(ctx, &r.found)
+		plan = makePlan(facts{Survey: r.found, version: r.Call.Version, versions: r.s.AskVersions(ctx, r.found)}, r.o)
+		return plan.passing
 	})
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
-	r.s.AskVotes(ctx, &r.found)
-	plan := makePlan(facts{Survey: r.found, version: r.Call.Version, versions: r.s.AskVersions(ctx, r.found)}, r.o)
 	r.v = View{Taken: r.found.Taken, Resource: r.found.Resource.Clone, failoverPlan: plan, DryRun: r.o.DryRun, Reason: plan.needless}
 	outcome := procedure.Proceed
 	switch {

@@ -12,15 +12,18 @@ import (
 	"pgsqlms/internal/operator/cli"
 )
 
-// Consent holds the flags --yes and --dry-run.
+// Consent holds the flags that all procedures have.
 type Consent struct {
 	Yes    bool // do not ask for confirmation
 	DryRun bool // show the plan only
+
+	Verbose bool // show the checks that have passed, too
 }
 
 func (a *Consent) Flags(f *pflag.FlagSet, dryRun string) {
 	f.BoolVar(&a.Yes, "yes", false, "do it without asking")
 	f.BoolVar(&a.DryRun, "dry-run", false, dryRun)
+	f.BoolVar(&a.Verbose, "verbose", false, "also show the checks that have passed")
 }
 
 // Validate returns a usage error if the command would have to ask for confirmation and cannot.

@@ -2,6 +2,7 @@ package procedure
 
 import (
 	"cmp"
+	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
@@ -61,7 +62,11 @@ type Result interface {
 
 // PrintOutcome prints the result of a procedure, and returns the exit code.
 func PrintOutcome(c *cli.Call, o Outcome, v Result) (cli.ExitCode, error) {
-	if err := c.Print(v, v.EndText); err != nil {
+	text := v.EndText
+	if o == OutcomeNothing { // usually no plan stands above it
+		text = func(s console.Style) string { return strings.TrimPrefix(v.EndText(s), "\n") }
+	}
+	if err := c.Print(v, text); err != nil {
 		return cli.ExitUnknown, err
 	}
 	return o.exitCode(), nil
@@ -82,3 +87,8 @@ func WriteNothingDone(e *console.Ending, o Outcome, reason string, checks diagno
 	}
 	return true
 }
+
+// Refusal is the error of an unattended procedure that no repetition mends.
+type Refusal struct{ Text string }
+
+func (r Refusal) Error() string { return r.Text }

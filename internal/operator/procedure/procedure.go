@@ -35,8 +35,10 @@ func Run(ctx context.Context, c *cli.Call, a Consent, p Procedure) (cli.ExitCode
 	if err != nil {
 		return cli.ExitUnknown, err
 	}
-	if o != OutcomeFailed && c.Output == cli.OutputText { // a failure leaves no plan to show
-		fmt.Fprint(c.Stdout, p.PlanText(c.Style()))
+	style := c.Style()
+	style.Brief = !a.Verbose
+	if o != OutcomeFailed && (o != OutcomeNothing || a.Verbose) && c.Output == cli.OutputText { // a failure leaves no plan to show
+		fmt.Fprint(c.Stdout, p.PlanText(style))
 	}
 	switch {
 	case o != Proceed:

@@ -25,6 +25,8 @@ type Runner struct {
 	Began time.Time     // when the execution began
 	Every time.Duration // the pause between two checks of a wait
 	eager time.Time     // when its eager waiting began; zero if it is not eager
+
+	passingUntil time.Time // see AwaitPassing; zero until it waits
 }
 
 func NewRunner(c *cli.Call) Runner { return Runner{Call: c, Every: PollInterval} }

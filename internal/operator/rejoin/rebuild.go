@@ -2,11 +2,14 @@ package rejoin
 
 import (
 	"context"
+	"errors"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/cli"
+	"pgsqlms/internal/operator/procedure"
 )
 
 // Join replaces this node's data by a clone of the primary, and lifts the ban of `pgsqlms adopt`.
@@ -18,7 +21,12 @@ func (r *repairer) rebuild(ctx context.Context, found repairSurvey) cli.ExitCode
 	r.setStatus(ctx, found, election.StatusRepair.Text(" since "+console.Time(r.c.Now())+" (clone)"))
 	r.c.Resource = r.resource
 	if err := r.join(ctx, r.c); err != nil {
-		r.setStatus(ctx, found, "not rebuilt: "+console.FirstLine(err)+ocf.HelpMark+"pgsqlms join --discard-data on this node")
+		status := nodereport.Status{Code: nodereport.RebuildFailed, Time: r.c.Now(), Text: "not rebuilt: " + console.FirstLine(err) + ocf.HelpMark +
+			"pgsqlms join --discard-data on this node, which says what to correct, and asks before it deletes the old data"}
+		if errors.As(err, &procedure.Refusal{}) {
+			status.Code = nodereport.RebuildRefused
+		}
+		r.publish(ctx, found, status)
 		return cli.ExitWrong
 	}
 	r.setStatus(ctx, found, "")

@@ -408,12 +408,17 @@ func (r *repairer) showReason(ctx context.Context, found repairSurvey, why strin
 
 // setStatus sets the node's status, unless the text is unchanged.
 func (r *repairer) setStatus(ctx context.Context, found repairSurvey, text string) {
+	r.publish(ctx, found, nodereport.Status{Text: text})
+}
+
+func (r *repairer) publish(ctx context.Context, found repairSurvey, status nodereport.Status) {
+	text := status.Text
 	if text == r.shown || found.Node == "" || found.Resource.Name == "" {
 		return
 	}
 	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
-	if err := (nodereport.Status{Text: text}).Publish(ctx, r.s.Cluster, found.Node, found.Resource.Name); err != nil {
+	if err := status.Publish(ctx, r.s.Cluster, found.Node, found.Resource.Name); err != nil {
 		r.log.Infof("repair: the node's status cannot be shown (%s): %v", text, err)
 		return
 	}

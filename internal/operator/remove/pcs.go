@@ -11,7 +11,7 @@ import (
 
 // planPcs lists the commands that take the node out of Corosync and Pacemaker. There are none while another node is offline: pcs would
 // fail halfway, or Corosync's reload would cost the quorum, and the watchdog reset the primary's node.
-func (p *planner) planPcs(qdevice bool) {
+func (p *planner) planPcs() {
 	others := p.others()
 	if offline := slices.DeleteFunc(p.others(), func(node string) bool { return !p.isOffline(node) }); len(offline) > 0 {
 		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, "offline: "+console.OrNone(offline)+"; a change of Corosync's nodes may cost the quorum",
@@ -23,7 +23,8 @@ func (p *planner) planPcs(qdevice bool) {
 		stop, remove = "pcs cluster stop "+shell.Line(others...)+" --force", remove+" --skip-offline --force"
 	}
 	next := []string{remove}
-	if p.CIB.HasWatchdog() && !qdevice && len(others)%2 == 0 { // pcs sets auto_tie_breaker, which Corosync reads only at its start
+	// pcs sets auto_tie_breaker (is_auto_tie_breaker_needed in sbd.py), which Corosync reads only at its start.
+	if p.CIB.HasWatchdog() && !p.host.qdevice && !p.host.sbd.HasDisk && len(others)%2 == 0 {
 		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, p.node+" can leave Corosync only while Pacemaker and Corosync are stopped on all nodes",
 			"", "first run pgsqlms check on every node; go on if it has no warning about the watchdog")
 		if len(others) == 2 {
@@ -32,10 +33,14 @@ func (p *planner) planPcs(qdevice bool) {
 				"if pcs removes "+p.node+" too, two nodes with watchdogs remain: the loss of the one with the lower node ID resets the other",
 				"a replacement, a quorum-only node or a qdevice", nodesPage)
 		}
-		next = slices.Concat([]string{"pcs property set maintenance-mode=true", stop}, next,
-			[]string{"pcs cluster start --all --wait", "crm_resource --wait", "pcs property set maintenance-mode=false"})
+		next = inMaintenanceMode(slices.Concat([]string{stop}, next, []string{"pcs cluster start --all --wait"})...)
 	}
 	p.plan.Next = append(next, p.cleanUpCommands()...)
+}
+
+// inMaintenanceMode surrounds commands that restart Corosync, so that PostgreSQL keeps running.
+func inMaintenanceMode(commands ...string) []string {
+	return slices.Concat([]string{"pcs property set maintenance-mode=true"}, commands, []string{"crm_resource --wait", "pcs property set maintenance-mode=false"})
 }
 
 // cleanUpCommands delete the fence devices and the remaining constraints that concern only the node.

@@ -24,6 +24,8 @@ type removalPlan struct {
 	Refused bool               `json:"refused"`
 	Steps   []string           `json:"steps"`
 	Next    []string           `json:"next"` // the commands that then take the node out of Corosync and Pacemaker; run each only if the one before has succeeded
+
+	passing string // the refusal that probably ends within seconds, if there is one
 }
 
 // removal is the state of the cluster with regard to the node that is removed.
@@ -32,21 +34,38 @@ type removal struct {
 	node string
 }
 
+// host is what the plan needs besides a survey.
+type host struct {
+	future   future
+	qdevice  bool
+	sbd      crm.SBD // zero if it cannot be read
+	corosync corosyncFile
+}
+
 type planner struct {
 	removal
+	host host
 	plan removalPlan
 }
 
-// planRemoval makes the plan, which has no steps if the node is removed already. qdevice says whether Corosync has one.
-func planRemoval(f survey.Survey, node string, qdevice bool) removalPlan {
-	p := planner{removal{diagnosis.Of(f), node}, removalPlan{Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{}}}
+// planRemoval makes the plan, which has no steps if the node is removed already.
+func planRemoval(f survey.Survey, node string, h host) removalPlan {
+	p := planner{removal{diagnosis.Of(f), node}, h, removalPlan{Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{}}}
 	for _, check := range []func(){p.checkCluster, p.checkNode, p.checkOwnLists, p.checkStandbys} {
 		if check(); p.plan.Refused {
 			return p.plan
 		}
 	}
 	p.planSteps()
-	p.planPcs(qdevice)
+	switch h.future {
+	case leaves:
+		p.planPcs()
+	case replaced:
+		if p.planReplacement(); p.plan.Refused {
+			p.plan.Steps = []string{}
+		}
+	case stays:
+	}
 	return p.plan
 }
 
@@ -57,6 +76,7 @@ func (p *planner) refuse(check, node, found, expected, todo string) {
 
 func (p *planner) checkCluster() {
 	p.plan.Refused = procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(procedure.IsBlocker))
+	p.plan.passing = procedure.PassingObstacle(p.Diagnosis)
 }
 
 func (p *planner) checkNode() {
@@ -98,6 +118,9 @@ func (p *planner) checkStandbys() {
 	rule, _, err := p.rules()
 	if err != nil {
 		p.refuse("primary", "", err.Error(), "a primary that answers, and its promotion record", "pgsqlms status")
+		if errors.Is(err, errUnrecorded) || len(p.State.UnderWay(p.Resource.Name)) > 0 { // as just after the failover
+			p.plan.passing = err.Error()
+		}
 		return
 	}
 	if p.stillNeeded() == nil {
@@ -116,6 +139,9 @@ func (p *planner) checkStandbys() {
 	if len(left) < need {
 		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"),
 			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
+		if p.Has("just-started") || p.Has("catching-up") {
+			p.plan.passing = "no other standby streams yet"
+		}
 		return
 	}
 	p.plan.Checks.Add(check, "", true, "", found, "", "")
@@ -159,6 +185,8 @@ func (r removal) ruleOn(node string) (election.Rule, error) {
 	return election.RuleFor(report.SynchronousStandbyNames, node, slices.DeleteFunc(r.NodeNames(), r.isOffline), nil)
 }
 
+var errUnrecorded = errors.New("the promotion record does not show the promotion")
+
 // rules returns the primary's rule, and the record, which has those of earlier commits.
 func (r removal) rules() (election.Rule, election.Record, error) {
 	record, err := election.ParseRecord(r.CIB.Record(r.Resource.Name))
@@ -168,7 +196,7 @@ func (r removal) rules() (election.Rule, election.Record, error) {
 	case err != nil:
 		err = fmt.Errorf("the promotion record cannot be read: %w", err)
 	case record.Node != r.Primary:
-		err = errors.New("the promotion record does not show the promotion of " + r.Primary + " yet")
+		err = fmt.Errorf("%w of %s yet", errUnrecorded, r.Primary)
 	}
 	rule, ruleErr := r.ruleOn(r.Primary)
 	return rule, record, cmp.Or(err, ruleErr)

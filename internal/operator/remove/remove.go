@@ -10,28 +10,54 @@ import (
 	"pgsqlms/internal/survey"
 )
 
+// future is what becomes of the node's machine.
+type future int
+
+const (
+	leaves   future = iota // it leaves Corosync and Pacemaker
+	replaced               // a new machine takes its name and addresses
+	stays                  // it goes on counting for the quorum
+)
+
+type options struct {
+	procedure.Consent
+	future future
+}
+
 func Command() cli.Command {
 	return cli.Command{
 		Name:    "remove",
 		Purpose: "take a standby or a dead node out of the replication",
 		Effect: "Stops the node's standby, and takes it out of the synchronous standbys and the replication slots. Its data stays, and " +
-			"the primary keeps running. The command prints the pcs commands that remove the node itself.",
+			"the primary keeps running. The command prints the pcs commands that remove or replace the node itself. With --replace, it " +
+			"also deletes the node from this node's corosync.conf, and keeps a copy of that file.",
 		Args: " NODE",
 		Example: "pgsqlms remove n3 --dry-run   # the checks, the steps, and the pcs commands that follow\n" +
-			"pgsqlms remove n3             # on another node; the data on n3 stays\n",
+			"pgsqlms remove n3             # on another node; the data on n3 stays\n" +
+			"pgsqlms remove n3 --replace   # n3 is lost for good, and a new machine is ready\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
-			var consent procedure.Consent
-			consent.Flags(f, "check, say what would be done, and do nothing")
+			var o options
+			o.Flags(f, "check, say what would be done, and do nothing")
+			replace := f.Bool("replace", false, "a new machine takes the name and the addresses of this dead node")
+			keep := f.Bool("keep-node", false, "the machine stays in Pacemaker, as a quorum-only node")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				if len(c.Operands) != 1 {
 					return cli.ExitUsage, cli.Usagef("found %d arguments, expected the name of one node", len(c.Operands))
 				}
-				if err := consent.Validate(c); err != nil {
+				switch {
+				case *replace && *keep:
+					return cli.ExitUsage, cli.Usagef("found --replace and --keep-node, expected one of them at most")
+				case *replace:
+					o.future = replaced
+				case *keep:
+					o.future = stays
+				}
+				if err := o.Validate(c); err != nil {
 					return cli.ExitUsage, err
 				}
-				r := &remover{Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource)}
-				r.v.Node, r.v.DryRun = c.Operands[0], consent.DryRun
-				return procedure.Run(ctx, c, consent, r)
+				r := &remover{Runner: procedure.NewRunner(c), s: survey.NewSurveyor(c.Environ, c.Resource), o: o}
+				r.v.Node, r.v.DryRun, r.v.future = c.Operands[0], o.DryRun, o.future
+				return procedure.Run(ctx, c, o.Consent, r)
 			}
 		},
 	}

@@ -74,7 +74,7 @@ func released(f *survey.Survey) {
 
 func TestRemoveRefuses(t *testing.T) {
 	for node, want := range map[string]string{"n9": `no node "n9"`, "n1": "it has the primary", "n2": "the command runs on the node"} {
-		assert.Contains(t, procedure.ErrorsSincePrompt(planRemoval(cluster(t, allJoined), node, false).Checks), want)
+		assert.Contains(t, procedure.ErrorsSincePrompt(planRemoval(cluster(t, allJoined), node, host{}).Checks), want)
 	}
 	for want, changes := range map[string][]change{
 		"quorum":           {func(f *survey.Survey) { f.State.Quorum = false }},
@@ -87,7 +87,7 @@ func TestRemoveRefuses(t *testing.T) {
 		"of n3: none":      {func(f *survey.Survey) { f.Others["n1"].Report.Standbys[0].State = "catchup" }},
 		"n2: synchronous_": {func(f *survey.Survey) { delete(f.Resource.Params, "sync") }, list("n1", "n2"), list("n2", "*")},
 	} {
-		plan := planRemoval(cluster(t, allJoined, changes...), "n3", false)
+		plan := planRemoval(cluster(t, allJoined, changes...), "n3", host{})
 		assert.Contains(t, procedure.ErrorsSincePrompt(plan.Checks), want)
 		assert.True(t, plan.Refused, want)
 		assert.Empty(t, plan.Next, want)
@@ -132,7 +132,7 @@ func TestRemoveDeletesOnlyItsOwnConstraints(t *testing.T) {
 		assert.Equal(t, c.deleted, r.obsoleteConstraints(), c.name)
 		assert.Equal(t, c.left, strings.Join(r.cleanUpCommands(), "; "), c.name)
 	}
-	done := planRemoval(cluster(t, joined("n1", "n2"), released), "n3", false)
+	done := planRemoval(cluster(t, joined("n1", "n2"), released), "n3", host{})
 	assert.False(t, done.Refused)
 	assert.Empty(t, done.Steps)
 }
@@ -143,7 +143,7 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 	_, live, _ := strings.Cut(string(page), "## Remove a node")
 	live, lost, _ := strings.Cut(live, "## Remove a dead node")
 	for section, f := range map[string]survey.Survey{live: cluster(t, allJoined), lost: cluster(t, allJoined, released)} {
-		v := View{removalPlan: planRemoval(f, "n3", false), Outcome: procedure.OutcomeDone}
+		v := View{removalPlan: planRemoval(f, "n3", host{}), Outcome: procedure.OutcomeDone}
 		_, commands, found := strings.Cut(v.EndText(console.NewStyle(false, 0, nil)), "run:\n")
 		require.True(t, found)
 		assert.Contains(t, section, "\n\n"+commands+"\n")
@@ -153,14 +153,18 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 	f.CIB.FenceDevices = []crm.FenceDevice{
 		{Name: "shared", Params: map[string]string{"pcmk_host_list": "n2 n3"}}, {Name: "fence-n3", Params: map[string]string{"pcmk_host_list": "n3"}},
 	}
-	assert.Equal(t, []string{"pcs cluster node remove n3", "pcs stonith delete fence-n3"}, planRemoval(f, "n3", true).Next, "with a qdevice")
+	for _, h := range []host{{qdevice: true}, {sbd: crm.SBD{HasDisk: true}}} {
+		assert.Equal(t, []string{"pcs cluster node remove n3", "pcs stonith delete fence-n3"}, planRemoval(f, "n3", h).Next, h)
+	}
+	again := View{removalPlan: planRemoval(cluster(t, joined("n1", "n2"), released), "n3", host{}), Outcome: procedure.OutcomeNothing}
+	assert.Contains(t, again.EndText(console.Style{Columns: 1000}), "resets the other", "no plan stands above the commands")
 }
 
 func TestTheLastNodeIsNotToldToChangeCorosync(t *testing.T) {
 	f := cluster(t, allJoined, dead("n2"), dead("n3"), list("n1", ""), record("node=n1 sync=n1:1:n1"))
 	f.Others["n1"] = survey.Answer{Report: query.Report{End: f.Local.Report.End}}
 	f.Node, f.Local = "n1", f.Others["n1"]
-	plan := planRemoval(f, "n3", false)
+	plan := planRemoval(f, "n3", host{})
 	assert.NotEmpty(t, plan.Steps, plan.Checks)
 	assert.Empty(t, plan.Next)
 }
@@ -191,18 +195,18 @@ func TestRemoveDeletesNothingBeforeTheNodeIsReleased(t *testing.T) {
 }
 
 func TestAStandbyThatIsBeingRemovedReplacesNoOther(t *testing.T) {
-	plan := planRemoval(cluster(t, allJoined+crm.BanForJoin("pgsqld-clone", "n2").XML), "n3", false)
+	plan := planRemoval(cluster(t, allJoined+crm.BanForJoin("pgsqld-clone", "n2").XML), "n3", host{})
 	assert.Contains(t, procedure.ErrorsSincePrompt(plan.Checks), "in place of n3: none")
 }
 
 func TestRemoveNamesTheConstraintOfANodeThatPcsHasRemoved(t *testing.T) {
-	plan := planRemoval(cluster(t, allJoined+joined("n4")), "n4", false)
+	plan := planRemoval(cluster(t, allJoined+joined("n4")), "n4", host{})
 	require.True(t, plan.Refused)
 	assert.Contains(t, plan.Checks[0].ToDo, "pcs constraint delete pgsqld-clone-joined-by-n4")
 }
 
 func TestRemoveLeavesJudgingSBDToCheck(t *testing.T) {
-	checks := fmt.Sprint(planRemoval(cluster(t, allJoined), "n3", false).Checks)
+	checks := fmt.Sprint(planRemoval(cluster(t, allJoined), "n3", host{}).Checks)
 	assert.Contains(t, checks, "pgsqlms check")
 	assert.NotContains(t, checks, "sbd")
 }

@@ -20,18 +20,25 @@ import (
 type remover struct {
 	procedure.Runner
 	s    survey.Surveyor
+	o    options
 	last removal // by the latest survey
 	v    View
 }
 
 func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
-	found, err := r.s.Look(ctx, r.Call.Now())
+	var err error
+	r.AwaitPassing(ctx, r.o.DryRun, func() string {
+		var found survey.Survey
+		if found, err = r.s.Look(ctx, r.Call.Now()); err != nil {
+			return ""
+		}
+		r.last = removal{diagnosis.New(found), r.v.Node}
+		r.v.Taken, r.v.Resource, r.v.removalPlan = found.Taken, found.Resource.Clone, planRemoval(found, r.v.Node, r.lookAtHost())
+		return r.v.passing
+	})
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}
-	qdevice, _ := crm.HasQdevice(r.s.CorosyncFile) // the commands for a cluster without one are safe in any
-	r.last = removal{diagnosis.New(found), r.v.Node}
-	r.v.Taken, r.v.Resource, r.v.removalPlan = found.Taken, found.Resource.Clone, planRemoval(found, r.v.Node, qdevice)
 	switch {
 	case r.v.Refused:
 		return procedure.OutcomeRefused, nil
@@ -39,6 +46,13 @@ func (r *remover) Plan(ctx context.Context) (procedure.Outcome, error) {
 		return procedure.OutcomeNothing, nil
 	}
 	return procedure.Proceed, nil
+}
+
+// lookAtHost reads this node's files. The commands for a cluster without a qdevice or a shared disk are safe in any.
+func (r *remover) lookAtHost() host {
+	qdevice, _ := crm.HasQdevice(r.s.CorosyncFile)
+	sbd, _ := crm.ReadSBD("")
+	return host{future: r.o.future, qdevice: qdevice, sbd: sbd, corosync: readCorosyncFile(r.s.CorosyncFile, r.v.Node)}
 }
 
 func (r *remover) PlanText(s console.Style) string { return r.v.planText(s) }
@@ -57,8 +71,8 @@ func (r *remover) End(o procedure.Outcome) (cli.ExitCode, error) {
 func (r *remover) Execute(ctx context.Context) (cli.ExitCode, error) {
 	stop := r.Begin()
 	defer stop()
-	again := "pgsqlms remove " + shell.Word(r.v.Node)
-	for _, step := range []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.dropSlots} {
+	again := "pgsqlms remove " + shell.Word(r.v.Node) + map[future]string{replaced: " --replace", stays: " --keep-node"}[r.o.future]
+	for _, step := range []procedure.Step{r.ban, r.awaitRelease, r.deleteConstraints, r.dropSlots, r.unlist} {
 		err := step(ctx)
 		switch r.v.Seconds = r.Seconds(); {
 		case ctx.Err() != nil:

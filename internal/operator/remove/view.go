@@ -1,12 +1,15 @@
 package remove
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
+	"pgsqlms/internal/shell"
 )
 
 // View is the result of `pgsqlms remove`, and its JSON.
@@ -20,6 +23,8 @@ type View struct {
 	Reason  string            `json:"reason,omitempty"`
 	Seconds float64           `json:"seconds,omitempty"`
 	ToDo    string            `json:"to_do,omitempty"`
+
+	future future
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.
@@ -37,16 +42,38 @@ func (v *View) EndText(s console.Style) string {
 	switch {
 	case procedure.WriteNothingDone(e, v.Outcome, v.Reason, v.Checks):
 		if v.DryRun {
-			v.writeNext(e, "after the removal, these commands would take the machine out of the cluster:")
+			v.writeNext(e, "after the removal, you would run:")
 		}
 	case v.Outcome == procedure.OutcomeDone || v.Outcome == procedure.OutcomeNothing:
 		e.Line("%s is removed from %s", v.Node, v.Resource)
-		v.writeNext(e, "to replace the machine, see "+nodesPage+"; to take it out of the cluster for good, run:")
+		if v.Outcome == procedure.OutcomeNothing { // no plan was shown, and its warnings concern the commands below
+			cli.WriteFindings(s, &e.Builder, slices.DeleteFunc(slices.Clone(v.Checks), func(f diagnosis.Finding) bool { return f.Level == diagnosis.LevelOK }))
+		}
+		v.writeRest(e)
 	default:
 		e.Line("not finished, after %.1f s: %s", v.Seconds, v.Reason)
 	}
 	e.ToDo(v.ToDo)
 	return e.String()
+}
+
+// writeRest says what is left to do with the machine.
+func (v *View) writeRest(e *console.Ending) {
+	node := shell.Word(v.Node)
+	switch v.future {
+	case leaves:
+		e.Line("to replace the machine once it is off: pgsqlms remove --replace %s", node)
+		v.writeNext(e, "to take it out of the cluster for good, run:")
+	case replaced:
+		e.Line("this node's corosync.conf lacks %s until pcs adds it again: do not reload or restart Corosync before that", v.Node)
+		e.Line("when the new machine is prepared (%s), let pcs log in there:", diagnosis.ReplacePage)
+		e.WriteString("    pcs host auth " + console.Clean(node) + " -u hacluster\n")
+		v.writeNext(e, "if that shows \""+v.Node+": Authorized\", run on this node:")
+		e.Line("and then on %s:", v.Node)
+		e.WriteString("    pgsqlms join\n")
+	case stays:
+		e.ToDo("declare the node as in docs/topologies.md#a-quorum-only-node")
+	}
 }
 
 // writeNext chains the commands: if maintenance mode ended after a failed start, a node without a watchdog would count as fenced.

@@ -61,8 +61,12 @@ func Rebuild(ctx context.Context, c *cli.Call) error {
 		return err
 	}
 	for _, found := range p.v.Checks {
-		if found.Level == diagnosis.LevelError {
+		switch {
+		case found.Level != diagnosis.LevelError:
+		case setup.IsAboutOthers(found):
 			return errors.New(found.Sentence())
+		default:
+			return procedure.Refusal{Text: found.Sentence()}
 		}
 	}
 	return errors.New(p.v.Reason)

@@ -33,7 +33,7 @@ func runSetup(ctx context.Context, c *cli.Call, s *setupFlags, planner setupPlan
 		return cli.ExitUsage, err
 	}
 	if c.UID() != 0 {
-		return cli.ExitUnknown, fmt.Errorf("found the user with uid %d, expected root; to do: run it as root", c.UID())
+		return cli.ExitUnknown, survey.NeedsRoot(fmt.Errorf("found the user with uid %d", c.UID()))
 	}
 	if !s.DryRun {
 		lock, err := lockSetup()
@@ -73,7 +73,9 @@ func newSetupProcedure(c *cli.Call, dryRun bool, makePlan func(context.Context) 
 }
 
 func (p *setupProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
-	plan, err := p.makePlan(ctx)
+	var plan plan.Plan
+	var err error
+	p.AwaitPassing(ctx, p.v.DryRun, func() string { plan, err = p.makePlan(ctx); return plan.Passing })
 	if err := procedure.SurveyError(ctx, err); err != nil {
 		return procedure.Proceed, err
 	}

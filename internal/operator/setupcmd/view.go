@@ -30,7 +30,8 @@ type View struct {
 	Next        []string           `json:"next,omitempty"`         // what to do after a success
 
 	command string
-	down    bool // the step that failed was part of the downtime
+	ignored diagnosis.Findings // see plan.Plan.Ignored
+	down    bool               // the step that failed was part of the downtime
 }
 
 // setupStep is a step of init or join.
@@ -42,7 +43,7 @@ type setupStep struct {
 // show takes a plan into the view.
 func (v *View) show(p plan.Plan, now time.Time) {
 	v.Taken, v.Resource, v.Node, v.Checks, v.Downtime, v.Next = now, p.Resource, p.Node, p.Checks, p.Downtime, p.Next
-	v.Steps = []setupStep{}
+	v.Steps, v.ignored = []setupStep{}, p.Ignored
 	for _, s := range p.Steps {
 		v.Steps = append(v.Steps, setupStep{Text: s.Text, ByHand: s.ByHand})
 	}
@@ -91,16 +92,17 @@ func (v *View) EndText(s console.Style) string {
 		}
 		e.ToDo("correct that, then " + again)
 	default:
-		v.writeSuccess(e)
+		v.writeSuccess(s, e)
 	}
 	return e.String()
 }
 
-func (v *View) writeSuccess(e *console.Ending) {
+func (v *View) writeSuccess(s console.Style, e *console.Ending) {
 	seconds := func(n float64) string { return console.Duration(time.Duration(n * float64(time.Second))) }
 	switch {
 	case v.Outcome == procedure.OutcomeNothing:
 		e.Line("nothing to do")
+		cli.WriteFindings(s, &e.Builder, v.ignored)
 	case v.DownSeconds > 0:
 		e.Line("done in %s; PostgreSQL was unavailable for %s", seconds(v.Seconds), seconds(v.DownSeconds))
 	default:

@@ -34,6 +34,8 @@ type sitePlan struct {
 	Steps   []string           `json:"steps"`
 
 	Unlogged *diagnosis.Unlogged `json:"emptied_unlogged,omitempty"` // the unlogged tables and sequences, which are empty at the site that becomes active
+
+	passing string // the refusal that probably ends without a person, if there is one
 }
 
 // since returns why the confirmation of an earlier plan does not cover this one; empty if it does.
@@ -296,7 +298,10 @@ func (p *sitePlanner) checkSiteIsDown() {
 		p.failUnlessForced("it is not known whether "+site.Host+" is a primary: "+console.FirstLine(site.Err), expected, todo)
 	case len(streaming) > 0:
 		p.failUnlessForced("it does not answer this command, but is still connected to "+strings.Join(streaming, ", "), expected,
-			"if it was lost just now, wait half a minute; otherwise, "+todo)
+			todo)
+		if !p.o.force {
+			p.plan.passing = "if the other site was lost just now, its connections end within half a minute"
+		}
 	case p.o.lsn == 0:
 		p.add(diagnosis.LevelWarning, "other site", "", siteText(site)+"; if only the link is broken, both sites will take writes", "",
 			"make sure that its primary is stopped, and that no client reaches it")

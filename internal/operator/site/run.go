@@ -74,7 +74,10 @@ func (r *siteChanger) Plan(ctx context.Context) (procedure.Outcome, error) {
 	if r.o.DryRun {
 		idle = nil
 	}
-	found, plan, err := r.surveyAndPlan(ctx, idle)
+	var found survey.Survey
+	var plan sitePlan
+	var err error
+	r.AwaitPassing(ctx, r.o.DryRun, func() string { found, plan, err = r.surveyAndPlan(ctx, idle); return plan.passing })
 	r.found, r.v = found, View{Taken: found.Taken, Resource: found.Resource.Clone, sitePlan: plan, DryRun: r.o.DryRun, follows: r.o.address != ""}
 	switch {
 	case err != nil:

@@ -317,3 +317,12 @@ func TestSitePlansNameUnloggedTables(t *testing.T) {
 	}
 	assert.Nil(t, planSite(standby, siteOptions{address: "other", force: true}).Unlogged, "it stays a standby site")
 }
+
+func TestASiteWithOtherDataIsNotToBePromoted(t *testing.T) {
+	f := lostSite(t, "")
+	f.Site.Err = survey.ErrOtherCluster
+	var v View
+	v.note(diagnosis.Of(f.Survey))
+	assert.Contains(t, v.ToDo, "replace the data")
+	assert.Empty(t, v.End)
+}

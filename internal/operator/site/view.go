@@ -1,6 +1,7 @@
 package site
 
 import (
+	"errors"
 	"strings"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/shell"
+	"pgsqlms/internal/survey"
 )
 
 // View is the result of `pgsqlms site follow` and `pgsqlms site promote`, and its JSON.
@@ -40,6 +42,8 @@ func (v *View) note(d *diagnosis.Diagnosis) {
 	case len(v.Diverged) > 0:
 		v.ToDo = "pgsqlms rejoin, on " + strings.Join(v.Diverged, ", ") + "; it says what would be lost"
 	case !d.IsStandbySite() || d.Site.IsPrimary():
+	case errors.Is(d.Site.Err, survey.ErrOtherCluster):
+		v.ToDo = "replace the data on each node by a clone of the other site's: docs/second-site.md"
 	case len(silent) > 0:
 		v.ToDo = "start PostgreSQL on " + strings.Join(silent, ", ") + ", which may have the last commits, and run this command again; " +
 			"pgsqlms site promote at the other site may lose those"

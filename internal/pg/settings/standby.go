@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -49,6 +50,26 @@ func ApplyBeforeStart(ctx context.Context, c pg.Config, wanted List) (Change, er
 	}
 	change.Written, change.Managed = after != before, len(after.notes().list()) > 0
 	return change, trialErr
+}
+
+// TooLowForReplay returns the settings with which a replay cannot go on, each with the value that it needs. PostgreSQL notes the
+// primary's new value in pg_control, and then pauses; before version 14 it exits. running are the server's values; nil if it does not run.
+func TooLowForReplay(ctx context.Context, c pg.Config, running map[string]int) (map[string]int, error) {
+	names := Names(controlLabels)
+	needed, err := primaryValues(ctx, c, names)
+	if err == nil && running == nil {
+		var configured map[string]string
+		configured, err = pg.New(c).Settings(ctx, names...)
+		running = map[string]int{}
+		for name, text := range configured {
+			running[name], _ = strconv.Atoi(text) // postgres prints these as numbers
+		}
+	}
+	if err != nil {
+		return nil, err
+	}
+	maps.DeleteFunc(needed, func(name string, least int) bool { return running[name] >= least })
+	return needed, nil
 }
 
 // halfOf returns a context with half of the remaining time.

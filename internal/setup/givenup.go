@@ -1,0 +1,95 @@
+package setup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pgsqlms/internal/console"
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/wal"
+)
+
+// This file has the warnings by which adopt says what it is about to give up.
+
+// warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system identifier out of the record.
+func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
+	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()
+	known, found := cmp.Or(record.System, stored.System), p.data.control.SystemIdentifier
+	if known == "" || known == found {
+		return nil
+	}
+	text := fmt.Sprintf("%s has another database than the cluster's: its system identifier is %s, and the cluster's is %s", p.Layout.DataDir, found, known)
+	p.Warn("database", text, "the cluster's own data, unless pg_upgrade has made this from it",
+		"go on only after pg_upgrade, or to replace all databases of the cluster by these")
+	p.Warn("outsiders", "no standby outside the cluster can follow another database, and neither can a second site", "none",
+		"set them up anew afterwards: docs/upgrades.md#major-upgrade-of-postgresql")
+	return nil
+}
+
+// warnOfLostSlots names the logical slots that the old data directory has, and the new one lacks. pg_upgrade drops those of
+// PostgreSQL 16 and older without a word.
+func (p *adoptPlanner) warnOfLostSlots(context.Context) error {
+	if p.oldDataDir == p.Layout.DataDir {
+		return nil
+	}
+	var old, kept []string
+	err := p.AsUser(func() (err error) {
+		if old, err = datadir.LogicalSlots(p.oldDataDir); err == nil {
+			kept, err = datadir.LogicalSlots(p.Layout.DataDir)
+		}
+		return err
+	})
+	const expected, todo = "none: a subscriber never gets the changes that it has not read", "create each anew afterwards, and have its subscriber copy the tables again"
+	if lost := slices.DeleteFunc(old, func(name string) bool { return slices.Contains(kept, name) }); err != nil {
+		p.Warn("slots", "which logical slots are lost is not known: "+console.FirstLine(err), expected, todo)
+	} else if len(lost) > 0 {
+		p.Warn("slots", fmt.Sprintf("these logical slots of %s are lost: %q", p.oldDataDir, lost), expected, todo)
+	}
+	return nil
+}
+
+// walEnds returns where the WAL of each node ended when the resource was disabled. A node that was stopped before has published nothing.
+func (p *adoptPlanner) walEnds(ctx context.Context) map[string]wal.Position {
+	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.SelfTestAttribute(p.Resource)) // compareWAL names the nodes without an answer
+	reports, _ := nodereport.Decode[nodereport.SelfTest](values)
+	ends := map[string]wal.Position{}
+	for node, report := range reports {
+		if end, err := wal.ParsePosition(report.WALEnd); err == nil {
+			ends[node] = end
+		}
+	}
+	return ends
+}
+
+// compareWAL says which other nodes hold WAL that the data lacks: beyond at, where the data leaves the cluster's history, or outside that
+// history, as an old primary does after a forced failover.
+func (p *adoptPlanner) compareWAL(record election.Record, at wal.Position, ends map[string]wal.Position) {
+	const check = "commits"
+	var found, unknown []string
+	for _, node := range p.standbys() {
+		switch end, known := ends[node]; {
+		case election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusDiverged, known && !record.History.Contains(end):
+			found = append(found, node+" has diverged, and holds WAL that this data lacks")
+		case !known:
+			unknown = append(unknown, node)
+		case end.LSN > at.LSN:
+			found = append(found, node+" holds "+console.Bytes(uint64(end.LSN-at.LSN))+" of WAL that this data lacks")
+		}
+	}
+	if len(unknown) > 0 {
+		found = append(found, "it is not known how much WAL is on "+strings.Join(unknown, ", "))
+	}
+	if len(found) == 0 {
+		p.Pass(check, "no other node holds WAL that this data lacks")
+		return
+	}
+	p.Warn(check, strings.Join(found, "; ")+"; the last primary was "+record.Node, "that you do not need the commits in that WAL, as after a restore",
+		"otherwise run the command on the node with the most WAL; to save rows later, add --keep NODE")
+}
