@@ -339,6 +339,7 @@ func restoredBefore(t *testing.T) *instance {
 	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "max_connections = 150", "wal_level = replica"))
 	i.ctl("start")
 	i.sql("postgres", "select pg_create_restore_point('target')")
+	i.sql("postgres", "insert into t default values") // its commit flushes the restore point
 	require.NoError(t, i.db.Shutdown(t.Context(), pg.Immediate))
 	script := `cp -a "$1"/pg_wal/0* "$2"/pg_wal/ && rm -r "$1" && mv "$2" "$1" && touch "$1"/recovery.signal`
 	require.NoError(t, exec.Command("sh", "-c", script, "sh", i.Layout.DataDir, backup).Run())
@@ -348,7 +349,7 @@ func restoredBefore(t *testing.T) *instance {
 
 func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 	i := restoredBefore(t)
-	if i.Layout.Major < query.SizesMajor {
+	if here.Major < query.SizesMajor {
 		t.Skip("this version exits instead of pausing")
 	}
 	pauses := func() {
