@@ -1,6 +1,7 @@
 package crm
 
 import (
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +14,18 @@ type ListedNode struct {
 	Addresses []string // of its links, in their order
 
 	from, to int // where its block is in the text
+}
+
+// CopyWithNode returns where pgsqlms remove --replace keeps the corosync.conf at path as it was with the node.
+func CopyWithNode(path, node string) string { return path + ".with-" + node }
+
+// AwaitsReplacement reports whether that command has deleted the node from the file, and pcs has not added it again.
+func AwaitsReplacement(path, node string) bool {
+	if _, err := os.Stat(CopyWithNode(path, node)); err != nil {
+		return false
+	}
+	text, err := os.ReadFile(path)
+	return err == nil && !slices.ContainsFunc(ListedNodes(string(text)), func(n ListedNode) bool { return n.Name == node })
 }
 
 // ListedNodes returns the nodes in the text of a corosync.conf. As for Corosync, a section opens and closes on lines of their own.

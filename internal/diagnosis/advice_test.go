@@ -117,6 +117,16 @@ func TestADeadNodeIsReplacedOnlyBesideAPrimary(t *testing.T) {
 	assert.Contains(t, f.remedy("node-offline"), "pgsqlms remove --replace n3")
 	f.demoted()
 	assert.NotContains(t, f.remedy("node-offline"), "--replace", "it may have the last commits")
+	f.BeingReplaced = []string{"n3"}
+	assert.Contains(t, f.remedy("node-offline"), "run the commands that pgsqlms remove --replace n3 prints")
+}
+
+func TestAStandbyThatHasCaughtUpIsNotSaidToLag(t *testing.T) {
+	f := healthy(t)
+	f.scored("-1")
+	d := diagnosis.Of(f.Survey)
+	assert.True(t, d.Has(diagnosis.ScoreOutdated))
+	assert.False(t, d.Has("score-not-ready"))
 }
 
 func TestKeptDataIsNotToBeDeletedWithoutAWord(t *testing.T) {

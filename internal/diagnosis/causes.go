@@ -65,6 +65,7 @@ var links = []link{
 	{append([]Code{"nobody-to-stream-from", "primary-alone", "promotion-unfinished"}, lowScore...), []Code{ElectionWaits, NoneWithinLimit}, nil, hidden},
 	{[]Code{"nobody-to-stream-from", "under-way"}, []Code{NodeLost}, nil, hidden},
 	{[]Code{"nobody-to-stream-from"}, []Code{NoPrimary}, nil, hidden},
+	{[]Code{"not-joined"}, []Code{"node-offline"}, isBeingReplaced, hidden},
 	{[]Code{"fencing-trouble"}, []Code{NodeLost}, sameNode, brief},
 	{[]Code{NodeLost, "node-offline"}, []Code{"no-quorum"}, nil, brief},
 	{[]Code{NoFenceDevice, "fence-device-down"}, []Code{"no-quorum"}, hasFenceDevices, hidden},
@@ -100,6 +101,10 @@ func isAwaited(_ *Diagnosis, result, cause Case) bool {
 	return slices.Contains(cause.awaits, result.About)
 }
 func isBeingRestored(d *Diagnosis, result, _ Case) bool { return d.isRestoredOn(result.About) }
+
+func isBeingReplaced(d *Diagnosis, result, cause Case) bool {
+	return result.About == cause.About && slices.Contains(d.BeingReplaced, cause.About)
+}
 
 func bansVirtualIP(_ *Diagnosis, result, cause Case) bool {
 	return result.virtualIP != "" && result.virtualIP == cause.virtualIP && result.About == cause.About

@@ -1,6 +1,7 @@
 package diagnosis
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -456,8 +457,8 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 			expected = "none left behind by crm_resource --move or --ban"
 		}
 		one := ReportOn(l.Node, Report("constraint "+name+" "+ConstraintText(l), expected, Removal(l, of)))[0]
-		if todo := undoRemoval(d, l.Node); todo != "" && crm.IsJoinBan(l.ID) {
-			one.ToDo = todo
+		if crm.IsJoinBan(l.ID) {
+			one.ToDo = cmp.Or(undoRemoval(d, l.Node), oldDataBanToDo(d, l.Node), one.ToDo)
 		}
 		if of.Name == d.Resource.Name {
 			one.Blocks = d.blockedBy(l)

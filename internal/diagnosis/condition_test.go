@@ -277,10 +277,14 @@ var examples = map[diagnosis.Code]func(*cluster){
 	"replay-paused":   func(f *cluster) { f.report("n3", func(r *query.Report) { r.ReplayPaused = true }) },
 	"much-to-replay":  (*cluster).behind,
 
-	"no-score":               func(f *cluster) { f.scored("") },
-	"score-banned":           func(f *cluster) { f.scored("-INFINITY") },
-	"score-held":             func(f *cluster) { f.scored("-2") },
-	"score-not-ready":        func(f *cluster) { f.scored("-1") },
+	"no-score":     func(f *cluster) { f.scored("") },
+	"score-banned": func(f *cluster) { f.scored("-INFINITY") },
+	"score-held":   func(f *cluster) { f.scored("-2") },
+	"score-not-ready": func(f *cluster) {
+		f.scored("-1")
+		behind := *f.Others["n1"].Report.Standbys[1].Flush - 100
+		f.Others["n1"].Report.Standbys[1].Flush = &behind
+	},
 	"score-of-not-streaming": func(f *cluster) { f.scored("-1000"); f.Others["n1"].Report.Standbys[1].State = "catchup" },
 	"streams-from-standby": func(f *cluster) {
 		f.scored("-1000")

@@ -436,7 +436,9 @@ var scoreConditions = []Condition{
 		wasRefused, "repair its streaming: pgsqlms status, on the node"),
 	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreHeld },
 		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it"),
-	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreNotReady },
+	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool {
+		return v.ScoreOrNegative() == election.ScoreNotReady && !v.hasCaughtUp()
+	},
 		"it lags more than maxlag, or is being set up", "wait until it has caught up"),
 	ofScore("score-of-not-streaming", LevelError, func(_ *Diagnosis, v *Node) bool { return v.unseenByPrimary() && v.State != StateStreaming },
 		"the primary did not find it streaming", "wait for the primary's next monitor; if it stays, read PostgreSQL's log on the node"),
@@ -447,8 +449,8 @@ var scoreConditions = []Condition{
 				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes with target_session_attrs=primary (read-write before PostgreSQL 14)")
 		}},
 	ofScore(ScoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
-		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v)
-	}, "it did not stream at the primary's last monitor; the next monitor checks again", ""),
+		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v) || v.ScoreOrNegative() == election.ScoreNotReady && v.hasCaughtUp()
+	}, "it did not stream, or had not caught up, at the primary's last monitor; the next monitor checks again", ""),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			meaning := "the primary did not find it streaming"
@@ -480,6 +482,10 @@ func (v *Node) explainScore(is bool, meaning, todo string) []Case {
 		found[0].Blocks = BlocksPromotion
 	}
 	return found
+}
+
+func (v *Node) hasCaughtUp() bool {
+	return v.State == StateStreaming && v.LagBytes != nil && *v.LagBytes == 0
 }
 
 // unseenByPrimary reports whether the node's score shows that the primary did not see it streaming, although it should have.

@@ -69,6 +69,10 @@ const ReplacePage = "docs/nodes.md#replace-a-node"
 
 // offlineNode reports a node that is not in the cluster.
 func (d *Diagnosis) offlineNode(node string) []Case {
+	if slices.Contains(d.BeingReplaced, node) {
+		return Report("its replacement is not finished: this node's corosync.conf lacks it, so do not reload or restart Corosync", "online",
+			"run the commands that pgsqlms remove --replace "+shell.Word(node)+" prints; it may be run again for that")
+	}
 	todo := "check the machine; then " + startNodes(node)
 	if d.Primary != "" && d.Primary != node { // otherwise its disks may have commits that no other node has
 		todo += "; if it is lost for good, prepare a new machine (" + ReplacePage + "), then pgsqlms remove --replace " + shell.Word(node)

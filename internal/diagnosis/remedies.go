@@ -133,6 +133,14 @@ func Removal(l crm.Location, r crm.Resource) string {
 	return Deletion(l.ID)
 }
 
+// oldDataBanToDo returns the remedy for the ban of a node whose data adopt has given up, and "" for another node.
+func oldDataBanToDo(d *Diagnosis, node string) string {
+	if !d.CIB.HasOldData(d.Resource.Clone, node) {
+		return ""
+	}
+	return "leave it: it keeps PostgreSQL from starting on the node's old data, and ends when that data is replaced"
+}
+
 // undoRemoval returns how to start a node that an unfinished pgsqlms remove has banned, while join and remove refuse for want of a
 // primary; otherwise "". A join that replaces the data sets the same ban, so the text states a condition.
 func undoRemoval(d *Diagnosis, node string) string {

@@ -7,7 +7,8 @@ import (
 
 // ofRestore are the conditions that a restore causes on its node. Their usual remedies would have Pacemaker act on the instance, or end
 // its recovery.
-var ofRestore = append([]Code{"silent-here", "unknown-to-pacemaker", "primary-by-hand", "replay-paused", "nobody-to-stream-from"}, instanceDown...)
+var ofRestore = append([]Code{"silent-here", "unknown-to-pacemaker", "primary-by-hand", "replay-paused", "nobody-to-stream-from", "setting-not-applied"},
+	instanceDown...)
 
 // restoringNodes returns the nodes on which an administrator is seen to work on the data of a disabled resource, as in a restore or an
 // upgrade. The signs are a server that Pacemaker has not started, and on this node a backup that awaits its recovery.
@@ -31,7 +32,7 @@ const adoptDeletes = "pgsqlms adopt on the node with the right data, which delet
 // finishRestore is the remedy while data is being worked on. A server may also have been started only to read old rows.
 func (d *Diagnosis) finishRestore() string {
 	return "finish your work on " + strings.Join(d.restoringNodes(), " and ") + "; after a restore or an upgrade, run " + adoptDeletes +
-		"; otherwise stop that server, and ask again"
+		"; if you have started a server only to read from it, stop it, and ask again"
 }
 
 // enableToDo returns the remedy for a disabled resource. enable is the command that ends that. During a restore, Pacemaker would

@@ -16,7 +16,7 @@ import (
 
 // plainFacts are the fields that are no probes, or that have their error beside them under another name.
 var plainFacts = map[reflect.Type]string{
-	reflect.TypeFor[survey.Survey]():     "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait",
+	reflect.TypeFor[survey.Survey]():     "Taken Waited CIB FromDisk Resource Instance NoInstance WatchdogWait BeingReplaced",
 	reflect.TypeFor[check.Facts]():       "Version AppName Hosts Sessions Database SelfTried",
 	reflect.TypeFor[restart.Facts]():     "Version",
 	reflect.TypeFor[check.RepairNeeds](): "Allowed InPlace Source",

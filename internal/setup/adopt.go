@@ -256,8 +256,12 @@ func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt [
 			continue
 		}
 		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node) && p.otherBan(node, crm.RoleUnpromoted) == ""
+		text := "keep PostgreSQL off " + node + ", which keeps its old data"
+		if rebuild {
+			text = "keep PostgreSQL off " + node + " until it has the new data"
+		}
 		for _, change := range p.cib.BanOldData(p.resource.Clone, node, rebuild) {
-			p.AddChange("keep PostgreSQL off "+node+" until it has the new data", change)
+			p.AddChange(text, change)
 		}
 		if rebuild {
 			rebuilt = append(rebuilt, node)

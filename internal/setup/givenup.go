@@ -91,5 +91,5 @@ func (p *adoptPlanner) compareWAL(record election.Record, at wal.Position, ends 
 		return
 	}
 	p.Warn(check, strings.Join(found, "; ")+"; the last primary was "+record.Node, "that you do not need the commits in that WAL, as after a restore",
-		"otherwise run the command on the node with the most WAL; to save rows later, add --keep NODE")
+		"otherwise run the command on the node with the most WAL; rows can be saved later only from a node that keeps its data")
 }

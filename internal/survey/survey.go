@@ -94,6 +94,8 @@ type Survey struct {
 	Corosync probe.Result[crm.Quorum]
 	Qdevice  probe.Result[bool] // whether Corosync has one; queried only if NeedsQdevice
 
+	BeingReplaced []string // the nodes for which crm.AwaitsReplacement holds on this node
+
 	WatchdogWait time.Duration // see crm.AdvisedWatchdogWait; only if sbd runs
 }
 
@@ -197,6 +199,11 @@ func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
 	f := Survey{Taken: now, Waited: max(ToolWait, command.Patience(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
 	s.askWatchdog(&f)
+	for _, node := range f.CIB.NodeNames {
+		if crm.AwaitsReplacement(s.CorosyncFile, node) {
+			f.BeingReplaced = append(f.BeingReplaced, node)
+		}
+	}
 	var err error
 	if f.Resource, err = s.choose(f); err != nil {
 		return f, err

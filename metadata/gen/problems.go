@@ -233,7 +233,7 @@ var codes = []problem{
 		"Wait until it has caught up"},
 	{"score-of-not-streaming", "The primary's last monitor did not find the standby streaming",
 		"If it stays, read the standby's log"},
-	{"score-outdated", "The standby streams, but did not at the primary's last monitor",
+	{"score-outdated", "The standby streams, but did not, or had not caught up, at the primary's last monitor",
 		"Wait for the next monitor"},
 	{"setting-not-applied", "The node has not applied a change of `pgsqlms config` yet",
 		"If it stays, upgrade an older agent, or read its warnings in Pacemaker's log"},

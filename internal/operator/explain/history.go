@@ -105,6 +105,8 @@ func (p promotionView) lostCell() console.Cell {
 		return console.Cell{Text: console.Bytes(*p.LostBytes) + " of " + console.Clean(p.LostOn) + ", commits at risk", Color: console.Red}
 	case p.Risk != "", p.Forced && !p.Settled:
 		return console.Cell{Text: "commits at risk", Color: console.Red}
+	case p.Adopted:
+		return console.Cell{Text: "see the notes", Color: console.Yellow}
 	case p.LostBytes != nil && *p.LostBytes == 0:
 		return console.Cell{Text: "nothing"}
 	case p.LostBytes != nil && p.LostOn != "":
@@ -143,7 +145,7 @@ func (v HistoryView) footnotes() (notes []string) {
 	if has(func(p promotionView) bool {
 		return !p.Skipped && (p.At == nil || p.AtMost || p.To == "" || p.Reason == "")
 	}) {
-		notes = append(notes, "- not noted: the promotion was made by hand, by an older version, or before the last ones that the promotion record keeps; "+
+		notes = append(notes, "- not noted: the promotion was made by hand, by a restore, by an older version, or before the last ones that the promotion record keeps; "+
 			"Pacemaker's log of that time may tell")
 	}
 	var unknown []string

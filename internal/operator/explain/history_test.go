@@ -126,6 +126,6 @@ func TestHistoryNamesTheCommandsThatGiveUpData(t *testing.T) {
 	f.CIB.Properties[crm.AdoptionsProperty("pgsqld")] = past.AdoptionNotes([]past.Adoption{{Node: "n1", Time: time.Unix(1990, 0)}})
 	text := HistoryOf(f).Text(console.Style{Columns: console.MostColumns})
 	require.Regexp(t, `(?m)^ 3 .* forced by pgsqlms failover +commits at risk$`, text)
-	require.Regexp(t, `(?m)^ 4 .* pgsqlms adopt `, text)
+	require.Regexp(t, `(?m)^ 4 .* pgsqlms adopt +see the notes$`, text)
 	require.Contains(t, text, "pgsqlms adopt made the data of n1 the cluster's")
 }

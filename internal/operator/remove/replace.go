@@ -27,12 +27,9 @@ type corosyncFile struct {
 	err        error
 }
 
-// copyOf returns where the file is kept as it was with the node's block.
-func copyOf(path, node string) string { return path + ".with-" + node }
-
 func readCorosyncFile(path, node string) corosyncFile {
 	text, err := os.ReadFile(path)
-	before, unread := os.ReadFile(copyOf(path, node))
+	before, unread := os.ReadFile(crm.CopyWithNode(path, node))
 	if errors.Is(unread, fs.ErrNotExist) {
 		unread = nil
 	}
@@ -80,7 +77,7 @@ func (p *planner) planReplacement() {
 	default:
 		if listed {
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is deleted from %s on this node, so that pcs can add it again; Corosync is not reloaded, and %s keeps the old text",
-				p.node, file.path, copyOf(file.path, p.node)))
+				p.node, file.path, crm.CopyWithNode(file.path, p.node)))
 		}
 		p.planAddition(old, online)
 	}
@@ -134,7 +131,7 @@ func (r *remover) unlist(context.Context) error {
 		return file.err
 	}
 	r.Say("deletes %s from %s", r.v.Node, file.path)
-	if err := safefile.Replace(copyOf(file.path, r.v.Node), file.text, 0o644); err != nil {
+	if err := safefile.Replace(crm.CopyWithNode(file.path, r.v.Node), file.text, 0o644); err != nil {
 		return err
 	}
 	return safefile.Replace(safefile.Resolve(file.path), old.RemovedFrom(file.text), 0o644)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"pgsqlms/internal/crm"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/survey"
@@ -40,8 +41,12 @@ func TestAReplacementKeepsTheAddressesOfTheNode(t *testing.T) {
 		assert.Equal(t, []string{"pcs cluster node add n3 addr=192.0.2.3 addr=fd00::3 --enable --start --wait"}, plan.Next)
 		assert.NotContains(t, fmt.Sprint(plan.Checks), "warning")
 		require.NoError(t, r.unlist(t.Context()))
+		assert.True(t, crm.AwaitsReplacement(path, "n3"))
+		assert.False(t, crm.AwaitsReplacement(path, "n4"), "a node that the file lacks for another reason")
 		assert.Equal(t, corosyncFile{path: path, text: corosyncConf(""), before: whole}, readCorosyncFile(path, "n3"))
 	}
+	require.NoError(t, os.WriteFile(path, []byte(whole), 0o600)) // as pcs does
+	assert.False(t, crm.AwaitsReplacement(path, "n3"))
 }
 
 func TestAReplacementIsRefused(t *testing.T) {
