@@ -59,6 +59,7 @@ func runCommand(args, environ []string, stdout, stderr io.Writer) int {
 	return int(operator.Run(ctx, cli.Process{
 		Args: args, Environ: environ, Stdin: os.Stdin, Stdout: stdout, Stderr: stderr, Again: again,
 		Asks: isTerminal(os.Stdin), Terminal: isTerminal(stdout), Columns: columns, Rows: rows, Version: version(),
+		ShowStatus: agent.StatusWriter(environ),
 	}))
 }
 

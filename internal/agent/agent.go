@@ -133,17 +133,21 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 
 // newAgent reads the parameters and builds the parts for one action.
 func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal) *agent {
-	env := func(name string) string { return command.Variable(p.Environ, name) }
-	conf := action.ReadConfig(ctx, sys, req, env("PGSQLMS_LOG_DIR"))
+	conf := action.ReadConfig(ctx, sys, req, command.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
 		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, CRM: sys.Cluster, Host: sys.Host},
 		Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
-		RunDir:  cmp.Or(env("HA_RSCTMP"), past.DefaultRecentDir),
+		RunDir:  runDir(p.Environ),
 		Environ: p.Environ, Program: p.Version, LimitsOf: limitsOf,
 	}
 	a.DB = sys.Open(a.Conf.Instance())
 	a.Assemble()
 	return &agent{a}
+}
+
+// runDir returns the directory of the state file.
+func runDir(environ []string) string {
+	return cmp.Or(command.Variable(environ, "HA_RSCTMP"), past.DefaultRecentDir)
 }
 
 // stateUnknown fails an action that cannot find out the state of the instance.

@@ -35,7 +35,6 @@ func (a *agent) monitorInstance(ctx context.Context) (ocf.ExitCode, error) {
 		if a.Conf.Repair != metadata.RepairOff { // the other nodes have only their own version probed again
 			a.Status.PublishVersionAgain(ctx)
 		}
-		a.Status.Doubt()
 		a.Divergence.ResumeRepair(ctx)
 		a.Status.ResetDegraded()
 	}
@@ -114,9 +113,6 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.noteAttributesLost()
 	}
 	if err == nil && a.Req.Recurring() {
-		if status.Streams() {
-			a.Status.Reclaim(ctx)
-		}
 		a.removeStaleBans(ctx)
 		a.takeUpLeftovers(ctx, status)
 		a.Delay.Publish(ctx, status.ApplyDelay)
@@ -183,7 +179,6 @@ func (a *agent) monitorPrimary(ctx context.Context, status query.Status) (ocf.Ex
 	inTime := !a.Scores.Last().UpkeepLate && time.Since(began) < max(timing.MonitorQueryTimeout, a.Req.Timeout/3)
 	if inTime && !a.Storage.IsStalled() { // otherwise the cluster or the storage does not answer
 		a.Status.ShowText(ctx, "")
-		a.Status.Reclaim(ctx)
 		a.Status.PublishVersion(ctx)
 		a.Restarts.Monitor(ctx)
 		a.Upstream.Monitor(ctx, status)

@@ -14,7 +14,6 @@ import (
 // start starts the instance, always as a standby: only a promotion makes a primary. A crashed primary replays its own WAL first.
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
-	a.Status.Doubt()
 	a.recallConstraints(ctx)
 	a.Crashes.AllowStart(ctx)
 	if err := a.Storage.RefuseHung(); err != nil {

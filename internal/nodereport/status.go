@@ -57,6 +57,9 @@ func CodeOfAnswer(up remote.Upstream, err error) Code {
 // StatusAttribute returns the name of the private attribute that has a Status.
 func StatusAttribute(resource string) string { return "status-" + resource }
 
+// StatusWriter has the agent of this node show a status. An empty text clears it.
+type StatusWriter func(ctx context.Context, node, resource string, status Status) error
+
 // Publisher is what Publish needs of Pacemaker.
 type Publisher interface {
 	SetPrivate(ctx context.Context, node, name, value string) error

@@ -6,8 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"pgsqlms/internal/agent"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/test/sim/machine"
 )
 
@@ -57,7 +59,7 @@ func (r manualRejoin) run() error {
 	if err := r.await(2*time.Minute, func() bool { return r.postgres.StreamsFrom(n.Node) != nil }); err != nil {
 		return err
 	}
-	return sys.Cluster.SetStatus(r.process.Context(), n.Name, r.resource, "")
+	return agent.StatusWriterOn(sys, nil)(r.process.Context(), n.Name, r.resource, nodereport.Status{})
 }
 
 // hasSource reports whether the source is the primary, also in this node's partition.

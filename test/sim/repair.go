@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 
+	"pgsqlms/internal/agent"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/operator/rejoin"
@@ -44,7 +45,7 @@ func (c *cluster) repairStandby(p *machine.Process, environ []string) {
 		System: rejoin.System{Cluster: c.pacemaker.ForRejoin(p), Node: r}, Journal: r,
 		Log:     ocf.NewLogger(metadata.Name, c.resource, nil, agentLog{c, p, io.Discard}, false),
 		Request: ocf.ParseRequest([]string{metadata.RepairProcess}, environ, c.world.Now()),
-	})
+	}, agent.StatusWriterOn(r.System, environ))
 }
 
 func (r *repairNode) Read() ([]past.Entry, error) {

@@ -95,9 +95,20 @@ type Parts struct {
 
 // Assemble opens the state file in RunDir, and builds the parts. The fields above State must be set.
 func (a *Parts) Assemble() {
+	a.openState()
+	a.Wire()
+}
+
+// StatusReporter builds only the part that writes the node's status. It needs neither the resource's parameters nor PostgreSQL.
+func StatusReporter(env action.Env, runDir string) *nodestatus.Reporter {
+	a := &Parts{Env: env, RunDir: runDir}
+	a.openState()
+	return &nodestatus.Reporter{Env: env, State: section[nodestatus.State](a)}
+}
+
+func (a *Parts) openState() {
 	a.Dir = state.NewDir(a.Req, a.Host, a.RunDir)
 	a.State = state.Open(a.StateFile(), a.Log, reconcile)
-	a.Wire()
 }
 
 // Wire builds the parts, each from those that it may import.

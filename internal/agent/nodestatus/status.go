@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
-	"pgsqlms/metadata"
 )
 
 // rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
@@ -55,23 +54,6 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.Host, m.StatusWrittenAt, rewriteInterval) {
 		return
 	}
-	r.write(ctx, n)
-}
-
-// Doubt notes that the attribute may have a text which the state file lacks. The repair process writes the status for as long as no
-// monitor does, and may end before the cause of its text has.
-func (r *Reporter) Doubt() { r.State.Update(func(m *State) { m.StatusWrittenAt = time.Time{} }) }
-
-// Reclaim writes the status once after Doubt, or after the loss of the state file. It is for the monitor of a healthy instance, from
-// which on the agent is the only writer again.
-func (r *Reporter) Reclaim(ctx context.Context) {
-	if m := r.State.Get(); r.Conf.Repair != metadata.RepairOff && m.StatusWrittenAt.IsZero() && m.StatusText == "" {
-		r.write(ctx, Notice{})
-	}
-}
-
-func (r *Reporter) write(ctx context.Context, n Notice) {
-	text, same := n.Text, r.State.Get().StatusText == n.Text
 	ctx, cancel := r.Req.FinalContext(ctx)
 	defer cancel()
 	self, err := r.Req.NodeName(ctx)
@@ -86,6 +68,17 @@ func (r *Reporter) write(ctx context.Context, n Notice) {
 		r.Log.Warnf("%s", text)
 	}
 	r.State.Update(func(m *State) { m.StatusText, m.StatusSubject, m.StatusWrittenAt = text, n.Subject, r.Host.Now() })
+}
+
+// ShowOfRepair shows how a repair of this node is going. No monitor runs while the instance is stopped, so the repair calls this
+// itself. The state file gets the text, and the first monitor that finds nothing wrong therefore clears it, even if the repair has
+// ended long before. The subject stays: a monitor that still finds the cause of the repair does not replace the text at once.
+func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status nodereport.Status) error {
+	if err := status.Publish(ctx, r.CRM, node, r.Req.Instance); err != nil {
+		return err
+	}
+	r.State.Save(func(m *State) { m.StatusText = status.Text })
+	return nil
 }
 
 // ShowWarning shows the warning, unless the status has more to say than that PostgreSQL replays its WAL.

@@ -10,7 +10,7 @@ import (
 
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/metadata"
+	"pgsqlms/internal/nodereport"
 )
 
 // Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at every monitor.
@@ -48,17 +48,19 @@ func TestStatusIsNotRewrittenForItsNumbers(t *testing.T) {
 	})(t)
 }
 
-// The repair process leaves a status that the state file lacks.
-func TestAHealthyMonitorEndsTheStatusOfARepair(t *testing.T) {
+func TestAMonitorEndsTheStatusThatARepairHasLeft(t *testing.T) {
 	a, cluster := agenttest.New(nil)
-	a.Conf.Repair = metadata.RepairRewind
-	reclaimed := func() bool {
-		require.NoError(t, cluster.SetStatus(t.Context(), "b", "pgsqld", "not rebuilt"))
-		a.Status.Reclaim(t.Context())
-		return cluster.Status["b"] == ""
-	}
-	assert.True(t, reclaimed(), "without a state file")
-	assert.False(t, reclaimed(), "no monitor writes without a cause")
-	a.Status.Doubt()
-	assert.True(t, reclaimed())
+	a.UseRunDir(t.TempDir())
+	require.NoError(t, a.Status.ShowOfRepair(t.Context(), "b", nodereport.Status{Text: "not rebuilt"}))
+	assert.Equal(t, "not rebuilt", agenttest.ReadState(a.StateFile()).StatusText, "the monitor is another process")
+	a.Status.ShowText(t.Context(), "")
+	assert.Empty(t, cluster.Status["b"])
+}
+
+func TestTheCauseOfARepairDoesNotReplaceItsStatusAtOnce(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	a.Status.ShowText(t.Context(), "does not stream")
+	require.NoError(t, a.Status.ShowOfRepair(t.Context(), "b", nodereport.Status{Text: "under repair"}))
+	a.Status.ShowText(t.Context(), "does not stream")
+	assert.Equal(t, "under repair", cluster.Status["b"])
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/survey"
 )
 
@@ -31,6 +32,8 @@ type Process struct {
 	Columns  int  // of that terminal; 0 if unknown
 	Rows     int  // the same
 	Version  string
+
+	ShowStatus nodereport.StatusWriter // for a repair of this node
 
 	// Again is closed on the second termination signal, and may be nil. The first signal cancels the context of Run.
 	Again <-chan struct{}

@@ -21,6 +21,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/operatortest"
 	"pgsqlms/internal/operator/procedure"
@@ -119,6 +120,9 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	uid, err := strconv.ParseUint(me.Uid, 10, 32)
 	require.NoError(t, err)
 	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}, Stdout: &w.out, Stderr: &w.out}, Output: cli.OutputText, Now: time.Now}
+	c.ShowStatus = func(ctx context.Context, node, resource string, status nodereport.Status) error {
+		return status.Publish(ctx, survey.NewSurveyor(c.Environ, resource).Cluster, node, resource)
+	}
 	f := divergedFacts(t)
 	f.Instance.Instance = pg.New(pg.Config{
 		BinDir: w.Dir, PGData: w.data, Host: w.Dir, Port: 5432, User: command.User{Name: me.Username, UID: uint32(uid), Home: w.Dir},

@@ -92,8 +92,8 @@ type RepairSystem struct {
 }
 
 // RepairOn is the repair process in the simulator. The caller holds past.RepairLock.
-func RepairOn(ctx context.Context, s RepairSystem) cli.ExitCode {
-	return runRepair(ctx, (&cli.Call{Output: cli.OutputText, Now: time.Now}), s)
+func RepairOn(ctx context.Context, s RepairSystem, show nodereport.StatusWriter) cli.ExitCode {
+	return runRepair(ctx, &cli.Call{Process: cli.Process{ShowStatus: show}, Output: cli.OutputText, Now: time.Now}, s)
 }
 
 func runRepair(ctx context.Context, c *cli.Call, s RepairSystem) cli.ExitCode {
@@ -418,7 +418,7 @@ func (r *repairer) publish(ctx context.Context, found repairSurvey, status noder
 	}
 	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
-	if err := status.Publish(ctx, r.s.Cluster, found.Node, found.Resource.Name); err != nil {
+	if err := r.c.ShowStatus(ctx, found.Node, found.Resource.Name, status); err != nil {
 		r.log.Infof("repair: the node's status cannot be shown (%s): %v", text, err)
 		return
 	}

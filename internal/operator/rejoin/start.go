@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
+	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
@@ -52,7 +53,7 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 	// Clear the status now. Until the next monitor does, the node would still be shown as diverged.
 	bounded, cancel = command.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
 	defer cancel()
-	_ = r.crm.SetStatus(bounded, r.v.Node, resource.Name, "")
+	_ = r.Call.ShowStatus(bounded, r.v.Node, resource.Name, nodereport.Status{})
 	return nil
 }
 

@@ -31,7 +31,6 @@ type Cluster interface {
 	BanForRejoin(ctx context.Context, clone, node string) error
 	UnbanAfterRejoin(ctx context.Context, clone, node string) error
 	Cleanup(ctx context.Context, resource, node string) error
-	SetStatus(ctx context.Context, node, resource, text string) error
 	SetRepairs(ctx context.Context, resource, node, value string) error
 }
 

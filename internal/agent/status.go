@@ -1,0 +1,29 @@
+package agent
+
+import (
+	"context"
+	"io"
+
+	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/nodereport"
+	"pgsqlms/internal/ocf"
+	"pgsqlms/metadata"
+)
+
+// StatusWriter returns the function by which a repair on this machine has the agent write the node's status. The agent is the only
+// writer of that attribute, so that it always knows which text it has to clear.
+func StatusWriter(environ []string) nodereport.StatusWriter {
+	return StatusWriterOn(system.Local(environ), environ)
+}
+
+// StatusWriterOn is StatusWriter on the given system, which may be a simulated one.
+func StatusWriterOn(sys system.System, environ []string) nodereport.StatusWriter {
+	return func(ctx context.Context, node, resource string, status nodereport.Status) error {
+		log := ocf.NewLogger(metadata.Name, resource, nil, io.Discard, false)
+		defer log.Close()
+		env := action.Env{Req: action.New(ocf.Request{Instance: resource}, sys.Cluster), Log: log, CRM: sys.Cluster, Host: sys.Host}
+		return assembly.StatusReporter(env, runDir(environ)).ShowOfRepair(ctx, node, status)
+	}
+}
