@@ -279,6 +279,9 @@ func (s *State) readInstances(root *etree.Element) {
 			}
 		}
 		i.splitPending(promotable)
+		// A pending promotion replaces the start in the instance's history. crm_mon then shows a failure again which that start had
+		// ended (update_resource_state in unpack.c). Pacemaker promotes no instance that has really failed.
+		i.Failed = i.Failed && i.Pending != Promoting
 		on := e.SelectElements("node")
 		if len(on) == 0 {
 			s.Instances = append(s.Instances, i)

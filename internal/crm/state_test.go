@@ -28,6 +28,16 @@ func stateOf(t *testing.T, name string) State {
 	return s
 }
 
+func TestAnOldFailureDoesNotCountDuringAPromotion(t *testing.T) {
+	for role, want := range map[string]bool{"Unpromoted": true, Stopping: true, Promoting: false} {
+		failed := strings.NewReplacer(`failed="false"`, `failed="true"`, `role="Unpromoted"`, `role="`+role+`"`)
+		s, err := ParseState(failed.Replace(fromFile(t, "healthy.mon.xml")))
+		require.NoError(t, err)
+		i, _ := s.On("pgsqld", "n2")
+		require.Equal(t, want, i.Failed, role)
+	}
+}
+
 func TestParseStateOfAHealthyCluster(t *testing.T) {
 	s := stateOf(t, "healthy.mon.xml")
 	require.Equal(t, "n3", s.DC)
