@@ -48,8 +48,15 @@ func (c *clients) upgradeAndUndo() {
 	r.sqlOn("n1", "create table ballast with (fillfactor = 10) as select repeat('x', 500) from generate_series(1, 128 * "+cmp.Or(os.Getenv("UPGRADE_MB"), "20")+")")
 	t.Log("the data has", r.sqlOn("n1", "select pg_size_pretty(pg_database_size('postgres'))"))
 
-	_, lost := c.during("major upgrade", func() { r.perform(task{"upgrades.md", "Major upgrade of PostgreSQL"}) })
+	r.as("n1", "pgsqlms config set wal_level=logical --yes; pgsqlms restart --pending --yes; pgsqlms switchover n1 --yes")
+	r.sqlOn("n1", "select pg_create_logical_replication_slot('orders', 'pgoutput')")
+
+	var said string
+	_, lost := c.during("major upgrade", func() { said = r.perform(task{"upgrades.md", "Major upgrade of PostgreSQL"}) })
 	assert.Empty(t, lost)
+	said = strings.Join(strings.Fields(said), " ")
+	assert.Contains(t, said, `logical slots of /var/lib/postgresql/15/main are lost: ["orders"]`)
+	assert.Contains(t, said, "neither can a second site")
 	c.assertWroteBeforeStandbys()
 	if os.Getenv("UPGRADE_MB") != "" {
 		r.assertVersion("17")

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"pgsqlms/internal/pg"
+
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -70,4 +72,34 @@ func TestRealAccessRules(t *testing.T) {
 	assert.Equal(t, own, read())
 	left, _ := filepath.Glob(filepath.Join(s.DataDir, tempPrefix+"*"))
 	assert.Empty(t, left)
+}
+
+// applyRule has the server's own pg_hba.conf begin with text, and returns why a managed rule is refused beside it.
+func (s server) applyRule(t *testing.T, text, rule string) (refusal error) {
+	t.Helper()
+	const own = "local all all peer\nhost replication all 203.0.113.2/32 md5\n"
+	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, "pg_hba.conf"), []byte(text+own), 0o600))
+	return ValidateAccess(t.Context(), s.Config, List{Access: rule}, func() ([]string, error) { return []string{"203.0.113.2"}, nil })
+}
+
+func TestRealRulesWithOAuth(t *testing.T) {
+	s := newServer(t)
+	if major, err := pg.New(s.Config).Version(); assert.NoError(t, err) && major < oauthMajor {
+		t.Skip("this version lacks the method oauth")
+	}
+	const oauth = `host shop all 192.0.2.0/24 oauth issuer="https://login.example.com" scope=openid`
+	require.ErrorContains(t, s.applyRule(t, "", oauth), "oauth_validator_libraries")
+	require.NoError(t, os.WriteFile(filepath.Join(s.DataDir, autoConfName), []byte("oauth_validator_libraries = 'validator'\n"), 0o600))
+	assert.NoError(t, s.applyRule(t, "", oauth))
+	assert.NoError(t, s.applyRule(t, oauth+"\n", "host shop shop 198.51.100.0/24 scram-sha-256"))
+}
+
+// Up to PostgreSQL 13, a backslash does not continue a comment. The rule after it then locks the agent out.
+func TestRealCommentIsContinuedAsTheServerDoesIt(t *testing.T) {
+	s := newServer(t)
+	require.NoError(t, s.control("start"))
+	refusal := s.applyRule(t, "# C:\\\nlocal all all reject\n", "host shop shop 198.51.100.0/24 md5")
+	rejects := s.sql("select count(*) from pg_hba_file_rules where auth_method = 'reject'") == "1"
+	assert.Equal(t, rejects, refusal != nil, "%v", refusal)
+	t.Log("the server reads the rule:", rejects)
 }
