@@ -151,6 +151,14 @@ func OrNone(names []string) string {
 	return strings.Join(names, ", ")
 }
 
+// And joins names as in "n1, n2 and n3".
+func And(names []string) string {
+	if last := len(names) - 1; last > 0 {
+		return strings.Join(names[:last], ", ") + " and " + names[last]
+	}
+	return strings.Join(names, "")
+}
+
 // OrUnset returns s, or "(not set)" if it is empty.
 func OrUnset(s string) string {
 	if s == "" {

@@ -25,7 +25,18 @@ func AwaitsReplacement(path, node string) bool {
 		return false
 	}
 	text, err := os.ReadFile(path)
-	return err == nil && !slices.ContainsFunc(ListedNodes(string(text)), func(n ListedNode) bool { return n.Name == node })
+	_, listed := FindListedNode(string(text), node)
+	return err == nil && !listed
+}
+
+// FindListedNode returns the node with this name in the text of a corosync.conf.
+func FindListedNode(text, name string) (ListedNode, bool) {
+	for _, node := range ListedNodes(text) {
+		if node.Name == name {
+			return node, true
+		}
+	}
+	return ListedNode{}, false
 }
 
 // ListedNodes returns the nodes in the text of a corosync.conf. As for Corosync, a section opens and closes on lines of their own.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"time"
 )
@@ -14,8 +15,7 @@ import (
 type SBD struct {
 	File     string
 	Timeout  time.Duration // of the watchdog, unless HasDisk
-	HasDisk  bool          // a shared disk, whose header has the timeout
-	Devices  string        // SBD_DEVICE, with semicolons between them
+	Devices  []string      // the shared disks
 	Watchdog string        // SBD_WATCHDOG_DEV
 	Changed  bool          // the file was written after the daemon had started
 
@@ -41,17 +41,31 @@ func ReadSBD(root string) (SBD, error) {
 		variables[strings.TrimSpace(name)] = strings.Trim(value, "\"' \t\r\n")
 	}
 	options := variables["SBD_OPTS"]
-	value := cmp.Or(optionValue(options, "-1"), variables["SBD_WATCHDOG_TIMEOUT"], "5") // main in sbd-inquisitor.c
+	value := cmp.Or(variables["SBD_WATCHDOG_TIMEOUT"], "5") // main in sbd-inquisitor.c
+	if given := optionValues(options, "-1"); len(given) > 0 {
+		value = cmp.Or(given[len(given)-1], value)
+	}
+	devices := strings.FieldsFunc(variables["SBD_DEVICE"], func(r rune) bool { return r == ';' || r == ' ' })
 	timeout, ok := Duration(value)
 	if !ok {
 		return SBD{}, fmt.Errorf("%s: found the timeout %q, expected a number of seconds", path, value)
 	}
 	started, err := os.Stat(root + "/run/sbd.pid")
 	return SBD{
-		File: path, Timeout: timeout.Truncate(time.Second), HasDisk: variables["SBD_DEVICE"]+optionValue(options, "-d") != "",
-		Devices: variables["SBD_DEVICE"], Watchdog: variables["SBD_WATCHDOG_DEV"],
+		File: path, Timeout: timeout.Truncate(time.Second),
+		Devices: slices.Concat(devices, optionValues(options, "-d")), Watchdog: variables["SBD_WATCHDOG_DEV"],
 		Changed: err == nil && written.ModTime().After(started.ModTime()), SyncUnset: variables["SBD_SYNC_RESOURCE_STARTUP"] == "",
 	}, nil
+}
+
+// HasDisk reports whether sbd uses a shared disk, whose header has the watchdog's timeout.
+func (s SBD) HasDisk() bool { return len(s.Devices) > 0 }
+
+// WatchdogWaits returns the lowest safe value of stonith-watchdog-timeout, and the advised one. With a qdevice, a node that is cut off
+// may learn up to its sync_timeout later that it has no quorum.
+func (s SBD) WatchdogWaits(qdeviceSync time.Duration) (least, advised time.Duration) {
+	least = s.Timeout + FeedingMargin + qdeviceSync.Round(time.Second)
+	return least, max(least, 2*s.Timeout)
 }
 
 // FeedingMargin covers the 4 s for which sbd goes on feeding the watchdog of a node that has lost quorum (timeout_io and
@@ -62,19 +76,20 @@ const FeedingMargin = 5 * time.Second
 // shared disk has the timeout in its header, a qdevice adds its own, and sbd may run with an earlier one.
 func AdvisedWatchdogWait(root string) time.Duration {
 	sbd, err := ReadSBD(root)
-	if qdevice, unread := HasQdevice(root + CorosyncFile); err != nil || unread != nil || qdevice || sbd.HasDisk || sbd.Changed {
+	if qdevice, unread := HasQdevice(root + CorosyncFile); err != nil || unread != nil || qdevice || sbd.HasDisk() || sbd.Changed {
 		return 0
 	}
-	return max(2*sbd.Timeout, sbd.Timeout+FeedingMargin)
+	_, advised := sbd.WatchdogWaits(0)
+	return advised
 }
 
-// optionValue returns the last value of a short option, or "".
-func optionValue(options, name string) (value string) {
+// optionValues returns the values of a short option, in their order.
+func optionValues(options, name string) (values []string) {
 	words := strings.Fields(options)
 	for n, next := range append(words, "")[1:] {
 		if joined, found := strings.CutPrefix(words[n], name); found {
-			value = cmp.Or(joined, next)
+			values = append(values, cmp.Or(joined, next))
 		}
 	}
-	return value
+	return values
 }

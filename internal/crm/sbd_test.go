@@ -24,7 +24,8 @@ func TestReadSBD(t *testing.T) {
 		"#SBD_WATCHDOG_TIMEOUT=9\n#SBD_DEVICE=/a\nSBD_DEVICE=\"\"": {Timeout: 5 * time.Second},
 		"SBD_WATCHDOG_TIMEOUT=9\nSBD_WATCHDOG_TIMEOUT=\"15s\"\n":   {Timeout: 15 * time.Second},
 		"SBD_WATCHDOG_TIMEOUT=9\nSBD_OPTS=\"-n db-1 -1 20\"":       {Timeout: 20 * time.Second},
-		"SBD_DEVICE=/dev/a": {Timeout: 5 * time.Second, HasDisk: true, Devices: "/dev/a"},
+		"SBD_DEVICE=/a;/b":        {Timeout: 5 * time.Second, Devices: []string{"/a", "/b"}},
+		"SBD_OPTS=\"-d /a -d/b\"": {Timeout: 5 * time.Second, Devices: []string{"/a", "/b"}},
 	} {
 		write("/etc/sysconfig/sbd", text+"\nSBD_SYNC_RESOURCE_STARTUP=yes", 1)
 		found, err := ReadSBD(root)

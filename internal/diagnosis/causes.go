@@ -103,7 +103,7 @@ func isAwaited(_ *Diagnosis, result, cause Case) bool {
 func isBeingRestored(d *Diagnosis, result, _ Case) bool { return d.isRestoredOn(result.About) }
 
 func isBeingReplaced(d *Diagnosis, result, cause Case) bool {
-	return result.About == cause.About && slices.Contains(d.BeingReplaced, cause.About)
+	return sameNode(d, result, cause) && slices.Contains(d.BeingReplaced, cause.About)
 }
 
 func bansVirtualIP(_ *Diagnosis, result, cause Case) bool {

@@ -156,7 +156,7 @@ func fencingToDo(f crm.Fencing) string {
 var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(len(d.primaries) > 1, strings.Join(d.primaries, " and ")+" run primaries: whatever commits on one is not on the other",
+			return ReportIf(len(d.primaries) > 1, console.And(d.primaries)+" run primaries: whatever commits on one is not on the other",
 				"one primary", d.twoPrimariesToDo())
 		}},
 	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
@@ -225,7 +225,7 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 	if d.InMaintenanceMode() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {
 		return "keep clients away; compare pgsqlms history on these nodes; stop none of them before you know which commits to keep"
 	}
-	others := strings.Join(slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }), " and ")
+	others := console.And(slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }))
 	return fmt.Sprintf("%s is the cluster's primary; save what was committed on %s, which Pacemaker stops; then pgsqlms rejoin there", promoted[0], others)
 }
 
@@ -248,7 +248,7 @@ func (d *Diagnosis) hangingCommits() []Case {
 	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
 	todo := "bring standbys back"
 	if len(catchUp) > 0 {
-		text += ", but " + strings.Join(catchUp, " and ") + " must catch up first"
+		text += ", but " + console.And(catchUp) + " must catch up first"
 	}
 	if len(connected)+len(catchUp) >= rule.Need {
 		todo = waitFor(catchUp)
@@ -292,7 +292,7 @@ func (d *Diagnosis) listedStandbys() (connected, gone, catchUp []string) {
 
 // waitFor is the remedy where standbys only need time.
 func waitFor(standbys []string) string {
-	return "wait for " + strings.Join(standbys, " and ") + " to catch up"
+	return "wait for " + console.And(standbys) + " to catch up"
 }
 
 // aloneRemedy says what ends the time of the record's primary without a synchronous standby.

@@ -2,8 +2,8 @@ package diagnosis
 
 import (
 	"slices"
-	"strings"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/shell"
 )
@@ -40,7 +40,7 @@ var followerConditions = []Condition{
 	},
 	{Code: followerAway, Level: LevelError, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			where := "on " + strings.Join(f.Nodes, " and ")
+			where := "on " + console.And(f.Nodes)
 			if len(f.Nodes) == 0 {
 				where = "nowhere"
 			}
@@ -51,7 +51,7 @@ var followerConditions = []Condition{
 	{Code: "follower-apart", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
 			return ReportOn(d.PromotedNode(), ReportIf(d.misplaced(f) && !f.bound && len(f.Nodes) > 0,
-				f.Name+" runs on "+strings.Join(f.Nodes, " and ")+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
+				f.Name+" runs on "+console.And(f.Nodes)+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-under-way", Level: LevelWarning, Shown: InStatus | InTitle,

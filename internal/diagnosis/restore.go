@@ -2,7 +2,8 @@ package diagnosis
 
 import (
 	"slices"
-	"strings"
+
+	"pgsqlms/internal/console"
 )
 
 // ofRestore are the conditions that a restore causes on its node. Their usual remedies would have Pacemaker act on the instance, or end
@@ -31,7 +32,7 @@ const adoptDeletes = "pgsqlms adopt on the node with the right data, which delet
 
 // finishRestore is the remedy while data is being worked on. A server may also have been started only to read old rows.
 func (d *Diagnosis) finishRestore() string {
-	return "finish your work on " + strings.Join(d.restoringNodes(), " and ") + "; after a restore or an upgrade, run " + adoptDeletes +
+	return "finish your work on " + console.And(d.restoringNodes()) + "; after a restore or an upgrade, run " + adoptDeletes +
 		"; if you have started a server only to read from it, stop it, and ask again"
 }
 

@@ -28,7 +28,7 @@ func TestWatchdogTimeouts(t *testing.T) {
 		"a default qdevice":      {crm.SBD{Timeout: 5 * s}, 3 * s, 30 * s, "0", "qdevice-outlasts-watchdog"},
 		"the manual's qdevice":   {crm.SBD{Timeout: 15 * s}, 3 * s, 10 * s, "30", ""},
 		"no wait for a qdevice":  {crm.SBD{Timeout: 10 * s}, 3 * s, 10 * s, "20", "watchdog-wait-short"},
-		"a disk":                 {crm.SBD{HasDisk: true}, 3 * s, 30 * s, "10", "watchdog-on-disk"},
+		"a disk":                 {crm.SBD{Devices: []string{"/dev/a"}}, 3 * s, 30 * s, "10", "watchdog-on-disk"},
 		"as pcs writes it":       {crm.SBD{Timeout: 5 * s, SyncUnset: true}, 3 * s, 0, "10", "sbd-sync-unset"},
 		"not restarted":          {crm.SBD{Timeout: 5 * s, Changed: true}, 3 * s, 0, "10", "sbd-changed"},
 	} {

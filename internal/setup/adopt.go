@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
@@ -270,7 +271,7 @@ func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt [
 		}
 	}
 	if len(rebuilt) > 0 {
-		p.Warn("standbys", "on "+strings.Join(rebuilt, " and ")+", any data in "+p.Layout.DataDir+" is deleted, with all commits that "+p.Node+" lacks",
+		p.Warn("standbys", "on "+console.And(rebuilt)+", any data in "+p.Layout.DataDir+" is deleted, with all commits that "+p.Node+" lacks",
 			"that you do not need that data", "to keep a node's data, add --keep NODE")
 	}
 	return rebuilt

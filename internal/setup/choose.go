@@ -52,7 +52,7 @@ func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir
 		for _, l := range matching {
 			dirs = append(dirs, l.DataDir)
 		}
-		p.Refuse(checkInstance, "this node has instances in "+strings.Join(dirs, " and "), "one of them to be named", "add --pgdata DIRECTORY")
+		p.Refuse(checkInstance, "this node has instances in "+console.And(dirs), "one of them to be named", "add --pgdata DIRECTORY")
 	}
 }
 

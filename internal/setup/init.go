@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"pgsqlms/internal/command"
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/ocf"
@@ -192,7 +193,7 @@ func describe(params map[string]string) string {
 
 func (p *initPlanner) adviseJoin(nodes []string) {
 	if len(nodes) > 0 {
-		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(nodes, " and "))
+		p.Next = append(p.Next, "pgsqlms join, on "+console.And(nodes))
 	}
 }
 

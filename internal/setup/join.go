@@ -253,10 +253,10 @@ func (p *joinPlanner) adviseOthers() {
 		p.Next = append(p.Next, restartForHosts)
 	}
 	if p.cib.NeedsJoin(p.resource) && !slices.Contains(p.network.NodeAddresses(), "samenet") {
-		p.Next = append(p.Next, "pgsqlms join, again on "+strings.Join(joined, " and ")+", so that their files name "+p.Node)
+		p.Next = append(p.Next, "pgsqlms join, again on "+console.And(joined)+", so that their files name "+p.Node)
 	}
 	if len(waiting) > 0 {
-		p.Next = append(p.Next, "pgsqlms join, on "+strings.Join(waiting, " and ")+", unless that is done by now")
+		p.Next = append(p.Next, "pgsqlms join, on "+console.And(waiting)+", unless that is done by now")
 		return
 	}
 	cluster := &survey.Survey{CIB: p.cib, State: p.state, Resource: p.resource}

@@ -173,7 +173,7 @@ func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
 	p.addAdminEpoch()
-	p.Add("delete "+strings.Join(p.deleted(), " and ")+" from the CIB, with the constraints and the promotion record",
+	p.Add("delete "+console.And(p.deleted())+" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
 	p.markDown(firstDown)
 	return err

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/query"
@@ -39,7 +40,7 @@ func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
 	}
 	w := &rebuildWatch{adoptPlanner: p, nodes: nodes, seen: p.failedRebuilds(ctx), failures: map[string]int{}}
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "wait for streaming on " + strings.Join(nodes, " and ") + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
+		Text: "wait for streaming on " + console.And(nodes) + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
 		Timeout: rebuildWait, Every: 2 * time.Second, Until: w.notRebuilt,
 		Do: plan.WithoutProgress(func(context.Context) error { w.active = time.Now(); return nil }),
 	})

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/ocf"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -62,7 +62,7 @@ func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
 	if major, name := p.DebianName(p.Layout); major != "" {
 		restartLine = shell.Line("pg_ctlcluster", major, name, "restart")
 	}
-	return "the replay has stopped before its target, where the primary was given " + strings.Join(needed, " and "),
+	return "the replay has stopped before its target, where the primary was given " + console.And(needed),
 		`printf '%s\n' ` + shell.Line(needed...) + " | " + shell.As(p.Layout.User.Name, "tee", "-a", file) + " && " + restartLine +
 			"; then check your data, and run pgsqlms adopt again"
 }

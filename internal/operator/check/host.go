@@ -3,6 +3,7 @@ package check
 import (
 	"strings"
 
+	"pgsqlms/internal/console"
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/shell"
 	"pgsqlms/internal/systemd"
@@ -60,7 +61,7 @@ func (j *checker) needrestart() {
 	services, err := j.Host.Restarted.Get()
 	j.unanswered("needrestart-unasked", check, "whether needrestart leaves the cluster alone", err, "correct that file")
 	if len(services) > 0 {
-		j.Warn("needrestart", check, j.Node, "after the upgrade of a library, needrestart may restart "+strings.Join(services, " and ")+", which stops PostgreSQL",
+		j.Warn("needrestart", check, j.Node, "after the upgrade of a library, needrestart may restart "+console.And(services)+", which stops PostgreSQL",
 			"an exception for the cluster's services, as the package of pgsqlms installs it", shell.Line("echo", needrestartLine)+" >>"+shell.Word(needrestartFile))
 	}
 }

@@ -183,7 +183,7 @@ func (j *checker) sameName() {
 		own := j.ReportOf(node)
 		switch {
 		case len(from) > 1:
-			j.Fail("name-shared", diagnosis.NodesCheck, node, strconv.Itoa(len(from))+" standbys stream under the same name, from "+strings.Join(from, " and "), expected, todo)
+			j.Fail("name-shared", diagnosis.NodesCheck, node, strconv.Itoa(len(from))+" standbys stream under the same name, from "+console.And(from), expected, todo)
 		case len(from) == 1 && own != nil && own.UnprivilegedRole == "" && own.Receiver == nil:
 			j.Fail("name-taken", diagnosis.NodesCheck, node, "it receives nothing, and another server streams under its name, from "+from[0], expected, todo)
 		}

@@ -18,7 +18,7 @@ func (j *checker) watchdogTimeouts() {
 	j.unanswered("qdevice-unasked", WatchdogCheck, "whether a qdevice suits the watchdog", syncErr, "corosync-cmapctl quorum.device.")
 	switch {
 	case err != nil:
-	case !sbd.HasDisk:
+	case !sbd.HasDisk():
 		if sbd.Changed {
 			j.Warn("sbd-changed", WatchdogCheck, j.Node, sbd.File+" was changed after sbd had started", "an sbd that runs with the timeout in that file",
 				"pcs cluster stop; pcs cluster start, on "+j.Node)
@@ -49,8 +49,7 @@ func (j *checker) watchdogAndCorosync(sbd crm.SBD, sync time.Duration) {
 	}
 }
 
-// watchdogWait checks that the other nodes wait until this one has reset itself. With a qdevice, a node that is cut off may learn
-// up to sync later that it has no quorum.
+// watchdogWait checks that the other nodes wait until this one has reset itself.
 func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
 	if !j.CIB.WatchdogCovers(j.Node) {
 		return
@@ -59,12 +58,13 @@ func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
 	if wait < 0 { // pcmk__auto_fencing_watchdog_timeout
 		wait = 2 * sbd.Timeout
 	}
-	least, parts := sbd.Timeout+crm.FeedingMargin, "the watchdog's timeout"
+	least, advised := sbd.WatchdogWaits(sync)
+	parts := "the watchdog's timeout"
 	if sync > 0 {
-		least, parts = least+sync.Round(time.Second), parts+" plus the qdevice's sync_timeout"
+		parts += " plus the qdevice's sync_timeout"
 	}
 	j.Add("watchdog-wait-short", WatchdogCheck, j.Node, wait >= least, diagnosis.LevelError,
 		fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(), sbd.Timeout.Seconds()),
 		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, crm.FeedingMargin.Seconds()),
-		diagnosis.SetProperty(property, fmt.Sprintf("%g", max(least, 2*sbd.Timeout).Seconds())))
+		diagnosis.SetProperty(property, fmt.Sprintf("%g", advised.Seconds())))
 }

@@ -23,7 +23,7 @@ func (r *Runner) AwaitPassing(ctx context.Context, dryRun bool, plan func() (obs
 		if !time.Now().Before(r.passingUntil) {
 			return
 		}
-		(&Runner{Every: time.Second}).Pause(ctx)
+		r.Pause(ctx)
 	}
 }
 

@@ -24,7 +24,7 @@ func (p *planner) planPcs() {
 	}
 	next := []string{remove}
 	// pcs sets auto_tie_breaker (is_auto_tie_breaker_needed in sbd.py), which Corosync reads only at its start.
-	if p.CIB.HasWatchdog() && !p.host.qdevice && !p.host.sbd.HasDisk && len(others)%2 == 0 {
+	if p.CIB.HasWatchdog() && !p.host.qdevice && !p.host.sbd.HasDisk() && len(others)%2 == 0 {
 		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, p.node+" can leave Corosync only while Pacemaker and Corosync are stopped on all nodes",
 			"", "first run pgsqlms check on every node; go on if it has no warning about the watchdog")
 		if len(others) == 2 {

@@ -153,7 +153,7 @@ func TestRemovePrintsTheCommandsOfTheManual(t *testing.T) {
 	f.CIB.FenceDevices = []crm.FenceDevice{
 		{Name: "shared", Params: map[string]string{"pcmk_host_list": "n2 n3"}}, {Name: "fence-n3", Params: map[string]string{"pcmk_host_list": "n3"}},
 	}
-	for _, h := range []host{{qdevice: true}, {sbd: crm.SBD{HasDisk: true}}} {
+	for _, h := range []host{{qdevice: true}, {sbd: crm.SBD{Devices: []string{"/dev/a"}}}} {
 		assert.Equal(t, []string{"pcs cluster node remove n3", "pcs stonith delete fence-n3"}, planRemoval(f, "n3", h).Next, h)
 	}
 	again := View{removalPlan: planRemoval(cluster(t, joined("n1", "n2"), released), "n3", host{}), Outcome: procedure.OutcomeNothing}

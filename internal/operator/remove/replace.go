@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"os"
 	"slices"
-	"strings"
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
@@ -36,26 +35,18 @@ func readCorosyncFile(path, node string) corosyncFile {
 	return corosyncFile{path: path, text: string(text), before: string(before), err: cmp.Or(err, unread)}
 }
 
-func listedNode(text, name string) (crm.ListedNode, bool) {
-	all := crm.ListedNodes(text)
-	if n := slices.IndexFunc(all, func(n crm.ListedNode) bool { return n.Name == name }); n >= 0 {
-		return all[n], true
-	}
-	return crm.ListedNode{}, false
-}
-
 // planReplacement plans the deletion of the block, and lists the commands that give the node's place to a new machine.
 func (p *planner) planReplacement() {
 	const check, removeAndAdd = "corosync", "leave out --replace, and add the new machine afterwards: " + nodesPage
 	file := p.host.corosync
-	old, listed := listedNode(file.text, p.node)
+	old, listed := crm.FindListedNode(file.text, p.node)
 	found := listed
 	if !listed {
-		old, found = listedNode(file.before, p.node)
+		old, found = crm.FindListedNode(file.before, p.node)
 	}
 	unlisted := slices.DeleteFunc(p.others(), func(node string) bool {
 		n, _ := p.State.Node(node)
-		_, listed := listedNode(file.text, node)
+		_, listed := crm.FindListedNode(file.text, node)
 		return listed || n.Remote
 	})
 	online := slices.DeleteFunc(p.others(), p.isOffline)
@@ -101,7 +92,7 @@ func (p *planner) planAddition(old crm.ListedNode, online []string) {
 		}
 	}
 	if sbd := p.host.sbd; p.CIB.HasWatchdog() { // pcs copies neither from another node
-		for _, device := range strings.FieldsFunc(sbd.Devices, func(r rune) bool { return r == ';' }) {
+		for _, device := range sbd.Devices {
 			words = append(words, "device="+device)
 		}
 		if sbd.Watchdog != "" && sbd.Watchdog != "/dev/watchdog" {
@@ -126,7 +117,7 @@ func (r *remover) unlist(context.Context) error {
 		return nil
 	}
 	file := readCorosyncFile(r.s.CorosyncFile, r.v.Node)
-	old, listed := listedNode(file.text, r.v.Node)
+	old, listed := crm.FindListedNode(file.text, r.v.Node)
 	if file.err != nil || !listed {
 		return file.err
 	}
