@@ -52,7 +52,7 @@ func (a *agent) demote(ctx context.Context) (ocf.ExitCode, error) {
 	if standby {
 		return ocf.Success, nil
 	}
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { a.Ballots.ClearShutdownLSN(ctx) },
 		func() error { return a.Server.ShutDownForDemotion(ctx, senders) })
 	if err != nil {
@@ -91,7 +91,7 @@ func (a *agent) demoteDown(ctx context.Context, deferral server.Deferral) (ocf.E
 	if !known {
 		return a.startAndPublishEnd(ctx)
 	}
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() {
 			a.Ballots.PublishShutdownLSN(ctx, end)
 			failpoint.Hit("demote-published")
@@ -138,7 +138,7 @@ func (a *agent) startAndPublishEnd(ctx context.Context) (ocf.ExitCode, error) {
 
 // demoteHung kills a primary whose storage hangs. That leaves no standby, so it fails unless a stop follows.
 func (a *agent) demoteHung(ctx context.Context) (ocf.ExitCode, error) {
-	err := parallel.Beside(func() { a.Ballots.ClearShutdownLSN(ctx) }, func() error { return a.Storage.Kill(ctx) })
+	err := parallel.Both(func() { a.Ballots.ClearShutdownLSN(ctx) }, func() error { return a.Storage.Kill(ctx) })
 	switch {
 	case err != nil:
 		return reason.Refuse(err)

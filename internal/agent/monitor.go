@@ -105,7 +105,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 	a.Status.SetWarning(cmp.Or(a.Records.VoteWarning(), standby.ClosedWarning(status)))
 	var code ocf.ExitCode
 	var lost bool
-	err := parallel.Beside(func() { lost = a.Status.VersionLost(ctx) }, func() (err error) {
+	err := parallel.Both(func() { lost = a.Status.VersionLost(ctx) }, func() (err error) {
 		code, err = a.monitorRole(ctx, status)
 		return err
 	})
@@ -118,7 +118,7 @@ func (a *agent) monitorUp(ctx context.Context, status query.Status) (ocf.ExitCod
 		a.Delay.Publish(ctx, status.ApplyDelay)
 		a.Links.Publish(ctx, a.Nodes.LinkedAddresses())
 		if !a.Storage.IsStalled() {
-			a.Records.NoteHeld(ctx, status)
+			a.Records.NoteFlushedLSN(ctx, status)
 			a.Settings.Monitor(ctx)
 			a.keepHosts(ctx, status)
 			a.KeptRows.DiscardOutdated(ctx, status)

@@ -61,7 +61,7 @@ func (a *agent) notify(ctx context.Context) (ocf.ExitCode, error) {
 func (a *agent) beforeStart(ctx context.Context) error {
 	a.Standby.BeforeStart()
 	var senders error
-	record := parallel.Beside(func() { senders = a.List.BeforeStart(ctx) }, func() error { return a.Records.BeforeStart(ctx) })
+	record := parallel.Both(func() { senders = a.List.BeforeStart(ctx) }, func() error { return a.Records.BeforeStart(ctx) })
 	return errors.Join(senders, record)
 }
 
@@ -97,9 +97,9 @@ func (a *agent) beforeDemote(ctx context.Context) error {
 	a.Primary.WriteUnwrittenPromotion(ctx)
 	role := errors.Join(a.Primary.SettleTwoPrimaries(ctx), a.Scores.KeepRole(ctx))
 	var vote error
-	checkpoint := parallel.Beside(
+	checkpoint := parallel.Both(
 		func() {
-			a.Records.BoundHeld(ctx) // no monitor may have done that, and afterwards no primary can be asked
+			a.Records.BoundFlushedLSN(ctx) // no monitor may have done that, and afterwards no primary can be asked
 			vote = errors.Join(a.Records.ConsentToMove(ctx), a.Ballots.VoteForPAF(ctx, a.Req.Node()))
 		},
 		func() error { return a.prepareShutdown(ctx) })

@@ -18,9 +18,9 @@ func TestWhoMayTakeOverWhileThePrimaryReplays(t *testing.T) {
 		sync, afterCrash string
 		want             map[string]int
 	}{
-		"synchronous":              {"b:1:c", metadata.AfterCrashAuto, map[string]int{"b": election.ScoreBannedHeld, "c": election.ScoreBest}},
-		"synchronous, in place":    {"b:1:c", metadata.AfterCrashRecover, map[string]int{"b": election.ScoreBannedHeld, "c": election.ScoreHeld}},
-		"asynchronous, not voting": {"b:0", metadata.AfterCrashAuto, map[string]int{"b": election.ScoreBannedHeld, "c": election.ScoreHeld}},
+		"synchronous":              {"b:1:c", metadata.AfterCrashAuto, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreBest}},
+		"synchronous, in place":    {"b:1:c", metadata.AfterCrashRecover, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreSuspended}},
+		"asynchronous, not voting": {"b:0", metadata.AfterCrashAuto, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreSuspended}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{})

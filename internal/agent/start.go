@@ -62,7 +62,7 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	a.Ballots.ClearOfflineLSN(ctx)
-	a.Records.BoundHeld(ctx)
+	a.Records.BoundFlushedLSN(ctx)
 	failover := a.Crashes.ShouldFailOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, failover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {

@@ -27,7 +27,7 @@ func (a *agent) stop(ctx context.Context) (ocf.ExitCode, error) {
 		return a.stopHung(ctx)
 	}
 	undemoted := a.isUndemotedPrimary()
-	if err := parallel.Beside(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Server.Stop(ctx) }); err != nil {
+	if err := parallel.Both(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Server.Stop(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("stop-down")
@@ -57,11 +57,11 @@ func (a *agent) isUndemotedPrimary() bool {
 
 // handOver has such a primary vote with the end of its WAL, as its demotion would have. If that fails, the election reads its files.
 func (a *agent) handOver(ctx context.Context) {
-	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.NotificationShare)
 	defer cancel()
 	control, err := a.DB.Control(ctx)
 	if err == nil && control.State == datadir.StateShutDown {
-		err = parallel.Beside(
+		err = parallel.Both(
 			func() { a.Ballots.PublishShutdownLSN(ctx, ballot.ShutdownLSNOf(control)) },
 			func() error { return a.Records.ConsentTo(ctx, action.Lists(a.Req.Notify).Candidates()) })
 	}
@@ -82,7 +82,7 @@ func (a *agent) withdraw(ctx context.Context) {
 			a.Status.PublishVersionAgain(ctx)
 		}
 	})
-	_ = parallel.Beside(func() { a.Ballots.Withdraw(ctx) }, func() error {
+	_ = parallel.Both(func() { a.Ballots.Withdraw(ctx) }, func() error {
 		if !a.Req.RestartsWithoutPrimary() {
 			a.Records.MarkBroken(ctx)
 		}
@@ -92,7 +92,7 @@ func (a *agent) withdraw(ctx context.Context) {
 
 // stopHung kills an instance whose storage hangs.
 func (a *agent) stopHung(ctx context.Context) (ocf.ExitCode, error) {
-	if err := parallel.Beside(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Storage.Kill(ctx) }); err != nil {
+	if err := parallel.Both(func() { a.Records.ReleaseIfNeeded(ctx) }, func() error { return a.Storage.Kill(ctx) }); err != nil {
 		return reason.Refuse(err)
 	}
 	a.withdraw(ctx)

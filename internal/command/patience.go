@@ -8,25 +8,25 @@ import (
 // Most queries have a short timeout, because their caller can do without the answer or asks again soon. Where it cannot, a slow machine
 // must delay the step and not fail it. Such a caller gives its context patience, and the short timeouts below it stretch.
 
-type patienceKey struct{}
+type maxTimeoutKey struct{}
 
 // stretchShare is the share of a context's remaining time that a stretched timeout may take. The rest is for reporting the failure.
 const stretchShare = 0.8
 
-// WithPatience returns a context in which WithTimeout allows up to d. Zero takes the patience away.
-func WithPatience(ctx context.Context, d time.Duration) context.Context {
-	return context.WithValue(ctx, patienceKey{}, d)
+// WithMaxTimeout returns a context in which WithTimeout allows up to d. Zero takes the patience away.
+func WithMaxTimeout(ctx context.Context, d time.Duration) context.Context {
+	return context.WithValue(ctx, maxTimeoutKey{}, d)
 }
 
-// Patience returns what WithPatience has set, or zero.
-func Patience(ctx context.Context) time.Duration {
-	d, _ := ctx.Value(patienceKey{}).(time.Duration)
+// MaxTimeout returns what WithMaxTimeout has set, or zero.
+func MaxTimeout(ctx context.Context) time.Duration {
+	d, _ := ctx.Value(maxTimeoutKey{}).(time.Duration)
 	return d
 }
 
 // WithTimeout is context.WithTimeout for a timeout that stretches to the context's patience.
 func WithTimeout(ctx context.Context, usual time.Duration) (context.Context, context.CancelFunc) {
-	stretched := Patience(ctx)
+	stretched := MaxTimeout(ctx)
 	if deadline, bounded := ctx.Deadline(); bounded {
 		stretched = min(stretched, time.Duration(stretchShare*float64(time.Until(deadline))))
 	}

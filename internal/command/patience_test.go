@@ -21,7 +21,7 @@ func TestATimeoutStretchesToThePatience(t *testing.T) {
 		"never past the deadline": {time.Minute, time.Second, time.Second},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			outer, cancel := context.WithTimeout(command.WithPatience(t.Context(), c.patience), c.left)
+			outer, cancel := context.WithTimeout(command.WithMaxTimeout(t.Context(), c.patience), c.left)
 			defer cancel()
 			ctx, cancel := command.WithTimeout(outer, usual)
 			defer cancel()

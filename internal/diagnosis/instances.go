@@ -434,7 +434,7 @@ var scoreConditions = []Condition{
 		"it cannot be promoted, and a primary without one is demoted", "wait for the primary's next monitors"),
 	ofScore("score-banned", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() <= election.ScoreBanned },
 		wasRefused, "repair its streaming: pgsqlms status, on the node"),
-	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreHeld },
+	ofScore("score-held", LevelError, func(_ *Diagnosis, v *Node) bool { return v.ScoreOrNegative() == election.ScoreSuspended },
 		"an election waits for another node's vote", "bring that node back: pgsqlms explain names it"),
 	ofScore("score-not-ready", LevelError, func(_ *Diagnosis, v *Node) bool {
 		return v.ScoreOrNegative() == election.ScoreNotReady && !v.hasCaughtUp()
@@ -454,7 +454,7 @@ var scoreConditions = []Condition{
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			meaning := "the primary did not find it streaming"
-			if v.ScoreOrNegative() == election.ScoreBanned || v.ScoreOrNegative() == election.ScoreBannedHeld {
+			if v.ScoreOrNegative() == election.ScoreBanned || v.ScoreOrNegative() == election.ScoreBannedSuspended {
 				meaning = wasRefused
 			}
 			return ReportIf(v.withoutStatus() && v.ScoreKnown && v.State == StateNotStreaming && v.ScoreOrNegative() < 0 && v.Description.MayBePrimary,
@@ -493,7 +493,7 @@ func (v *Node) unseenByPrimary() bool {
 	if v.cascades() || v.wantedUpstream != "" && v.State == StateUnknown {
 		return false
 	}
-	return v.Score != nil && *v.Score < 0 && *v.Score > election.ScoreBanned && *v.Score != election.ScoreHeld && *v.Score != election.ScoreNotReady
+	return v.Score != nil && *v.Score < 0 && *v.Score > election.ScoreBanned && *v.Score != election.ScoreSuspended && *v.Score != election.ScoreNotReady
 }
 
 // ScoreOrNegative returns the node's promotion score. Without one it returns a negative value that has no special meaning.

@@ -32,8 +32,8 @@ type Vote struct {
 	// LacksWAL marks a node whose data was replaced, or has less WAL than before. See Under.
 	LacksWAL bool
 
-	// Witness marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
-	Witness bool
+	// Offline marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
+	Offline bool
 
 	// IsPrimary marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload it
 	// takes a primary for a standby.
@@ -51,9 +51,9 @@ type Vote struct {
 	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
 	Unreplayed bool
 
-	// Knowledge describes what the node has stored on its disk. It is nil in a vote from an older agent, and where nothing
+	// StoredSummary describes what the node has stored on its disk. It is nil in a vote from an older agent, and where nothing
 	// depends on it.
-	Knowledge *Knowledge
+	StoredSummary *StoredSummary
 }
 
 // Ballot returns the text in which the vote is published as a node attribute. The node's name is not part of it:
@@ -70,7 +70,7 @@ func (v Vote) Ballot() string {
 	if v.LacksWAL {
 		b.WriteString(" lacks=yes")
 	}
-	if v.Witness || v.Replays { // an agent that does not know replays=yes does not promote the node either
+	if v.Offline || v.Replays { // an agent that does not know replays=yes does not promote the node either
 		b.WriteString(" witness=yes")
 	}
 	if v.Replays {
@@ -85,8 +85,8 @@ func (v Vote) Ballot() string {
 	if v.IsPrimary {
 		b.WriteString(" primary=yes")
 	}
-	if v.Knowledge != nil {
-		b.WriteString(" " + v.Knowledge.String())
+	if v.StoredSummary != nil {
+		b.WriteString(" " + v.StoredSummary.String())
 	}
 	return b.String()
 }
@@ -97,13 +97,13 @@ func ParseBallot(node, s string) (Vote, error) {
 	v := Vote{Node: node, Serial: l.number("serial", true), History: l.history(), Known: l.lsn("known", false)}
 	v.Position = wal.Position{Timeline: v.History.Timeline, LSN: l.lsn("lsn", true)}
 	if witness, found := l.text("witness", false); found {
-		if v.Witness = witness == "yes"; !v.Witness {
+		if v.Offline = witness == "yes"; !v.Offline {
 			l.fail("witness=%s: expected yes", clip(witness))
 		}
 	}
 	if replays, _ := l.text("replays", false); replays == "yes" {
 		inconsistent, _ := l.text("inconsistent", false)
-		v.Replays, v.Witness, v.Inconsistent = true, false, inconsistent == "yes"
+		v.Replays, v.Offline, v.Inconsistent = true, false, inconsistent == "yes"
 	}
 	primary, _ := l.text("primary", false)
 	lacks, _ := l.text("lacks", false)
@@ -111,7 +111,7 @@ func ParseBallot(node, s string) (Vote, error) {
 	v.IsPrimary, v.LacksWAL, v.Closed, v.System = primary == "yes", lacks == "yes", closed == "yes", l.system()
 	if _, found := l.text("stored", false); found {
 		k := l.knowledge()
-		v.Knowledge = &k
+		v.StoredSummary = &k
 	}
 	if l.err != nil {
 		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, clip(s), l.err)

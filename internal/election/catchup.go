@@ -47,7 +47,7 @@ func (q Question) CatchUp() CatchUp {
 func (q Question) catchUp() (CatchUp, Outcome) {
 	node, o := q.Candidate.Node, Decide(q)
 	c := CatchUp{Node: node, From: o.furthest, Optional: o.furthest.Node == o.Leader}
-	forked := slices.ContainsFunc(o.Forked, func(f Fork) bool { return f.Node == node })
+	forked := slices.ContainsFunc(o.Diverged, func(f Fork) bool { return f.Node == node })
 	switch {
 	case c.From.Node == "" || c.From.Node == node || c.From.Position == q.Candidate.Position:
 		return CatchUp{}, o
@@ -94,7 +94,7 @@ func (o Outcome) PositionAfterCatchUp() wal.Position {
 }
 
 // serves reports whether the voter runs, and has only WAL of the lineage.
-func (v voter) serves() bool { return !v.forked && !v.Witness && !v.Replays }
+func (v voter) serves() bool { return !v.forked && !v.Offline && !v.Replays }
 
 // ranked returns the nomination of the node with the highest priority that wins, at once or after a catch-up. plain is the outcome of
 // q. Among equals its leader comes first. The last primary stays if it wins: a priority is no reason to move the role.

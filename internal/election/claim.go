@@ -115,7 +115,7 @@ func (r *Record) TimelineBegunBy(node string) wal.Timeline {
 // PrecedesPromotionOf reports whether the WAL of v ends before the timeline of a promoted node that is not the record's primary yet.
 // Either the record shows the beginning of that promotion, or v has stored a vote for it.
 func (r *Record) PrecedesPromotionOf(node string, v Vote) bool {
-	unrecorded := r != nil && !sameName(r.Node, node) && v.Knowledge.HasVotedFor(node) && v.Position.Timeline <= r.History.Timeline
+	unrecorded := r != nil && !sameName(r.Node, node) && v.StoredSummary.HasVotedFor(node) && v.Position.Timeline <= r.History.Timeline
 	return unrecorded || r.IsLeaving(v.Position.Timeline, node)
 }
 

@@ -10,19 +10,19 @@ import (
 
 // Peer is what a primary knows about another node.
 type Peer struct {
-	Node      string
-	Away      bool // Pacemaker has stopped its instance, or has fenced the node
-	Offline   bool
-	Knowledge *Knowledge // nil if it publishes none
-	HasCopy   bool       // used without Knowledge: the node is off, or its own copy of the CIB has the record
+	Node          string
+	Away          bool // Pacemaker has stopped its instance, or has fenced the node
+	Offline       bool
+	StoredSummary *StoredSummary // nil if it publishes none
+	HasCopy       bool           // used without StoredSummary: the node is off, or its own copy of the CIB has the record
 }
 
 // Unaware returns the peers that could still vote by a record older than version, and whose vote would be trusted.
 func Unaware(version Version, peers []Peer) (nodes []string) {
 	for _, p := range peers {
 		aware := p.HasCopy
-		if k := p.Knowledge; k != nil {
-			aware = !k.Version.Before(version) || p.Away && !k.Unbroken
+		if k := p.StoredSummary; k != nil {
+			aware = !k.Version.Before(version) || p.Away && !k.RecordIsCurrent
 		}
 		if !aware {
 			nodes = append(nodes, p.Node)
@@ -44,12 +44,12 @@ func (r Rule) MayChange(want Rule, unaware []string) bool {
 // BlockingNodes returns the nodes that block the promotion of candidate: nodes that have not stored a vote for it and could
 // hold another election by this record without it, or a node that has stored a later record. known is what the nodes
 // publish. Those nodes could count the outsiders, too.
-func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge, outsiders ...string) (nodes []string) {
+func (r *Record) BlockingNodes(candidate string, known map[string]StoredSummary, outsiders ...string) (nodes []string) {
 	if later := r.laterOn(known); later != "" {
 		return []string{later}
 	}
 	for _, node := range slices.Sorted(maps.Keys(known)) {
-		if k := known[node]; k.Unbroken && !sameName(node, candidate) && !k.HasVotedFor(candidate) {
+		if k := known[node]; k.RecordIsCurrent && !sameName(node, candidate) && !k.HasVotedFor(candidate) {
 			nodes = append(nodes, node)
 		}
 	}
@@ -60,7 +60,7 @@ func (r *Record) BlockingNodes(candidate string, known map[string]Knowledge, out
 }
 
 // laterOn returns a node that has stored a later record than r; empty if there is none.
-func (r *Record) laterOn(known map[string]Knowledge) string {
+func (r *Record) laterOn(known map[string]StoredSummary) string {
 	for _, node := range slices.Sorted(maps.Keys(known)) {
 		if r.Version().Before(known[node].Version) {
 			return node
@@ -91,7 +91,7 @@ func confirm(q Question) Outcome {
 		return o
 	}
 	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(v Vote) bool {
-		return v.Knowledge != nil && v.Knowledge.VotedFor[candidate] <= q.Record.Version().Term() // no stored vote, or one from an earlier term
+		return v.StoredSummary != nil && v.StoredSummary.VotedFor[candidate] <= q.Record.Version().Term() // no stored vote, or one from an earlier term
 	})
 	if o = Decide(q); o.Winner != candidate || !o.doubt.needsTerm() {
 		return o

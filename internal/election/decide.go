@@ -46,7 +46,7 @@ type Outcome struct {
 	AlreadyPrimary bool     // the winner already runs as the record's primary, and remains it
 	Settled        bool     // every acknowledged commit is on the winner: the guard's rules hold
 	Awaits         []Wait   // all must be met before there is a winner
-	Forked         []Fork   // nodes that have diverged from the lineage, and cannot win
+	Diverged       []Fork   // nodes that have diverged from the lineage, and cannot win
 	Doubted        []string // nodes whose vote does not count for the guard: see decide
 	WithoutHistory []string // nodes whose vote has no history: the timeline that it names is trusted
 	Ahead          []string // nodes with more WAL of the lineage than any promotable node
@@ -56,8 +56,8 @@ type Outcome struct {
 
 	NeverPrimary []string // nodes that have the cluster's data, and may not be the primary
 
-	Replaying []string // nodes whose replay is awaited
-	Outside   []string // nodes that follow a primary outside the cluster: nobody wins
+	Replaying        []string // nodes whose replay is awaited
+	ForeignFollowers []string // nodes that follow a primary outside the cluster: nobody wins
 
 	// Unproved means that the outcome trusts an older agent's word that the record is the newest one.
 	Unproved bool
@@ -185,7 +185,7 @@ func (c *tally) classifyVoters(o *Outcome, leader *voter) {
 	for _, v := range c.voters {
 		o.votes = append(o.votes, v.Node)
 		if v.forked {
-			o.Forked = append(o.Forked, Fork{Node: v.Node, Left: v.held, At: v.Position})
+			o.Diverged = append(o.Diverged, Fork{Node: v.Node, Left: v.held, At: v.Position})
 		}
 		if v.History.Timeline == 0 {
 			o.WithoutHistory = append(o.WithoutHistory, v.Node)
@@ -251,7 +251,7 @@ func (c *tally) awaitVotes(o *Outcome, outsiders []string) {
 func (c *tally) awaitMore(o *Outcome, r Rule, counted []string) {
 	w := Wait{Primary: c.absent(r.Primary), Of: r.missing(counted), Short: 1}
 	for _, node := range o.Ahead {
-		if v, _ := c.voter(node); (v.Witness || v.Replays) && !v.forked || slices.Contains(o.Closed, node) {
+		if v, _ := c.voter(node); (v.Offline || v.Replays) && !v.forked || slices.Contains(o.Closed, node) {
 			w.Of = append(w.Of, node)
 		}
 	}

@@ -53,14 +53,14 @@ func (r *Record) NeedsNodes(votes []Vote) bool {
 	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
 	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
 	proposed := slices.ContainsFunc(votes, r.onlyProposesAlone)
-	return replays || elsewhere || proposed || !r.SettledBy(unbroken(votes, false)) || len(absentCandidates(votes)) > 0
+	return replays || elsewhere || proposed || !r.SettledBy(recordIsCurrent(votes, false)) || len(absentCandidates(votes)) > 0
 }
 
-// unbroken returns the voters that cannot have missed a newer record (see Knowledge.Unbroken). An older agent does not
+// unbroken returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent). An older agent does not
 // report this, and is included if trusting is set.
-func unbroken(votes []Vote, trusting bool) (nodes []string) {
+func recordIsCurrent(votes []Vote, trusting bool) (nodes []string) {
 	for _, v := range votes {
-		if v.Knowledge == nil && trusting || v.Knowledge != nil && v.Knowledge.Unbroken {
+		if v.StoredSummary == nil && trusting || v.StoredSummary != nil && v.StoredSummary.RecordIsCurrent {
 			nodes = append(nodes, v.Node)
 		}
 	}
@@ -69,12 +69,12 @@ func unbroken(votes []Vote, trusting bool) (nodes []string) {
 
 // doubt holds what an election needs to allow for a record that is out of date.
 type doubt struct {
-	record   *Record
-	syncMode SyncMode
-	votes    []Vote   // those with the record's serial
-	nodes    []string // all that may be a primary, or confirm its commits
-	absent   []string // those of nodes that have not voted
-	unbroken []string
+	record          *Record
+	syncMode        SyncMode
+	votes           []Vote   // those with the record's serial
+	nodes           []string // all that may be a primary, or confirm its commits
+	absent          []string // those of nodes that have not voted
+	recordIsCurrent []string
 
 	noneAlone bool // a voter would know of a primary that has gone on alone
 
@@ -95,8 +95,8 @@ func (c *tally) doubtAmong(voters []voter, trusting bool) doubt {
 	for _, rule := range d.record.rules() {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
-	d.absent, d.unbroken = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...), unbroken(d.votes, trusting)
-	d.noneAlone = len(d.unbroken) > 0 || d.record.remembersNoneAlone(d.votes, c.q.Setup)
+	d.absent, d.recordIsCurrent = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...), recordIsCurrent(d.votes, trusting)
+	d.noneAlone = len(d.recordIsCurrent) > 0 || d.record.remembersNoneAlone(d.votes, c.q.Setup)
 	return d
 }
 
@@ -115,7 +115,7 @@ func (d doubt) unrecordedRules() (rules []Rule) {
 // suspects returns the absent nodes that may have been a primary under a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
 	found = slices.DeleteFunc(absentCandidates(d.votes).Nodes(), d.wasBlocked)
-	if d.record.SettledBy(d.unbroken) {
+	if d.record.SettledBy(d.recordIsCurrent) {
 		return found
 	}
 	couldElect := d.absentCouldElect()
@@ -142,14 +142,14 @@ func (o Outcome) Unnoticed() []string {
 
 // absentCouldElect reports whether the absent nodes were enough for an election of their own.
 func (d doubt) absentCouldElect() bool {
-	return !d.record.SettledBy(d.unbroken) && d.record.SettledBy(union(d.absent, d.outsiders))
+	return !d.record.SettledBy(d.recordIsCurrent) && d.record.SettledBy(union(d.absent, d.outsiders))
 }
 
 // wasBlocked reports whether the unbroken voters that have stored no vote for a candidate settle the record. It was not promoted then: see
 // Record.BlockingNodes. An election among those voters alone would not doubt it either.
 func (d doubt) wasBlocked(candidate string) bool {
-	others := slices.DeleteFunc(slices.Clone(d.votes), func(v Vote) bool { return v.Knowledge.HasVotedFor(candidate) })
-	return d.record.SettledBy(unbroken(others, false))
+	others := slices.DeleteFunc(slices.Clone(d.votes), func(v Vote) bool { return v.StoredSummary.HasVotedFor(candidate) })
+	return d.record.SettledBy(recordIsCurrent(others, false))
 }
 
 // loosestRules returns the loosest rules that primary can have had while it waited for at least one standby.
@@ -168,7 +168,7 @@ func (d doubt) loosestRules(primary string) (rules []Rule) {
 // awaitUnrecorded adds to o the votes that are needed to prove that the record is the newest one.
 func (c *tally) awaitUnrecorded(o *Outcome, counted []string) {
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
-		if v.Knowledge != nil && c.q.Record.Version().Before(v.Knowledge.Version) {
+		if v.StoredSummary != nil && c.q.Record.Version().Before(v.StoredSummary.Version) {
 			o.Awaits = append(o.Awaits, Wait{Of: []string{v.Node}, Short: 1, Doubt: LaterRecord})
 		}
 	}
@@ -207,7 +207,7 @@ func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt, counted []string) {
 // isOutsideLineage reports whether a voter is on a timeline that the record lacks.
 func (c *tally) isOutsideLineage(v voter) bool {
 	own, found := c.line.Until(v.Position.Timeline)
-	return v.Knowledge != nil && v.forked && (!found || !own.Same(v.history))
+	return v.StoredSummary != nil && v.forked && (!found || !own.Same(v.history))
 }
 
 // otherTimelinesAreOlder reports whether the timelines outside the lineage were abandoned before the record. Their numbers are
@@ -219,7 +219,7 @@ func (c *tally) otherTimelinesAreOlder() bool {
 		switch outside := c.isOutsideLineage(v); {
 		case outside && v.Position.Timeline >= c.q.Record.History.Timeline:
 			return false
-		case !outside && v.Knowledge != nil:
+		case !outside && v.StoredSummary != nil:
 			others = append(others, v)
 		}
 	}
@@ -240,10 +240,10 @@ const (
 	LaterTimeline
 )
 
-// followingOutside returns the voters that have received WAL from a primary which the cluster did not promote.
-func (q Question) followingOutside() (nodes []string) {
+// followingForeignPrimary returns the voters that have received WAL from a primary which the cluster did not promote.
+func (q Question) followingForeignPrimary() (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if q.Record != nil && v.Serial == q.Record.Serial && v.Knowledge != nil && v.Knowledge.FollowsOutside {
+		if q.Record != nil && v.Serial == q.Record.Serial && v.StoredSummary != nil && v.StoredSummary.FollowsForeignPrimary {
 			nodes = append(nodes, v.Node)
 		}
 	}

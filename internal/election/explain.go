@@ -14,8 +14,8 @@ func (o Outcome) String() string {
 	switch {
 	case o.AlreadyPrimary:
 		return o.Winner + " runs as the primary already"
-	case len(o.Outside) > 0:
-		return "a primary outside the cluster has sent WAL to " + list(o.Outside) + ": only an administrator can have a node promoted"
+	case len(o.ForeignFollowers) > 0:
+		return "a primary outside the cluster has sent WAL to " + list(o.ForeignFollowers) + ": only an administrator can have a node promoted"
 	case o.Winner != "":
 		said = append(said, o.winnerText())
 		if o.Fetch.Needed() {
@@ -148,7 +148,7 @@ func (l LeftOut) replacedData() (said []string) {
 }
 
 func (o Outcome) remarks() (said []string) {
-	for _, f := range o.Forked {
+	for _, f := range o.Diverged {
 		if f.Left.Timeline == 0 {
 			said = append(said, fmt.Sprintf("%s is on timeline %d, which is not part of the cluster's history", f.Node, f.At.Timeline))
 		} else {

@@ -9,15 +9,15 @@ import (
 // A vote proves that its node has acknowledged no commit beyond a position. That is true only of the data with which the node has
 // acknowledged them. So each node stores how much WAL it has held (Stored.Held), and the record and each vote name their system.
 
-// HeldUnknown is Stored.Held of a node whose data was replaced: it may have acknowledged any commit that the primary has written.
-const HeldUnknown wal.LSN = math.MaxUint64
+// FlushedLSNUnknown is Stored.Held of a node whose data was replaced: it may have acknowledged any commit that the primary has written.
+const FlushedLSNUnknown wal.LSN = math.MaxUint64
 
 // smallestWALPage is the smallest XLOG_BLCKSZ with which PostgreSQL can be built.
 const smallestWALPage = 1024
 
-// HeldAfterFlushing returns Stored.Held of a node that has flushed WAL up to an LSN. PostgreSQL flushes and sends WAL up to the end
+// FlushedLSNAfter returns Stored.Held of a node that has flushed WAL up to an LSN. PostgreSQL flushes and sends WAL up to the end
 // of a record or of a page (XLogSendPhysical in walsender.c). The end of a page does not count: a crash drops an incomplete record.
-func HeldAfterFlushing(held, flushed wal.LSN) wal.LSN {
+func FlushedLSNAfter(held, flushed wal.LSN) wal.LSN {
 	if flushed%smallestWALPage == 0 {
 		return held
 	}
@@ -51,7 +51,7 @@ func (c *tally) awaitUncountedWAL(o *Outcome, leader *voter) {
 		return
 	}
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
-		hasMore := v.History.Same(c.line.History) && HeldAfterFlushing(0, v.Position.LSN) > max(leader.Position.LSN, primary.Position.LSN)
+		hasMore := v.History.Same(c.line.History) && FlushedLSNAfter(0, v.Position.LSN) > max(leader.Position.LSN, primary.Position.LSN)
 		if hasMore && containsName(c.leftOut.LackWAL, v.Node) {
 			o.Awaits = append(o.Awaits, Wait{Of: []string{v.Node}, Short: 1})
 		}

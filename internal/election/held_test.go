@@ -34,7 +34,7 @@ func TestWhichVoteProvesThatNoCommitIsMissing(t *testing.T) {
 		"of an older agent":    {voteOnTimeline("n2", "", 2, 0x4000010), 0, ""},
 		"an empty instance":    {voteOnTimeline("n2", "8", 1, 0x1500000), 0, otherSystem},
 		"a snapshot":           {voteOnTimeline("n2", "7", 2, 0x4000010), 0x4000018, lacksWAL},
-		"a backup":             {voteOnTimeline("n2", "7", 2, 0x9000010), HeldUnknown, lacksWAL},
+		"a backup":             {voteOnTimeline("n2", "7", 2, 0x9000010), FlushedLSNUnknown, lacksWAL},
 	} {
 		t.Run(name, func(t *testing.T) {
 			given, err := ParseBallot("n2", c.vote.Under(&record, c.held, true).Ballot())
@@ -66,16 +66,16 @@ func TestReplacedDataCountsWhereNoCommitIsGuaranteed(t *testing.T) {
 	asynchronous := record
 	asynchronous.Sync = []Rule{{Primary: "n1"}}
 	v := voteOnTimeline("n2", "7", 2, 0x4000010)
-	assert.Equal(t, record.Serial, v.Under(&record, HeldUnknown, false).Serial, "sync_guard is off")
-	assert.Equal(t, record.Serial, v.Under(&asynchronous, HeldUnknown, true).Serial)
+	assert.Equal(t, record.Serial, v.Under(&record, FlushedLSNUnknown, false).Serial, "sync_guard is off")
+	assert.Equal(t, record.Serial, v.Under(&asynchronous, FlushedLSNUnknown, true).Serial)
 	v.IsPrimary = true
-	assert.Equal(t, record.Serial, v.Under(&record, HeldUnknown, true).Serial, "a primary that runs must stay one")
+	assert.Equal(t, record.Serial, v.Under(&record, FlushedLSNUnknown, true).Serial, "a primary that runs must stay one")
 }
 
 func TestTheEndOfAPageIsNotHeld(t *testing.T) {
-	assert.Equal(t, wal.LSN(0x3000128), HeldAfterFlushing(0x3000028, 0x3000128))
-	assert.Equal(t, wal.LSN(0x3000028), HeldAfterFlushing(0x3000028, 0x3002000))
-	assert.Equal(t, wal.LSN(0x3000128), HeldAfterFlushing(0x3000128, 0x3000028))
+	assert.Equal(t, wal.LSN(0x3000128), FlushedLSNAfter(0x3000028, 0x3000128))
+	assert.Equal(t, wal.LSN(0x3000028), FlushedLSNAfter(0x3000028, 0x3002000))
+	assert.Equal(t, wal.LSN(0x3000128), FlushedLSNAfter(0x3000128, 0x3000028))
 }
 
 func TestOnlyARecordedPromotionKeepsTheSystem(t *testing.T) {
@@ -117,7 +117,7 @@ func TestAVoteThatDoesNotCountStillShowsThatThePrimaryLacksWAL(t *testing.T) {
 		"more, and forced":          {voteOnTimeline("n2", "7", 2, 0x4000110), false, "n2"},
 	} {
 		o := Decide(Question{
-			Candidate: voteOnTimeline("n1", "7", 2, 0x4000010), Others: []Vote{c.vote.Under(&record, HeldUnknown, c.guard)},
+			Candidate: voteOnTimeline("n1", "7", 2, 0x4000010), Others: []Vote{c.vote.Under(&record, FlushedLSNUnknown, c.guard)},
 			Record: &record, Guard: c.guard,
 		})
 		assert.Equal(t, c.winner, o.Winner, "%s: %s", name, o)
@@ -127,14 +127,14 @@ func TestAVoteThatDoesNotCountStillShowsThatThePrimaryLacksWAL(t *testing.T) {
 func TestAVoteThatDoesNotCountIsNotAwaitedIfThePrimaryIsAbsent(t *testing.T) {
 	record, err := ParseRecord("serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 system=7")
 	require.NoError(t, err)
-	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(&record, HeldUnknown, true)
+	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(&record, FlushedLSNUnknown, true)
 	q := Question{Candidate: voteOnTimeline("n3", "7", 2, 0x4000010), Others: []Vote{ahead}, Record: &record, Guard: true}
 	assert.Equal(t, "n3", Decide(q).Winner)
 }
 
 func TestAVoteThatDoesNotCountIsAwaitedBesideAnUnfinishedPromotion(t *testing.T) {
 	record := recordOf(t, "serial=4 timeline=2 node=n1 from=1@0/3000000 sync=n1:2:n2,n3 next=n3:2:n1,n2:2@0/4000110,1@0/3000000 system=7")
-	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(record, HeldUnknown, true)
+	ahead := voteOnTimeline("n2", "7", 2, 0x4000110).Under(record, FlushedLSNUnknown, true)
 	o := Decide(Question{Record: record, Guard: true, Candidate: voteOnTimeline("n1", "7", 2, 0x4000100), Others: []Vote{ahead}})
 	assert.Equal(t, []Wait{{Of: names("n2"), Short: 1}}, o.Awaits, o.String())
 }

@@ -13,7 +13,7 @@ import "slices"
 func (r Record) Uninformed(peers []Peer) (nodes []string) {
 	size, anyCounts := int(r.Majority), false
 	for _, p := range peers {
-		k := p.Knowledge
+		k := p.StoredSummary
 		anyCounts = anyCounts || k != nil && k.InMajority
 		if k == nil && (r.Majority > 0 || p.Offline) || k != nil && k.InMajority && k.Version.Before(r.Version()) {
 			nodes = append(nodes, p.Node)
@@ -32,7 +32,7 @@ func (r Record) Uninformed(peers []Peer) (nodes []string) {
 // must still have the nodes that the record has counted.
 func (r *Record) remembersNoneAlone(votes []Vote, s Setup) bool {
 	size := int(r.Majority)
-	counted := slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Knowledge == nil || !v.Knowledge.InMajority })
+	counted := slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.StoredSummary == nil || !v.StoredSummary.InMajority })
 	return size > 0 && size == len(s.Nodes) && s.WithoutData == 0 && 2*len(counted) > size
 }
 
@@ -56,7 +56,7 @@ func (c *tally) awaitSecondVote(o *Outcome) {
 
 // onlyProposesAlone reports whether the record has a primary go on alone, and the voter has not stored that: see AfterSeeingAs.
 func (r *Record) onlyProposesAlone(v Vote) bool {
-	return r.Majority > 0 && r.Alone() && v.Knowledge != nil && v.Knowledge.Version.Before(r.Version())
+	return r.Majority > 0 && r.Alone() && v.StoredSummary != nil && v.StoredSummary.Version.Before(r.Version())
 }
 
 // AfterSeeingAs is AfterSeeing for the given node. It does not store its own proposal to go on alone, so that its votes show that it has
@@ -69,7 +69,7 @@ func (s Stored) AfterSeeingAs(node string, r Record) Stored {
 }
 
 // ConfirmedBy is Confirmed for a standby. It counts only if the primary does: an older agent may leave the record as it is.
-func (s Stored) ConfirmedBy(primary Knowledge) Stored {
+func (s Stored) ConfirmedBy(primary StoredSummary) Stored {
 	s = s.Confirmed()
 	s.InMajority = s.InMajority && primary.InMajority
 	return s

@@ -81,8 +81,8 @@ func TestWhoKeepsAPrimaryFromGoingOnAlone(t *testing.T) {
 		"it counts by a record of its own": {"", "stored=5.1 majority=yes", true},
 	} {
 		n2 := Peer{Node: "n2", Away: true}
-		if k, err := ParseKnowledge(c.n2); err == nil {
-			n2.Knowledge = &k
+		if k, err := ParseStoredSummary(c.n2); err == nil {
+			n2.StoredSummary = &k
 		}
 		record := recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n1"+c.record)
 		assert.Equal(t, c.waits, len(record.Uninformed([]Peer{n2, {Node: "n3", Away: true, Offline: true}})) > 0, name)
@@ -96,7 +96,7 @@ func TestANodeCountsFromItsConfirmationUntilItsRelease(t *testing.T) {
 	s = s.Confirmed()
 	assert.True(t, s.InMajority)
 	assert.True(t, s.AfterSeeing(with.Promoted("n2", history(2), with.Sync[0])).InMajority, "after a promotion")
-	assert.False(t, s.ConfirmedBy(Knowledge{Unbroken: true}).InMajority, "the primary has an older agent")
+	assert.False(t, s.ConfirmedBy(StoredSummary{RecordIsCurrent: true}).InMajority, "the primary has an older agent")
 	assert.False(t, s.Released().InMajority)
 	assert.False(t, s.AfterSeeing(*recordOf(t, "serial=5 timeline=1 node=n1 revision=2 sync=n1:1:n2,n3")).Confirmed().InMajority)
 }

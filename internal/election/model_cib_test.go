@@ -35,11 +35,11 @@ var safeguards = []safeguard{storesRecord, storesVotes, primaryVouches, beginsTe
 
 // host is a node's power state, its agent's stored state, and its attribute.
 type host struct {
-	on       bool
-	cut      bool // in a minority with the primary
-	stored   Stored
-	unbroken bool
-	proposed *Record // written by a primary, but not yet stored
+	on              bool
+	cut             bool // in a minority with the primary
+	stored          Stored
+	recordIsCurrent bool
+	proposed        *Record // written by a primary, but not yet stored
 }
 
 type lossyWorld struct {
@@ -70,7 +70,7 @@ func newLossyWorld(seed uint64, keeping SyncMode, lacks ...safeguard) *lossyWorl
 	}
 	for _, name := range w.nodes {
 		m := &machine{name: name, up: true, disk: []stored{{0, 1}}, setting: parsed(wish.Setting(wish.Rule(name, except(w.nodes, name))))}
-		w.machines, w.hosts[m] = append(w.machines, m), &host{on: true, unbroken: true}
+		w.machines, w.hosts[m] = append(w.machines, m), &host{on: true, recordIsCurrent: true}
 	}
 	w.primary = w.machines[0]
 	w.cib = (*Record)(nil).Promoted("n1", history(1), w.rule(w.primary))
@@ -139,9 +139,9 @@ func (w *lossyWorld) writeRecord(m *machine, r Record, proposes bool) {
 	w.logf("%s writes %s", m.name, r.WithoutPast())
 }
 
-func (w *lossyWorld) knowledge(m *machine) *Knowledge {
+func (w *lossyWorld) knowledge(m *machine) *StoredSummary {
 	if h := w.hosts[m]; h.on && w.has(storesRecord) {
-		k := h.stored.Knowledge(h.unbroken)
+		k := h.stored.StoredSummary(h.recordIsCurrent)
 		if m == w.primary && h.proposed != nil {
 			k.Version = h.proposed.Version()
 		}
@@ -151,8 +151,8 @@ func (w *lossyWorld) knowledge(m *machine) *Knowledge {
 }
 
 // known returns what the nodes publish.
-func (w *lossyWorld) known() map[string]Knowledge {
-	known := map[string]Knowledge{}
+func (w *lossyWorld) known() map[string]StoredSummary {
+	known := map[string]StoredSummary{}
 	for _, m := range w.machines {
 		if k := w.knowledge(m); k != nil {
 			known[m.name] = *k
@@ -171,7 +171,7 @@ func (w *lossyWorld) revertCIB() {
 func (w *lossyWorld) powerOff(m *machine) {
 	h := w.hosts[m]
 	w.lose(m)
-	h.on, h.cut, h.unbroken = false, false, false
+	h.on, h.cut, h.recordIsCurrent = false, false, false
 	if !w.has(storesRecord) {
 		h.stored = Stored{}
 	}
@@ -201,7 +201,7 @@ func (w *lossyWorld) loseItsPrimary() {
 
 func (w *lossyWorld) stopOne() {
 	if m := w.any(func(m *machine, _ *host) bool { return m.up && m != w.primary }); m != nil {
-		m.up, w.hosts[m].unbroken = false, false
+		m.up, w.hosts[m].recordIsCurrent = false, false
 		w.logf("%s is stopped", m.name)
 		if h := w.hosts[m]; h.stored.InMajority && w.oneIn(2) {
 			h.stored = h.stored.Released()
@@ -273,7 +273,7 @@ func (w *lossyWorld) monitorStandbys() {
 		}
 		p := w.node(r.Node)
 		if k := w.knowledge(p); !w.has(primaryVouches) || k != nil && w.hosts[p].cut == h.cut && k.VouchesFor(h.stored.Record.Version()) {
-			h.stored, h.unbroken = h.stored.Confirmed(), true
+			h.stored, h.recordIsCurrent = h.stored.Confirmed(), true
 		}
 	}
 }
@@ -285,7 +285,7 @@ func (w *lossyWorld) monitorPrimary() {
 	}
 	r, have, path := w.recordInUse(p), w.rule(p), historyOnDisk(p.disk)
 	if r.Replaces(p.name, path) {
-		w.primary, p.up, w.hosts[p].unbroken = nil, false, false
+		w.primary, p.up, w.hosts[p].recordIsCurrent = nil, false, false
 		w.logf("%s gives up for %v", p.name, r.Version())
 		return
 	}
@@ -295,7 +295,7 @@ func (w *lossyWorld) monitorPrimary() {
 		w.writeRecord(p, r, false)
 	}
 	h := w.hosts[p]
-	h.stored, h.unbroken = h.stored.Confirmed(), true
+	h.stored, h.recordIsCurrent = h.stored.Confirmed(), true
 	if w.keeping != Fixed {
 		w.keepItsList(p, r, have)
 	}
@@ -309,7 +309,7 @@ func (w *lossyWorld) keepItsList(p *machine, r Record, have Rule) {
 		m := w.node(name)
 		peer := Peer{Node: name, Offline: !w.hosts[m].on}
 		if seen := w.hosts[m].cut == w.hosts[p].cut; seen {
-			peer.Away, peer.Knowledge, peer.HasCopy = !m.up, w.knowledge(m), true
+			peer.Away, peer.StoredSummary, peer.HasCopy = !m.up, w.knowledge(m), true
 		}
 		if peer.Away || !m.up && w.oneIn(2) { // it was stopped before the split
 			c.Away = append(c.Away, name)
@@ -349,7 +349,7 @@ func (w *lossyWorld) voteOf(m *machine, candidate string) Vote {
 	}
 	v := Vote{
 		Node: m.name, Position: wal.Position{Timeline: path.Timeline, LSN: wal.LSN(len(m.disk))}, History: path,
-		Serial: r.Serial, Witness: !m.up, Knowledge: w.knowledge(m),
+		Serial: r.Serial, Offline: !m.up, StoredSummary: w.knowledge(m),
 	}
 	v, err := ParseBallot(m.name, v.Ballot())
 	if err != nil {
@@ -394,7 +394,7 @@ func (w *lossyWorld) holdElection() {
 	}
 	w.elections++
 	if o.Winner == candidate.name {
-		if w.keeping == Prefer && len(o.doubt.unbroken) == 0 && len(o.doubt.suspects()) > 0 {
+		if w.keeping == Prefer && len(o.doubt.recordIsCurrent) == 0 && len(o.doubt.suspects()) > 0 {
 			w.remembered++
 		}
 		w.logf("election by %v: %v", q.Record.Version(), o)
@@ -460,7 +460,7 @@ func (w *lossyWorld) rebuildOne() {
 	if m == nil || !ptr(w.recordInUse(m)).IsPrimary(p.name, historyOnDisk(p.disk)) { // it follows only the record's primary
 		return
 	}
-	m.disk, w.hosts[m].unbroken = slices.Clone(p.disk), false
+	m.disk, w.hosts[m].recordIsCurrent = slices.Clone(p.disk), false
 	w.logf("%s is rebuilt", m.name)
 }
 
@@ -542,11 +542,11 @@ func TestAProposalToGoOnAloneAllowsNoSecondElection(t *testing.T) {
 		w.monitorStandbys()
 		before := w.cib
 		w.powerOff(n3)
-		n2.up, w.hosts[n2].unbroken = false, false
+		n2.up, w.hosts[n2].recordIsCurrent = false, false
 		for restart := range 4 {
 			w.commit()
 			w.monitorPrimary()
-			w.primary, w.hosts[n1].unbroken = nil, inPlace && restart == 0
+			w.primary, w.hosts[n1].recordIsCurrent = nil, inPlace && restart == 0
 			w.holdElection()
 		}
 		w.powerOff(n1)
@@ -574,11 +574,11 @@ func TestARecordThatOnlyItsPrimaryKnowsDoesNotWin(t *testing.T) {
 		if w.holdElection(); w.primary != n2 {
 			continue
 		}
-		n3.up, w.hosts[n3].unbroken = false, false
+		n3.up, w.hosts[n3].recordIsCurrent = false, false
 		for range 4 {
 			w.commit()
 			w.monitorPrimary()
-			w.primary, w.hosts[n2].unbroken = nil, false
+			w.primary, w.hosts[n2].recordIsCurrent = nil, false
 			w.holdElection()
 		}
 		w.powerOff(n2)

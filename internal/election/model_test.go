@@ -410,7 +410,7 @@ func (w *world) elect(t *rapid.T) {
 			}
 			q.Others = append(q.Others, v)
 		case !m.paf && rapid.IntRange(0, 3).Draw(t, m.name+" is a witness") == 0:
-			v.Witness = true
+			v.Offline = true
 			q.Others = append(q.Others, v)
 		case m.left != nil:
 			q.Others = append(q.Others, *m.left)
@@ -472,7 +472,7 @@ func (w *world) holdsWhatItMust(t *rapid.T, q Question, o Outcome) {
 		m := w.node(v.Node)
 		stale := v.History.Timeline != 0 && v.Serial != w.record.Serial
 		more := startsWith(w.truth, m.disk) && startsWith(w.truth, winner.disk) && len(m.disk) > len(winner.disk)
-		require.False(t, more && !v.Witness && !v.Replays && !stale && o.Conflict == "", "%s holds more than %s: %v\n%s", m.name, winner.name, o, w.picture(q))
+		require.False(t, more && !v.Offline && !v.Replays && !stale && o.Conflict == "", "%s holds more than %s: %v\n%s", m.name, winner.name, o, w.picture(q))
 	}
 	for i, v := range q.Others {
 		require.False(t, v.Replays && v.Node == o.Winner, "%s wins and still replays", v.Node)

@@ -21,7 +21,7 @@ type Vacancy struct {
 	Setup Setup
 
 	// Known is what the members publish of their stored records, also those whose instance is stopped.
-	Known map[string]Knowledge
+	Known map[string]StoredSummary
 
 	// WerePrimary are the members whose pg_control showed a primary before they were started as standbys. They matter only
 	// if there is no record.
@@ -73,7 +73,7 @@ func Nominate(v Vacancy) Nomination {
 func (v Vacancy) withInconsistentPrimary(n Nomination) Nomination {
 	o, node := n.Outcome, v.Record.Node
 	inconsistent := slices.ContainsFunc(v.Votes, func(vote Vote) bool { return sameName(vote.Node, node) && vote.Inconsistent })
-	if inconsistent && n.Node == "" && o.Leader == "" && len(o.Awaits)+len(o.Outside)+len(o.NeverPrimary) == 0 {
+	if inconsistent && n.Node == "" && o.Leader == "" && len(o.Awaits)+len(o.ForeignFollowers)+len(o.NeverPrimary) == 0 {
 		n.Reason = StatusWaits.Text("a node with the cluster's data: " + node + " was the primary, and is not consistent")
 	}
 	return n
@@ -86,8 +86,8 @@ func (v Vacancy) awaitLastPrimary(n Nomination) Nomination {
 	member := containsName(v.Members, node)
 	leaderless := !v.Patient && n.Outcome.Leader == "" && len(n.Awaits) == 0
 	switch {
-	case votes || len(n.Outcome.Outside) > 0:
-	case leaderless && len(n.Outcome.Forked)+len(n.Outcome.OtherSystem) > 0:
+	case votes || len(n.Outcome.ForeignFollowers) > 0:
+	case leaderless && len(n.Outcome.Diverged)+len(n.Outcome.OtherSystem) > 0:
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and no node that voted has the cluster's data", node))
 	case leaderless && slices.ContainsFunc(v.Votes, func(o Vote) bool { return o.Inconsistent }):
 		return v.wait(n, node, fmt.Sprintf("%s was the primary, and has the WAL that makes a standby consistent", node))

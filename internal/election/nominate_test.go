@@ -17,10 +17,10 @@ func TestNoNominationWhileAStoppedMemberHasALaterRecord(t *testing.T) {
 	require.NoError(t, err)
 	v := Vacancy{Members: []string{"n1", "n2"}, Votes: []Vote{vote}, Record: &record, Guard: true}
 
-	v.Known = map[string]Knowledge{"n1": {Version: record.Version()}}
+	v.Known = map[string]StoredSummary{"n1": {Version: record.Version()}}
 	assert.Equal(t, "n2", Nominate(v).Node)
 
-	v.Known = map[string]Knowledge{"n1": {Version: Version{Serial: 5}}}
+	v.Known = map[string]StoredSummary{"n1": {Version: Version{Serial: 5}}}
 	assert.Empty(t, Nominate(v).Node)
 	assert.Contains(t, Nominate(v).Reason, "waits for n1")
 }

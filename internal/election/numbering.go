@@ -97,7 +97,7 @@ func (n Numbering) absentCouldElect(voters []string) bool {
 // any case, unless that node has voted for the other.
 func (n Numbering) mayShareNoVoter() bool {
 	own := n.Candidate
-	if own.Knowledge == nil || len(n.Others) > 0 || own.Knowledge.Unbroken && !votedForAbsent([]Vote{own}) {
+	if own.StoredSummary == nil || len(n.Others) > 0 || own.StoredSummary.RecordIsCurrent && !votedForAbsent([]Vote{own}) {
 		return false
 	}
 	return len(n.DatabaseNodes()) == 2 && n.absentCouldElect([]string{own.Node})

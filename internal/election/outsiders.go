@@ -55,7 +55,7 @@ const skippedByRetries = 16
 // voter shows that no such promotion has begun; see BlockingNodes.
 func (c *tally) unrecordedTimelines() (timelines []wal.Timeline) {
 	d, r := c.doubt(false), c.q.Record
-	if len(r.Next) == 0 && !votedForAbsent(d.votes) && len(d.unbroken) > 0 && r.SettledBy(union(d.unbroken, d.outsiders)) {
+	if len(r.Next) == 0 && !votedForAbsent(d.votes) && len(d.recordIsCurrent) > 0 && r.SettledBy(union(d.recordIsCurrent, d.outsiders)) {
 		return nil
 	}
 	nodes := max(len(c.q.Setup.Nodes), len(except(d.nodes, d.outsiders...)))

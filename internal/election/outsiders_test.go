@@ -11,10 +11,10 @@ import (
 func TestAnOutsiderCountsByItsWAL(t *testing.T) {
 	record, err := ParseRecord("serial=1 timeline=1 node=n1 sync=n1:1:n2,barman")
 	require.NoError(t, err)
-	ask := func(node string, unbroken bool, s Setup) Outcome {
+	ask := func(node string, recordIsCurrent bool, s Setup) Outcome {
 		v := Vote{
 			Node: node, Serial: 1, Position: wal.Position{Timeline: 1, LSN: 100}, History: wal.History{Timeline: 1},
-			Knowledge: &Knowledge{Version: record.Version(), Unbroken: unbroken},
+			StoredSummary: &StoredSummary{Version: record.Version(), RecordIsCurrent: recordIsCurrent},
 		}
 		s.Nodes = []string{"n1", "n2"}
 		return Decide(Question{Candidate: v, Record: &record, Guard: true, Setup: s})
@@ -34,7 +34,7 @@ func TestAnOutsiderCountsByItsWAL(t *testing.T) {
 		require.Len(t, o.Fetch.Unrecorded, 20)
 		require.Subset(t, o.Fetch.Unrecorded, []wal.Timeline{2, 21})
 	}
-	unaware := map[string]Knowledge{"n2": {Version: record.Version(), Unbroken: true}}
+	unaware := map[string]StoredSummary{"n2": {Version: record.Version(), RecordIsCurrent: true}}
 	require.Equal(t, []string{"n2"}, record.BlockingNodes("n1", unaware, "barman"))
 }
 
@@ -46,7 +46,7 @@ func TestAnOutsiderMayBeOnTheTimelineOfAPromotionThatHasBegun(t *testing.T) {
 	}
 	unrecorded := func(r Record, votedFor CandidateTerms) []wal.Timeline {
 		v := vote("n2")
-		v.Serial, v.Knowledge = r.Serial, &Knowledge{Version: r.Version(), Unbroken: true, VotedFor: votedFor}
+		v.Serial, v.StoredSummary = r.Serial, &StoredSummary{Version: r.Version(), RecordIsCurrent: true, VotedFor: votedFor}
 		s := Setup{Nodes: names("n1", "n2"), Outsiders: names("barman"), SyncMode: Strict}
 		return Decide(Question{Candidate: v, Record: &r, Guard: true, Setup: s}).Fetch.Unrecorded
 	}
@@ -63,7 +63,7 @@ func TestAnOutsiderMayBeOnTheTimelineOfAVoterThatHasDiverged(t *testing.T) {
 	vote := func(node string, on wal.Timeline) Vote {
 		return Vote{
 			Node: node, Serial: 2, Position: wal.Position{Timeline: on, LSN: 0x200}, History: wal.History{Timeline: 1}.After(on, 0x100),
-			Knowledge: &Knowledge{Version: record.Version()},
+			StoredSummary: &StoredSummary{Version: record.Version()},
 		}
 	}
 	q := Question{Candidate: vote("n2", 4), Others: []Vote{vote("n1", 3)}, Record: &record, Guard: true}
@@ -76,7 +76,7 @@ func TestAnOutsiderMayBeOnTheTimelineOfAVoterThatHasDiverged(t *testing.T) {
 	require.Empty(t, Decide(q).Winner)
 	require.Contains(t, Decide(q).String(), "waits for barman; barman may have confirmed commits")
 
-	q.Candidate.Knowledge.Unbroken = true
+	q.Candidate.StoredSummary.RecordIsCurrent = true
 	require.Equal(t, "n2", Decide(q).Winner, "no other node was promoted since n2")
 }
 

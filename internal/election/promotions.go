@@ -41,7 +41,7 @@ func (g GivenUp) Explains(node string, left wal.Position) bool {
 // UnrecordedPromotions returns those that the election of me gives up although the record may lack them, as after a power loss before
 // the CIB was saved. They are those of absent nodes for which a standby has stored a vote; a primary that hands over votes for every node.
 // They are also those of unnoticed, which the election has allowed for: see Outcome.Unnoticed.
-func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]Knowledge, unnoticed []string) (all []GivenUp) {
+func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]StoredSummary, unnoticed []string) (all []GivenUp) {
 	if r == nil {
 		return nil
 	}

@@ -130,7 +130,7 @@ func TestANodeKeepsFailingBack(t *testing.T) {
 func TestAPromotionNamesAbsentNodesThatAStandbyHasVotedFor(t *testing.T) {
 	r := recordOf(t, "serial=5 timeline=1 node=n1 sync=n1:1:n2,n3,n4")
 	me := Vote{Node: "n2", Position: wal.Position{Timeline: 1, LSN: 0x2000000}}
-	givenUp := r.UnrecordedPromotions(me, []Vote{{Node: "n1"}}, map[string]Knowledge{
+	givenUp := r.UnrecordedPromotions(me, []Vote{{Node: "n1"}}, map[string]StoredSummary{
 		"n1": {VotedFor: CandidateTerms{"n2": 1, "n3": 1, "n4": 1}}, // the primary, at its shutdown
 		"n2": {VotedFor: CandidateTerms{"n1": 1, "n2": 2, "n3": 1}},
 	}, nil)
@@ -146,7 +146,7 @@ func TestAPromotionNamesAbsentNodesThatCouldElectThemselves(t *testing.T) {
 		r := recordOf(t, "serial=5 timeline=1 node=n1 sync=n1:1:"+list)
 		vote := func(node string) Vote {
 			at := wal.Position{Timeline: 1, LSN: 0x2000000}
-			return Vote{Node: node, Position: at, History: r.History, Serial: 5, Knowledge: &Knowledge{Version: r.Version()}}
+			return Vote{Node: node, Position: at, History: r.History, Serial: 5, StoredSummary: &StoredSummary{Version: r.Version()}}
 		}
 		q := Question{
 			Candidate: vote("n1"), Others: []Vote{vote("n3")}, Record: r, Guard: true,

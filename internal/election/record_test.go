@@ -60,7 +60,7 @@ func TestBallotText(t *testing.T) {
 	assert.Equal(t, v, got)
 	got, err = ParseBallot("n1", "serial=0 timeline=1 lsn=0/0 witness=yes other=2")
 	require.NoError(t, err)
-	assert.Equal(t, Vote{Node: "n1", Position: wal.Position{Timeline: 1}, History: history(1), Witness: true}, got)
+	assert.Equal(t, Vote{Node: "n1", Position: wal.Position{Timeline: 1}, History: history(1), Offline: true}, got)
 	for _, text := range []string{
 		"", "5#117440512", "serial=0 timeline=1", "serial=0 lsn=0/0", "timeline=1 lsn=0/0", "serial=0 timeline=1 lsn=0", "serial=0 timeline=1 lsn=0/0 lsn=0/0",
 		"serial=0 timeline=1 lsn=0/0 known=x", "serial=0 timeline=1 lsn=0/0 witness=no", "serial=0 timeline=1 lsn=0/0 from=1@0/0",
@@ -216,7 +216,7 @@ func TestRecordAndBallotRoundTrip(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, r, got)
 
-		v := Vote{Node: "n1", History: r.History, Serial: r.Serial, Known: wal.LSN(rapid.Uint64().Draw(t, "known")), Witness: rapid.Bool().Draw(t, "witness")}
+		v := Vote{Node: "n1", History: r.History, Serial: r.Serial, Known: wal.LSN(rapid.Uint64().Draw(t, "known")), Offline: rapid.Bool().Draw(t, "witness")}
 		v.Position = wal.Position{Timeline: v.History.Timeline, LSN: wal.LSN(rapid.Uint64().Draw(t, "lsn"))}
 		vote, err := ParseBallot("n1", v.Ballot())
 		require.NoError(t, err)

@@ -23,8 +23,8 @@ func Decide(q Question) Outcome {
 	if o, found := q.runningPrimary(); found {
 		return o
 	}
-	if nodes := q.followingOutside(); len(nodes) > 0 {
-		return Outcome{Outside: nodes}
+	if nodes := q.followingForeignPrimary(); len(nodes) > 0 {
+		return Outcome{ForeignFollowers: nodes}
 	}
 	q = q.withReadyCandidate()
 	late, ending := q.replaying()

@@ -223,7 +223,7 @@ func (s *scenario) vote(node string, words []string) {
 		case "paf":
 			v.History, v.Serial = wal.History{}, 0
 		case "witness":
-			v.Witness = true
+			v.Offline = true
 		case "replays":
 			v.Replays = true
 		case "inconsistent":
@@ -311,7 +311,7 @@ func (s *scenario) check(want, winner string, awaits []Wait) {
 // forked reads "n2 at 0/5000060 on timeline 4", or "nobody".
 func (s *scenario) forked(want string) {
 	got := []string{}
-	for _, f := range s.outcome.Forked {
+	for _, f := range s.outcome.Diverged {
 		if f.Left.Timeline == 0 {
 			got = append(got, f.Node+" somewhere")
 		} else {

@@ -15,7 +15,7 @@ const (
 	ScoreStep         = 10    //
 	ScoreFirstStart   = 1     // the former primary, while no node has a score yet
 	ScoreNotReady     = -1    // connected, but still being set up, or lagging too far
-	ScoreHeld         = -2    // could be promoted, but an election waits for somebody's vote
+	ScoreSuspended    = -2    // could be promoted, but an election waits for somebody's vote
 	ScoreNotConnected = -1000 // does not replicate from this primary
 
 	// ScoreBanned is Pacemaker's -INFINITY, which no location rule can outweigh. A node gets it when a switchover to it
@@ -23,9 +23,9 @@ const (
 	// Otherwise Pacemaker would retry the administrator's constraint for it again and again.
 	ScoreBanned = -1_000_000
 
-	// ScoreBannedHeld equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent that the
+	// ScoreBannedSuspended equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent that the
 	// node has enough WAL to be promoted, and that the election only waits for a vote.
-	ScoreBannedHeld = ScoreBanned - 1
+	ScoreBannedSuspended = ScoreBanned - 1
 
 	// ScoreNever is -INFINITY, too. It is for a standby that would have a positive score, but may not be the primary.
 	ScoreNever = ScoreBanned - 2
@@ -104,7 +104,7 @@ func kept(s ScoreInput) []string {
 	var nodes []string
 	for _, node := range s.Kept {
 		ready := slices.ContainsFunc(s.Standbys, func(b Standby) bool { return b.Node == node && b.Ready })
-		promotable := (s.Previous[node] >= 0 || s.Previous[node] == ScoreHeld) && !slices.Contains(s.NeverPrimary, node)
+		promotable := (s.Previous[node] >= 0 || s.Previous[node] == ScoreSuspended) && !slices.Contains(s.NeverPrimary, node)
 		if node != s.Primary && slices.Contains(s.Nodes, node) && !ready && promotable {
 			nodes = append(nodes, node)
 		}

@@ -36,8 +36,8 @@ type Stored struct {
 
 	System string // the system identifier of the node's data; empty until its instance is started
 
-	// Held is an LSN that the node's WAL has reached, or HeldUnknown. A vote below it proves nothing: see Vote.Under.
-	Held wal.LSN
+	// FlushedLSN is an LSN that the node's WAL has reached, or FlushedLSNUnknown. A vote below it proves nothing: see Vote.Under.
+	FlushedLSN wal.LSN
 
 	// LastSerial is the highest serial that the node has seen, even of a deleted record. The next record continues from
 	// there, so that a node which missed the deletion cannot bring the old one back.
@@ -47,12 +47,12 @@ type Stored struct {
 	// have been promoted. A record that names another node does not rule that out: it may come from an earlier election.
 	VotedFor CandidateTerms
 
-	// FollowsOutside means that, under the record's serial, the node has received WAL from a primary that the cluster did
+	// FollowsForeignPrimary means that, under the record's serial, the node has received WAL from a primary that the cluster did
 	// not promote.
-	FollowsOutside bool
+	FollowsForeignPrimary bool
 
 	// InMajority means that the node counts for Record.Majority: a primary has confirmed its record, and it was not Released since.
-	// Unlike Knowledge.Unbroken, it outlasts a power loss and the loss of the quorum.
+	// Unlike StoredSummary.RecordIsCurrent, it outlasts a power loss and the loss of the quorum.
 	InMajority bool
 }
 
@@ -82,10 +82,10 @@ func (s Stored) AfterSeeing(r Record) Stored {
 		return s
 	}
 	if s.IsEmpty() && r.System != "" { // it may have lost its system disk; under older agents, it may never have had the file
-		s.Held = HeldUnknown
+		s.FlushedLSN = FlushedLSNUnknown
 	}
 	if s.Record == nil || s.Record.Serial != r.Serial {
-		s.VotedFor, s.FollowsOutside = s.VotedFor.without(r.LastToldToPromote()), false
+		s.VotedFor, s.FollowsForeignPrimary = s.VotedFor.without(r.LastToldToPromote()), false
 	}
 	s.Record, s.LastSerial, s.InMajority = &r, max(s.LastSerial, r.Serial), s.InMajority && r.Majority > 0
 	return s
@@ -106,7 +106,7 @@ func (s Stored) ForSystem(system string) Stored {
 
 // Voting returns what the node stores before it votes for candidates. known is what the nodes publish. The candidates are
 // allowed a later term than any other candidate in there, so that all voters name the same term.
-func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored {
+func (s Stored) Voting(known map[string]StoredSummary, candidates ...string) Stored {
 	others := s.VotedFor
 	for _, k := range known {
 		others = others.with(k.VotedFor)
@@ -121,7 +121,7 @@ func (s Stored) Voting(known map[string]Knowledge, candidates ...string) Stored 
 // Confirmed returns what the node stores once it knows that the record's primary is still the primary, so no candidate was
 // promoted.
 func (s Stored) Confirmed() Stored {
-	s.VotedFor, s.FollowsOutside, s.InMajority = nil, false, s.Record != nil && s.Record.Majority > 0
+	s.VotedFor, s.FollowsForeignPrimary, s.InMajority = nil, false, s.Record != nil && s.Record.Majority > 0
 	return s
 }
 
@@ -137,37 +137,39 @@ func (s Stored) MayHaveLeft(t wal.Timeline) bool {
 	return voted || r.HasLeft(t, r.Successors()...)
 }
 
-// Knowledge is the summary of its stored state that a node publishes, in a node attribute and with its vote.
-type Knowledge struct {
-	Version        Version
-	VotedFor       CandidateTerms
-	FollowsOutside bool
-	InMajority     bool
+// StoredSummary is the summary of its stored state that a node publishes, in a node attribute and with its vote.
+type StoredSummary struct {
+	Version               Version
+	VotedFor              CandidateTerms
+	FollowsForeignPrimary bool
+	InMajority            bool
 
-	// Unbroken means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
+	// RecordIsCurrent means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
 	// record is current, or since the cluster's first election. Such a node cannot have missed a change, because no primary
 	// proceeds without its confirmation: see Rule.MayChange and Record.BlockingNodes.
-	Unbroken bool
+	RecordIsCurrent bool
 }
 
-// Knowledge returns the summary that the node publishes.
-func (s Stored) Knowledge(unbroken bool) Knowledge {
-	return Knowledge{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, InMajority: s.InMajority, Unbroken: unbroken}
+// StoredSummary returns the summary that the node publishes.
+func (s Stored) StoredSummary(recordIsCurrent bool) StoredSummary {
+	return StoredSummary{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsForeignPrimary: s.FollowsForeignPrimary, InMajority: s.InMajority, RecordIsCurrent: recordIsCurrent}
 }
 
 // VouchesFor reports whether k, published by the record's primary, shows that a node which has stored this version has
 // missed nothing.
-func (k Knowledge) VouchesFor(stored Version) bool {
-	return k.Unbroken && len(k.VotedFor) == 0 && k.Version.Serial == stored.Serial && !stored.Before(k.Version)
+func (k StoredSummary) VouchesFor(stored Version) bool {
+	return k.RecordIsCurrent && len(k.VotedFor) == 0 && k.Version.Serial == stored.Serial && !stored.Before(k.Version)
 }
 
 // HasVotedFor reports whether the node has stored a vote for a candidate.
-func (k *Knowledge) HasVotedFor(candidate string) bool { return k != nil && k.VotedFor[candidate] != 0 }
+func (k *StoredSummary) HasVotedFor(candidate string) bool {
+	return k != nil && k.VotedFor[candidate] != 0
+}
 
 // String returns the text in which it is published:
 //
 //	stored=17.3 for=n2:1,n3:2 unbroken=yes
-func (k Knowledge) String() string {
+func (k StoredSummary) String() string {
 	text := fmt.Sprintf("stored=%d.%d", k.Version.Serial, k.Version.Revision)
 	if len(k.VotedFor) > 0 {
 		names := make([]string, len(k.VotedFor))
@@ -176,29 +178,29 @@ func (k Knowledge) String() string {
 		}
 		text += " for=" + strings.Join(names, ",")
 	}
-	if k.Unbroken {
+	if k.RecordIsCurrent {
 		text += " unbroken=yes"
 	}
 	if k.InMajority {
 		text += " majority=yes"
 	}
-	if k.FollowsOutside {
+	if k.FollowsForeignPrimary {
 		text += " outside=yes"
 	}
 	return text
 }
 
-// ParseKnowledge parses the text that String returns. It ignores unknown labels.
-func ParseKnowledge(s string) (Knowledge, error) {
+// ParseStoredSummary parses the text that String returns. It ignores unknown labels.
+func ParseStoredSummary(s string) (StoredSummary, error) {
 	l := readLabels(s)
 	k := l.knowledge()
 	if l.err != nil {
-		return Knowledge{}, fmt.Errorf("what a node has stored, %q: %w", clip(s), l.err)
+		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", clip(s), l.err)
 	}
 	return k, nil
 }
 
-func (l *labels) knowledge() (k Knowledge) {
+func (l *labels) knowledge() (k StoredSummary) {
 	version, _ := l.text("stored", true)
 	serial, revision, _ := strings.Cut(version, ".")
 	var bad, alsoBad error
@@ -217,9 +219,9 @@ func (l *labels) knowledge() (k Knowledge) {
 			k.VotedFor = k.VotedFor.with(CandidateTerms{l.name(name): Term(term)})
 		}
 	}
-	unbroken, _ := l.text("unbroken", false)
+	recordIsCurrent, _ := l.text("unbroken", false)
 	outside, _ := l.text("outside", false)
 	majority, _ := l.text("majority", false)
-	k.Unbroken, k.FollowsOutside, k.InMajority = unbroken == "yes", outside == "yes", majority == "yes"
+	k.RecordIsCurrent, k.FollowsForeignPrimary, k.InMajority = recordIsCurrent == "yes", outside == "yes", majority == "yes"
 	return k
 }

@@ -38,20 +38,20 @@ func TestAVoteIsKeptUntilItsCandidatesRecordIsSeen(t *testing.T) {
 	const before = "timeline=1 node=n1 sync=n1:1:n2,n3"
 	s := Stored{}.AfterSeeing(*recordOf(t, "serial=3 "+before)).Voting(nil, "n2").Voting(nil, "n3")
 	assert.Equal(t, CandidateTerms{"n2": 1, "n3": 2}, s.VotedFor)
-	assert.Equal(t, CandidateTerms{"n2": 1, "n3": 5}, s.Voting(map[string]Knowledge{"n1": {VotedFor: CandidateTerms{"n1": 4}}}, "n3").VotedFor, "another node's vote counts, too")
+	assert.Equal(t, CandidateTerms{"n2": 1, "n3": 5}, s.Voting(map[string]StoredSummary{"n1": {VotedFor: CandidateTerms{"n1": 4}}}, "n3").VotedFor, "another node's vote counts, too")
 	s = s.AfterSeeing(*recordOf(t, "serial=4 "+before+" next=n2:1:n1,n3:1@0/100"))
 	assert.Equal(t, CandidateTerms{"n3": 2}, s.VotedFor)
 	assert.Equal(t, Stored{LastSerial: 4}, s.Deleted())
 }
 
 func TestKnowledgeIsReadAsItWasWritten(t *testing.T) {
-	k := Knowledge{Version: Version{17, 3}, VotedFor: CandidateTerms{"n2": 1, "a b": 2}, Unbroken: true, FollowsOutside: true}
+	k := StoredSummary{Version: Version{17, 3}, VotedFor: CandidateTerms{"n2": 1, "a b": 2}, RecordIsCurrent: true, FollowsForeignPrimary: true}
 	require.Equal(t, "stored=17.3 for=a%20b:2,n2:1 unbroken=yes outside=yes", k.String())
-	read, err := ParseKnowledge(k.String() + " later=label")
+	read, err := ParseStoredSummary(k.String() + " later=label")
 	require.NoError(t, err)
 	assert.Equal(t, k, read)
 	for _, bad := range []string{"", "unbroken=yes", "stored=17", "stored=1.x", "stored=1.0 for=n2", "stored=1.0 for=n2:0"} {
-		_, err := ParseKnowledge(bad)
+		_, err := ParseStoredSummary(bad)
 		assert.Error(t, err, bad)
 	}
 }
@@ -70,22 +70,22 @@ func addBallot(t *testing.T, q *Question, node, ballot string) {
 
 // An election among n1, n2 and n3, which all hold the same WAL. The first voter is the candidate.
 func TestAnElectionDoubtsItsRecord(t *testing.T) {
-	const unbroken, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
+	const recordIsCurrent, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
 	for name, c := range map[string]struct {
 		keeping SyncMode
 		votes   map[string]string
 		want    string
 		term    Term
 	}{
-		"both have run all along":             {Prefer, map[string]string{"n2": unbroken, "n3": unbroken}, "every acknowledged commit is there", 0},
-		"one has":                             {Prefer, map[string]string{"n2": unbroken, "n3": broken}, "every acknowledged commit is there", 1},
+		"both have run all along":             {Prefer, map[string]string{"n2": recordIsCurrent, "n3": recordIsCurrent}, "every acknowledged commit is there", 0},
+		"one has":                             {Prefer, map[string]string{"n2": recordIsCurrent, "n3": broken}, "every acknowledged commit is there", 1},
 		"both were stopped":                   {Prefer, map[string]string{"n2": broken, "n3": broken}, "waits for n1; n1 may have acknowledged commits", 0},
 		"n1 cannot have gone on alone":        {Strict, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
 		"nor with the administrator's list":   {Fixed, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
 		"the last primary votes":              {Prefer, map[string]string{"n2": broken, "n1": broken}, "every acknowledged commit is there", 1},
 		"it has voted for the absent node":    {Prefer, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3", 0},
-		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": unbroken, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
-		"a vote was not stored":               {Fixed, map[string]string{"n2": unbroken, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
+		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": recordIsCurrent, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
+		"a vote was not stored":               {Fixed, map[string]string{"n2": recordIsCurrent, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
 		"an older agent is believed":          {Prefer, map[string]string{"n2": broken, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 1},
 		"a voter has followed another site":   {Fixed, map[string]string{"n2": broken, "n1": broken, "n3": broken + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
 		"a silent candidate has a later term": {Fixed, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3; n3 may have begun a timeline", 0},
@@ -127,12 +127,12 @@ func TestAReplayingVoterIsNoSilentCandidate(t *testing.T) {
 
 func TestWhoKeepsACandidateFromItsPromotion(t *testing.T) {
 	r := recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:2:n2,n3")
-	deaf := Knowledge{Version: r.Version(), Unbroken: true}
-	voted := Knowledge{Version: r.Version(), Unbroken: true, VotedFor: CandidateTerms{"n2": 1}}
-	assert.Empty(t, r.BlockingNodes("n2", map[string]Knowledge{"n2": deaf, "n3": voted}))
-	assert.Equal(t, names("n3"), r.BlockingNodes("n2", map[string]Knowledge{"n3": deaf}), "its vote alone settles the rule")
-	assert.Empty(t, r.BlockingNodes("n2", map[string]Knowledge{"n3": {Version: r.Version()}}), "but not after a stop")
-	assert.Equal(t, names("n1"), r.BlockingNodes("n2", map[string]Knowledge{"n1": {Version: Version{7, 0}}}), "the record is out of date")
+	deaf := StoredSummary{Version: r.Version(), RecordIsCurrent: true}
+	voted := StoredSummary{Version: r.Version(), RecordIsCurrent: true, VotedFor: CandidateTerms{"n2": 1}}
+	assert.Empty(t, r.BlockingNodes("n2", map[string]StoredSummary{"n2": deaf, "n3": voted}))
+	assert.Equal(t, names("n3"), r.BlockingNodes("n2", map[string]StoredSummary{"n3": deaf}), "its vote alone settles the rule")
+	assert.Empty(t, r.BlockingNodes("n2", map[string]StoredSummary{"n3": {Version: r.Version()}}), "but not after a stop")
+	assert.Equal(t, names("n1"), r.BlockingNodes("n2", map[string]StoredSummary{"n1": {Version: Version{7, 0}}}), "the record is out of date")
 }
 
 func TestAPrimaryThatTheRecordReplaces(t *testing.T) {
@@ -163,23 +163,23 @@ func TestATimelineThatTheClusterHasLeft(t *testing.T) {
 // n4 has returned on a timeline of its own, and n5 is absent. The candidate is n2.
 func TestAnAbandonedTimelineHoldsUpNoElection(t *testing.T) {
 	const (
-		olderAgent = "timeline=5 lsn=0/300 from=1@0/100"
-		broken     = olderAgent + " stored=5.1 for=n2:1"
-		unbroken   = broken + " unbroken=yes"
-		abandoned  = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
-		later      = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		olderAgent      = "timeline=5 lsn=0/300 from=1@0/100"
+		broken          = olderAgent + " stored=5.1 for=n2:1"
+		recordIsCurrent = broken + " unbroken=yes"
+		abandoned       = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		later           = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
 	)
 	for name, c := range map[string]struct {
 		rule           string
 		n1, n2, n3, n4 string
 		waits          bool
 	}{
-		"the standbys have run all along":        {"1:n2,n3", "", unbroken, unbroken, abandoned, false},
+		"the standbys have run all along":        {"1:n2,n3", "", recordIsCurrent, recordIsCurrent, abandoned, false},
 		"the primary votes":                      {"1:n2,n3", broken, broken, broken, abandoned, false},
 		"the timeline has a higher number":       {"1:n2,n3", broken, broken, broken, later, true},
 		"the absent nodes were enough to elect":  {"1:n2,n3", "", broken, broken, abandoned, true},
 		"n4 and n5 were enough to elect":         {"1:n4,n5", broken, broken, broken, abandoned, true},
-		"the others do not settle the record":    {"1:n2,n3,n4", "", unbroken, unbroken, abandoned, true},
+		"the others do not settle the record":    {"1:n2,n3,n4", "", recordIsCurrent, recordIsCurrent, abandoned, true},
 		"n4 has voted for n5":                    {"1:n2,n3", broken, broken, broken, abandoned + ",n5:1", true},
 		"an older agent may have voted for them": {"1:n3", broken, broken, olderAgent, abandoned, true},
 	} {

@@ -54,8 +54,8 @@ func (b CandidateTerms) highest(t Term) Term {
 // candidates returns the nodes that any of the voters has stored a vote for.
 func candidates(votes []Vote) (all CandidateTerms) {
 	for _, v := range votes {
-		if v.Knowledge != nil {
-			all = all.with(v.Knowledge.VotedFor)
+		if v.StoredSummary != nil {
+			all = all.with(v.StoredSummary.VotedFor)
 		}
 	}
 	return all
@@ -80,17 +80,17 @@ func NodesOf(votes []Vote) (nodes []string) {
 // termFor returns the highest term that every stored vote for candidate allows, or zero if there is no such vote.
 func termFor(candidate string, votes []Vote) (t Term) {
 	for _, v := range votes {
-		if v.Knowledge.HasVotedFor(candidate) && (t == 0 || v.Knowledge.VotedFor[candidate] < t) {
-			t = v.Knowledge.VotedFor[candidate]
+		if v.StoredSummary.HasVotedFor(candidate) && (t == 0 || v.StoredSummary.VotedFor[candidate] < t) {
+			t = v.StoredSummary.VotedFor[candidate]
 		}
 	}
 	return t
 }
 
-// Prefers reports whether the stored votes of node, which are k, allow candidate a later term than any absent candidate may have begun,
+// AllowsHigherTerm reports whether the stored votes of node, which are k, allow candidate a later term than any absent candidate may have begun,
 // by what that node or any of the voters has stored. A primary that hands over allows all candidates the same term. The voters' votes for
 // the node itself do not count, because k would show its promotion.
-func (k Knowledge) Prefers(node, candidate string, voters []Vote) bool {
+func (k StoredSummary) AllowsHigherTerm(node, candidate string, voters []Vote) bool {
 	absent := k.VotedFor.with(candidates(voters).without(node)).without(append(NodesOf(voters), candidate)...)
 	return k.VotedFor[candidate] > absent.highest(0)
 }
@@ -98,7 +98,7 @@ func (k Knowledge) Prefers(node, candidate string, voters []Vote) bool {
 // needsTerm reports whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
 	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })
-	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.unbroken) && !d.electsItself()
+	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.recordIsCurrent) && !d.electsItself()
 }
 
 // electsItself reports whether the only vote is that of a primary which may have been alone. If a majority knows of that, no other node

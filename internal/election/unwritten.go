@@ -8,7 +8,7 @@ import "slices"
 // Every node that runs an instance, or that a rule names, must have stored a vote for the candidate. No election is then settled
 // without a vote that doubts it. That election assumes a rule for the candidate, which must be at least as loose as its real one. Nor may
 // next hold anything that cannot be derived from r: a new term, skipped timelines, or an earlier promotion that has not ended.
-func (r *Record) MayLeaveUnwritten(next Record, known map[string]Knowledge, running ...string) bool {
+func (r *Record) MayLeaveUnwritten(next Record, known map[string]StoredSummary, running ...string) bool {
 	if !r.Synchronous() || len(next.Next) != 1 || next.Serial != r.Serial+1 || next.Reserved != 0 {
 		return false
 	}

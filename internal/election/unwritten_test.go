@@ -14,10 +14,10 @@ func TestWhichPromotionMayBeLeftUnwritten(t *testing.T) {
 	type move struct {
 		record, next Record
 		rule         *Rule // the candidate's, in next
-		known        map[string]Knowledge
+		known        map[string]StoredSummary
 	}
-	votedFor := func(node string, serial uint64) Knowledge {
-		return Knowledge{Version: Version{Serial: serial}, VotedFor: CandidateTerms{node: 1}}
+	votedFor := func(node string, serial uint64) StoredSummary {
+		return StoredSummary{Version: Version{Serial: serial}, VotedFor: CandidateTerms{node: 1}}
 	}
 	for name, c := range map[string]struct {
 		change func(*move)
@@ -48,7 +48,7 @@ func TestWhichPromotionMayBeLeftUnwritten(t *testing.T) {
 			require.NoError(t, err)
 			me := Vote{Node: "b", Position: wal.Position{Timeline: 2, LSN: 500}, History: record.History}
 			next := record.Promoting(me, Rule{Need: 1, Of: []string{"a", "c"}})
-			m := move{record, next, &next.Next[0].Rule, map[string]Knowledge{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
+			m := move{record, next, &next.Next[0].Rule, map[string]StoredSummary{"a": votedFor("b", 3), "c": votedFor("b", 3)}}
 			c.change(&m)
 			assert.Equal(t, c.want, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c"))
 			assert.False(t, m.record.MayLeaveUnwritten(m.next, m.known, "a", "b", "c", "e"), "a node that runs, and has no vote")

@@ -123,7 +123,7 @@ func Run(ctx context.Context, p cli.Process) cli.ExitCode {
 	case c.Patience < 0 || c.Patience > maxPatience:
 		return c.Usage(cli.Usagef("--query-timeout: found %s, expected a time up to %s, as in 20s", c.Patience, console.Duration(maxPatience)))
 	}
-	return c.RunAction(command.WithPatience(ctx, c.Patience), c.Name, c.Run)
+	return c.RunAction(command.WithMaxTimeout(ctx, c.Patience), c.Name, c.Run)
 }
 
 // maxPatience limits --query-timeout.

@@ -28,7 +28,7 @@ type Entry struct {
 	Scores map[string]int `json:"scores,omitempty"` // the promotion scores of the nodes that had one
 
 	Kind      string        `json:"kind,omitempty"`      // the kind of promotion, as in switchover
-	Held      *wal.Position `json:"held,omitempty"`      // this node's end of WAL
+	EndOfWAL  *wal.Position `json:"held,omitempty"`      // this node's end of WAL
 	Votes     []Vote        `json:"votes,omitempty"`     // from the other nodes
 	Elected   *Elected      `json:"elected,omitempty"`   // the result of the election
 	Nominated string        `json:"nominated,omitempty"` // the node that got the first promotion score
@@ -39,8 +39,8 @@ type Entry struct {
 
 // Vote is another node's end of WAL, as that node reported it.
 type Vote struct {
-	Node string       `json:"node"`
-	Held wal.Position `json:"held"`
+	Node     string       `json:"node"`
+	EndOfWAL wal.Position `json:"held"`
 }
 
 // Elected is the outcome of an election.

@@ -47,19 +47,19 @@ func Of(environ []string, resource string) File {
 
 // content is the file's format.
 type content struct {
-	Record         string                  `json:"record,omitempty"`
-	System         string                  `json:"system,omitempty"`
-	Held           wal.LSN                 `json:"held,omitempty"`
-	LastSerial     uint64                  `json:"last_serial,omitempty"`
-	VotedFor       election.CandidateTerms `json:"voted_for,omitempty"`
-	FollowsOutside bool                    `json:"follows_outside,omitempty"`
-	InMajority     bool                    `json:"in_majority,omitempty"`
+	Record                string                  `json:"record,omitempty"`
+	System                string                  `json:"system,omitempty"`
+	FlushedLSN            wal.LSN                 `json:"held,omitempty"`
+	LastSerial            uint64                  `json:"last_serial,omitempty"`
+	VotedFor              election.CandidateTerms `json:"voted_for,omitempty"`
+	FollowsForeignPrimary bool                    `json:"follows_outside,omitempty"`
+	InMajority            bool                    `json:"in_majority,omitempty"`
 }
 
 // Encode returns the text of the file, which is the same for the same content.
 func Encode(s election.Stored) string {
 	c := content{
-		System: s.System, Held: s.Held, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsOutside: s.FollowsOutside, InMajority: s.InMajority,
+		System: s.System, FlushedLSN: s.FlushedLSN, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsForeignPrimary: s.FollowsForeignPrimary, InMajority: s.InMajority,
 	}
 	if s.Record != nil {
 		c.Record = s.Record.String()
@@ -75,7 +75,7 @@ func Decode(text []byte) (election.Stored, error) {
 		return election.Stored{}, err
 	}
 	s := election.Stored{
-		System: c.System, Held: c.Held, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsOutside: c.FollowsOutside, InMajority: c.InMajority,
+		System: c.System, FlushedLSN: c.FlushedLSN, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsForeignPrimary: c.FollowsForeignPrimary, InMajority: c.InMajority,
 	}
 	if c.Record != "" {
 		r, err := election.ParseRecord(c.Record)

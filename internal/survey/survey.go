@@ -126,7 +126,7 @@ type Surveyor struct {
 
 // ForWholeSurvey returns the context for all queries of a survey.
 func ForWholeSurvey(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(ctx, max(SurveyWait, queriesInSequence*command.Patience(ctx)))
+	return context.WithTimeout(ctx, max(SurveyWait, queriesInSequence*command.MaxTimeout(ctx)))
 }
 
 // NewSurveyor returns a Surveyor for a resource, or for the only one if the name is empty.
@@ -196,7 +196,7 @@ func (s Surveyor) lookWith(ctx context.Context, now time.Time, prepare func(Inst
 // Begin takes the part of a survey that needs no PostgreSQL: Pacemaker's status, the resource, and the location of its
 // local instance. An error in the latter is put into Local.Err.
 func (s Surveyor) Begin(ctx context.Context, now time.Time) (Survey, error) {
-	f := Survey{Taken: now, Waited: max(ToolWait, command.Patience(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
+	f := Survey{Taken: now, Waited: max(ToolWait, command.MaxTimeout(ctx)), Local: Answer{Err: ErrNotAsked}, ByAddress: Answer{Err: ErrNotAsked}, Others: map[string]Answer{}}
 	s.askPacemaker(ctx, &f)
 	s.askWatchdog(&f)
 	for _, node := range f.CIB.NodeNames {

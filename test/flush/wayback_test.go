@@ -50,9 +50,9 @@ func repair(t *testing.T, db *pg.Instance, steps func(*rejoin.InPlace)) {
 	steps(r.InPlace())
 }
 
-func keepWayBack(t *testing.T, p *rejoin.InPlace) {
+func keepSafetyCopy(t *testing.T, p *rejoin.InPlace) {
 	require.NoError(t, p.Begin(t.Context(), rejoin.WALSelection{}, nil))
-	require.NoError(t, p.KeepWayBack(t.Context(), time.Now(), wal.Position{}, rejoin.WALSelection{}, nil))
+	require.NoError(t, p.KeepSafetyCopy(t.Context(), time.Now(), wal.Position{}, rejoin.WALSelection{}, nil))
 }
 
 func requireData(t *testing.T, dir string) {
@@ -64,18 +64,18 @@ func requireData(t *testing.T, dir string) {
 
 func TestTheWayBackOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
-	repair(t, db, func(p *rejoin.InPlace) { keepWayBack(t, p) })
+	repair(t, db, func(p *rejoin.InPlace) { keepSafetyCopy(t, p) })
 	require.NoError(t, disk.PowerCycle(t.Context()))
 	repair(t, db, func(p *rejoin.InPlace) {
-		require.NotEmpty(t, p.WayBack(), "the copy is complete")
-		requireData(t, p.WayBack())
+		require.NotEmpty(t, p.SafetyCopy(), "the copy is complete")
+		requireData(t, p.SafetyCopy())
 	})
 }
 
 func TestDataThatWasPutBackOutlastsAPowerLoss(t *testing.T) {
 	disk, db := newData(t)
 	repair(t, db, func(p *rejoin.InPlace) {
-		keepWayBack(t, p)
+		keepSafetyCopy(t, p)
 		primary, err := db.ReadConninfo(t.Context(), "host="+t.TempDir())
 		require.NoError(t, err)
 		require.ErrorContains(t, p.Clone(t.Context(), primary, nil, true, lab.HangLimit, nil), "pg_basebackup")
@@ -88,7 +88,7 @@ func TestDataThatWasPutBackOutlastsAPowerLoss(t *testing.T) {
 		require.True(t, done)
 		_, err = p.Abandon()
 		require.NoError(t, err)
-		require.Empty(t, p.WayBack())
+		require.Empty(t, p.SafetyCopy())
 	})
 	require.NoError(t, disk.PowerCycle(t.Context()))
 	requireData(t, disk.Path("main"))

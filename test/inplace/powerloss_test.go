@@ -23,7 +23,7 @@ func TestPowerLossDuringARepairInPlace(t *testing.T) {
 	l := up(t).Lab
 	_ = t.Run("by hand", func(t *testing.T) { cluster{l, t}.repairByHand() }) &&
 		t.Run("automatic", func(t *testing.T) { cluster{l, t}.repairAutomatically() }) &&
-		t.Run("without a second standby", func(t *testing.T) { cluster{l, t}.repairWithAWayBack() })
+		t.Run("without a second standby", func(t *testing.T) { cluster{l, t}.repairWithASafetyCopy() })
 }
 
 func (c cluster) repairByHand() {
@@ -66,9 +66,9 @@ func (c cluster) repairAutomatically() {
 	assert.Contains(c.t, history, c.assertRepaired(saved))
 }
 
-// repairWithAWayBack has the power fail during pg_rewind while only the primary holds the node's commits. The data are put back, and
+// repairWithASafetyCopy has the power fail during pg_rewind while only the primary holds the node's commits. The data are put back, and
 // rewound again.
-func (c cluster) repairWithAWayBack() {
+func (c cluster) repairWithASafetyCopy() {
 	c.run(node, "rm -r $data.before-rejoin-*; crm_resource -r "+lab.Resource+" -p repair_attempts -v 5") // three are used up
 	c.diverge()
 	standby := "n1"

@@ -97,7 +97,7 @@ func (c *cluster) awaitVoteCounts(node string) {
 			return err
 		}
 		stored, err := recordfile.Decode([]byte(text))
-		if err == nil && (stored.IsEmpty() || stored.Held == election.HeldUnknown) {
+		if err == nil && (stored.IsEmpty() || stored.FlushedLSN == election.FlushedLSNUnknown) {
 			err = fmt.Errorf("%s does not know how much WAL it has held", node)
 		}
 		return err

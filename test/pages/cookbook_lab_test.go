@@ -38,7 +38,7 @@ func TestForcedPromotion(t *testing.T) {
 			steps[i].words = []string{"n3"}
 		}
 	}
-	forth, back := aroundWayBack(steps)
+	forth, back := aroundSafetyCopy(steps)
 	r.perform(hangWithoutSync, forth...)
 	require.NoError(t, r.write("n3", "create table alone ()"))
 	r.as("n3", "crm_attribute --node n2 --name maintenance --delete; pcs node unstandby n2")

@@ -62,7 +62,7 @@ func (r *Reader) fencingTask(task string) error { return r.followForth(fencingPa
 func (r *Reader) followForth(page, task string) error {
 	steps, err := r.steps(page, func(heading string) bool { return heading == task })
 	if err == nil {
-		forth, _ := aroundWayBack(steps)
+		forth, _ := aroundSafetyCopy(steps)
 		_, err = r.doAll(page, forth)
 	}
 	return err

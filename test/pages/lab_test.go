@@ -111,7 +111,7 @@ func newReader(t *testing.T, suffix string, config lab.Config) *reader {
 func (r *reader) createFenceDevices(context.Context, string) error {
 	r.rename("fence_ipmilan username=admin lanplus=1 cipher=3 ipmitool_path=/usr/local/sbin/fence-ipmitool", "fence_lab",
 		"ip=10.0.0.1 ", "", "ip=10.0.0.2 ", "", "ip=10.0.0.3 ", "")
-	forth, _ := aroundWayBack(r.stepsOf(task{fencingPage, "IPMI"}, "ipmi-password"))
+	forth, _ := aroundSafetyCopy(r.stepsOf(task{fencingPage, "IPMI"}, "ipmi-password"))
 	_, err := r.doAll(fencingPage, forth)
 	return err
 }

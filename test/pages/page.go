@@ -64,8 +64,8 @@ func parse(page string) ([]step, error) {
 	return steps, nil
 }
 
-// aroundWayBack divides a task's steps at its paragraph "The way back".
-func aroundWayBack(steps []step) (forth, back []step) {
+// aroundSafetyCopy divides a task's steps at its paragraph "The way back".
+func aroundSafetyCopy(steps []step) (forth, back []step) {
 	for _, s := range steps {
 		if s.back {
 			back = append(back, s)

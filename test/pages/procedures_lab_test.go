@@ -110,7 +110,7 @@ func (c *clients) keepsPrimary(k task, steps ...step) time.Duration {
 }
 
 // stepsAround returns the steps of a task before its paragraph "The way back", and those after it.
-func (r *reader) stepsAround(k task) (forth, back []step) { return aroundWayBack(r.stepsOf(k)) }
+func (r *reader) stepsAround(k task) (forth, back []step) { return aroundSafetyCopy(r.stepsOf(k)) }
 
 func (r *reader) typeForth(k task) { require.NoError(r.t, r.followForth(k.page, k.heading)) }
 

@@ -49,7 +49,7 @@ func TestRecoveryOnHosts(t *testing.T) {
 	r.part("replacement", func() { r.newMachine(); r.as("n2", linkArchive); c.unnoticed(replaceNode) })
 	r.part("switch back", func() { c.losesNoMore("a switchover to the new machine", func() { r.giveRole("n2") }) })
 	r.part("wrong fencing", c.primaryOutlivesPacemaker)
-	r.part("outside", c.followsOutsidePrimary)
+	r.part("outside", c.followsForeignPrimary)
 }
 
 // fencingFails loses the primary while the watchdog does not count as fencing.
@@ -242,8 +242,8 @@ func (c *clients) primaryOutlivesPacemaker() {
 	})
 }
 
-// followsOutsidePrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the procedure.
-func (c *clients) followsOutsidePrimary() {
+// followsForeignPrimary hands the primary's role to n4, without a word to pgsqlms, and takes it back after the procedure.
+func (c *clients) followsForeignPrimary() {
 	const outside = "192.0.2.4"
 	r, primary := c.r, c.write()
 	r.rename("198.51.100.10", outside)

@@ -63,7 +63,7 @@ func replaceInStandbyMode(i *injection) func() {
 // replaceData gives the node an empty instance, a base backup or a snapshot. The manual takes a snapshot out of the guarantee if it has
 // all the WAL that the agent on that node knows of.
 func (i *injection) replaceData() {
-	n, known := i.node, i.node.host.Stored().Held
+	n, known := i.node, i.node.host.Stored().FlushedLSN
 	if i.fault.Kind == LostDisks {
 		known = i.postgres.End(n.Node).LSN
 	}

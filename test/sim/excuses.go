@@ -251,7 +251,7 @@ func (c *cluster) hasLostItsPrimary(standby *node) bool {
 // It cannot tell that from the primary of another site.
 func (c *cluster) tookUnfencedPrimaryForOutsider() bool {
 	return !c.anyWritable() && slices.ContainsFunc(c.nodes, func(n *node) bool {
-		return n.followedUnfenced && n.host.Stored().FollowsOutside
+		return n.followedUnfenced && n.host.Stored().FollowsForeignPrimary
 	})
 }
 

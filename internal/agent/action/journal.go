@@ -84,15 +84,15 @@ func (j *Journal) add(change func(e *past.Entry)) {
 
 // NotePosition notes this node's WAL position when it voted.
 func (j *Journal) NotePosition(p wal.Position) {
-	j.add(func(e *past.Entry) { e.Held = &p })
+	j.add(func(e *past.Entry) { e.EndOfWAL = &p })
 }
 
 // NoteCandidate notes how this candidate has classified its promotion, its WAL position, and the votes.
 func (j *Journal) NoteCandidate(t election.Transition, held wal.Position, votes []election.Vote) {
 	j.add(func(e *past.Entry) {
-		e.Kind, e.Held = t.Kind.String(), &held
+		e.Kind, e.EndOfWAL = t.Kind.String(), &held
 		for _, v := range votes {
-			e.Votes = append(e.Votes, past.Vote{Node: v.Node, Held: v.Position})
+			e.Votes = append(e.Votes, past.Vote{Node: v.Node, EndOfWAL: v.Position})
 		}
 	})
 }

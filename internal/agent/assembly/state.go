@@ -148,5 +148,5 @@ func (a *Parts) notStreaming() bool { return a.remembered().NotStreaming }
 // readLastMonitor reads from the file what the last monitor has left, for the watcher, which outlives many monitors.
 func (a *Parts) readLastMonitor() crash.LastMonitor {
 	m := a.State.OnDisk()
-	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record, Held: m.Held}
+	return crash.LastMonitor{Parameters: m.CrashState, Scores: m.ScoreState, Record: m.Record, FlushedLSN: m.FlushedLSN}
 }

@@ -51,7 +51,7 @@ func TestStateOfAnotherVersion(t *testing.T) {
 			NotStreaming: true, NoPrimaryCount: 1, NotStreamingCount: 2, LastReplayLSN: 3, SameReplayCount: 4,
 			PrimaryUnreachableCount: 5, PrimaryAcceptsCount: 6,
 		},
-		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleHeldAt: 7},
+		VoteState: vote.State{WasPrimary: true}, BallotState: ballot.State{Voted: true}, RecordState: record.State{RuleInForceAt: 7},
 		PromotionState: promotion.State{Promoting: "recovering", PromotingSince: at},
 		ReplayState: replay.State{
 			ReplayFile: "000000020000000000000001", ReplayFileSince: at.Add(time.Second), ReplayFirstSeen: at.Add(2 * time.Second),

@@ -11,7 +11,7 @@ type LastMonitor struct {
 	Parameters State
 	Scores     score.State
 	Record     string
-	Held       wal.LSN // see record.State
+	FlushedLSN wal.LSN // see record.State
 }
 
 // State holds the current values of the parameters that the watcher needs. Its own environment has those from when it was

@@ -97,7 +97,7 @@ func (p restartProof) objection() error {
 	case end.LSN <= p.checkpoint:
 		return fmt.Errorf("%w: found its end at %s, expected it after the last checkpoint at %s",
 			errWALDamaged, end.LSN, p.checkpoint)
-	case end.LSN < p.held && p.held != election.HeldUnknown: // a standby that is stopped may have the rest
+	case end.LSN < p.held && p.held != election.FlushedLSNUnknown: // a standby that is stopped may have the rest
 		return fmt.Errorf("%w: found its end at %s, expected %s, which a monitor has found flushed", errWALDamaged, end.LSN, p.held)
 	}
 	var voters []string

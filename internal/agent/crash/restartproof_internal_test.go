@@ -38,7 +38,7 @@ func TestARestartInPlaceNeedsProof(t *testing.T) {
 		"damage before a checkpoint":  {func(p *restartProof) { p.checkpoint = end }, short},
 		"a monitor has seen as much":  {func(p *restartProof) { p.held = end }, ""},
 		"a monitor has seen more":     {aloneAfterHolding(end + 8), short + ": found its end at 0/5000100, expected 0/5000108, which a monitor"},
-		"a monitor has noted no LSN":  {aloneAfterHolding(election.HeldUnknown), ""},
+		"a monitor has noted no LSN":  {aloneAfterHolding(election.FlushedLSNUnknown), ""},
 		"one does not answer":         {func(p *restartProof) { p.standbys[1].err = errors.New("refused") }, "how far c has flushed: refused"},
 		"one is on a later timeline":  {func(p *restartProof) { p.standbys[1].flushed.Timeline = 3 }, "found c on timeline 3"},
 		"one that confirms is away":   {answers(1, "sync=b:1:a,c"), few},

@@ -48,7 +48,7 @@ func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 		system.Within(j.Host, j.Server.PromotedAt(), checkpointDelay) {
 		return
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
 	done, err := j.checkpointIfAsked(ctx, t)
 	if err != nil {

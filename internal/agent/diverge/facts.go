@@ -54,7 +54,7 @@ func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Ans
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	if o == BeforeStart {
-		a.Upstream, a.Err = j.DB.AskPrimaryOffline(ctx, local.Held)
+		a.Upstream, a.Err = j.DB.AskPrimaryOffline(ctx, local.LocalWAL)
 	} else if a.Upstream, a.Err = j.Server.AskPrimary(ctx); a.Err != nil {
 		j.Log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
 	}
@@ -69,7 +69,7 @@ func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.C
 	if a.Upstream, a.Err = ask(short); !remote.WasTooSlow(short, a.Upstream, a.Err) {
 		return a
 	}
-	long, cancel := timing.Patiently(ctx, timing.MonitorShare)
+	long, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
 	a.Upstream, a.Err = ask(long)
 	return a
@@ -113,7 +113,7 @@ func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
 	if err != nil && o == BeforeStart {
 		j.Log.Warnf("the primary is asked whether this node can follow it, as the promotion record cannot be read: %v", err)
 	}
-	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+	return Local{Known: true, LocalWAL: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
 }
 
 // readFiles reads the WAL on the disk, if there is a record to compare it with.
@@ -128,7 +128,7 @@ func (j *Judge) readFiles(ctx context.Context) Local {
 	if err != nil {
 		return Local{}
 	}
-	return Local{Known: true, Held: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+	return Local{Known: true, LocalWAL: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
 }
 
 // readReplayed asks the standby for its replay position, if there is a record to compare it with.
@@ -148,7 +148,7 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 		j.Log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return Local{}
 	}
-	return Local{Known: true, Held: held, History: h, End: held.Replayed, Record: record}
+	return Local{Known: true, LocalWAL: held, History: h, End: held.Replayed, Record: record}
 }
 
 // endPastFork returns the end of the local WAL, as far as it matters. It reads once more at the point where the record's history, or the

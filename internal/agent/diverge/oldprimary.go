@@ -50,7 +50,7 @@ func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlDat
 	known, _ := j.recordOrStored(ctx)
 	record, promoted := known.Record, action.Without(j.Req.Notify.Promoted, j.Req.Node())
 	// A refused start lasts until a cleanup, so a stored vote counts only if its candidate has been promoted.
-	votes := known.Knowledge(false)
+	votes := known.StoredSummary(false)
 	elected := record != nil && slices.ContainsFunc(action.Without(promoted, record.Node), votes.HasVotedFor)
 	promoted = append(promoted, record.Successors()...) // a successor may be down by now
 	left := func(t wal.Timeline) bool {

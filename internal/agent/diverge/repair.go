@@ -70,7 +70,7 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 	if j.Conf.Repair == metadata.RepairOff || !j.Req.Probe() {
 		return
 	}
-	if found, err := j.DB.UnfinishedRejoin(); err == nil && found != "" || j.DB.HasWayBack() {
+	if found, err := j.DB.UnfinishedRejoin(); err == nil && found != "" || j.DB.HasSafetyCopy() {
 		j.startRepair(ctx)
 		return
 	}

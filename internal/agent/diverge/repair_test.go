@@ -20,11 +20,11 @@ import (
 
 type repairedData struct {
 	system.Postgres
-	wayBack bool
+	safetyCopy bool
 }
 
 func (repairedData) UnfinishedRejoin() (string, error) { return "", nil }
-func (d repairedData) HasWayBack() bool                { return d.wayBack }
+func (d repairedData) HasSafetyCopy() bool             { return d.safetyCopy }
 
 // slowCIB is a cluster that takes five seconds to read its CIB.
 type slowCIB struct{ system.Cluster }
@@ -34,12 +34,12 @@ func (slowCIB) CIB(ctx context.Context) (crm.CIB, error) {
 }
 
 // resumeRepair returns what a probe with this timeout logs while it looks for an interrupted repair.
-func resumeRepair(t *testing.T, wayBack bool, timeout time.Duration) string {
+func resumeRepair(t *testing.T, safetyCopy bool, timeout time.Duration) string {
 	t.Helper()
 	var log bytes.Buffer
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.WithoutServer(t)
-		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, wayBack}, metadata.RepairRewind, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
+		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, safetyCopy}, metadata.RepairRewind, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
 		a.CRM = slowCIB{a.CRM}
 		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
@@ -51,9 +51,9 @@ func resumeRepair(t *testing.T, wayBack bool, timeout time.Duration) string {
 }
 
 func TestAProbeResumesTheRepairThatHasLeftAWayBack(t *testing.T) {
-	for _, wayBack := range []bool{false, true} {
-		log := resumeRepair(t, wayBack, time.Minute)
-		require.Equal(t, wayBack, strings.Contains(log, "are not repaired"), "this host can start no process: %s", log)
+	for _, safetyCopy := range []bool{false, true} {
+		log := resumeRepair(t, safetyCopy, time.Minute)
+		require.Equal(t, safetyCopy, strings.Contains(log, "are not repaired"), "this host can start no process: %s", log)
 	}
 }
 

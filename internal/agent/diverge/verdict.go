@@ -65,11 +65,11 @@ type Facts struct {
 
 // Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
 type Local struct {
-	Known   bool
-	Held    datadir.WALPosition
-	History wal.History
-	End     wal.Position     // the position that is compared
-	Record  *election.Record // nil if there is none, or it could not be read
+	Known    bool
+	LocalWAL datadir.WALPosition
+	History  wal.History
+	End      wal.Position     // the position that is compared
+	Record   *election.Record // nil if there is none, or it could not be read
 }
 
 // Answer is the result of asking the server in primary_conninfo what a WAL receiver would ask.
@@ -219,7 +219,7 @@ func followsByRecord(_ rule, f Facts) (Result, bool) {
 		return Result{Outcome: Unknown}, true
 	}
 	_, left, known := f.Local.Record.DivergedFromPrimaryAt(f.Promoted, f.Local.History, f.Local.End)
-	return Result{Outcome: Follows}, known && !left && f.Local.Held.Read
+	return Result{Outcome: Follows}, known && !left && f.Local.LocalWAL.Read
 }
 
 // followsRecordedHistory accepts local WAL that was read to its end, and that the record's timeline continues. A record on
@@ -229,7 +229,7 @@ func followsRecordedHistory(_ rule, f Facts) (Result, bool) {
 		return Result{Need: NeedLocal}, true
 	}
 	l := f.Local
-	if !l.Known || !l.Held.Read || l.Record == nil || l.End.Timeline == l.Record.History.Timeline {
+	if !l.Known || !l.LocalWAL.Read || l.Record == nil || l.End.Timeline == l.Record.History.Timeline {
 		return Result{}, false
 	}
 	_, left := l.Record.DivergedAt(l.History, l.End)

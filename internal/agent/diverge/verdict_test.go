@@ -53,7 +53,7 @@ func newWorld(t *testing.T, end wal.LSN) world {
 		up.Divergence = &remote.Divergence{Left: wal.Position{Timeline: 1, LSN: 0x200}, Bytes: uint64(end - 0x200)}
 	}
 	local := Local{Known: true, History: wal.History{Timeline: 1}, End: wal.Position{Timeline: 1, LSN: end}, Record: &record}
-	local.Held.Read = true
+	local.LocalWAL.Read = true
 	return world{local: local, answer: Answer{Upstream: up}, record: RecordRead{Record: &record}, stored: election.Stored{Record: &record}}
 }
 
@@ -77,7 +77,7 @@ func TestVerdict(t *testing.T) {
 		"it can follow, no answer":   {beforeSwitchPoint, noAnswer, row{f, u, u, u, f, u, u, u, f}},
 		"it can follow, old primary": {beforeSwitchPoint, func(w *world) { w.answer.Upstream = oldPrimary }, row{f, u, u, u, f, u, u, u, f}},
 		"it can follow, end not read in time": {
-			beforeSwitchPoint, func(w *world) { w.local.Held.Read = false }, row{f, u, u, u, f, u, f, u, u},
+			beforeSwitchPoint, func(w *world) { w.local.LocalWAL.Read = false }, row{f, u, u, u, f, u, f, u, u},
 		},
 		"on another timeline of the same number": {
 			pastSwitchPoint,

@@ -22,7 +22,7 @@ func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Time
 		return 0, false
 	}
 	local := j.readFiles(ctx)
-	if !local.Known || !local.Held.Read || !local.Record.Synchronous() {
+	if !local.Known || !local.LocalWAL.Read || !local.Record.Synchronous() {
 		return 0, false
 	}
 	newest, err := j.DB.NewestTimeline()
@@ -30,7 +30,7 @@ func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Time
 		return 0, false
 	}
 	target, err := j.Server.History(newest)
-	return local.End.Timeline, err == nil && !target.Contains(local.Held.Replayed) && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
+	return local.End.Timeline, err == nil && !target.Contains(local.LocalWAL.Replayed) && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
 }
 
 // primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of none while one runs, and a diverged

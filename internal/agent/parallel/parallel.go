@@ -4,8 +4,8 @@ import (
 	"sync"
 )
 
-// Beside runs side and main concurrently, waits for both, and returns the error of main.
-func Beside(side func(), main func() error) error {
+// Both runs side and main concurrently, waits for both, and returns the error of main.
+func Both(side func(), main func() error) error {
 	var running sync.WaitGroup
 	running.Go(side)
 	defer running.Wait()

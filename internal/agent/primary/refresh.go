@@ -44,7 +44,7 @@ func (pm *Monitor) UpdateScoresRecordAndList(ctx context.Context, status query.S
 // it. After a probe, no monitor follows as long as maintenance mode lasts.
 func (pm *Monitor) upkeepContext(ctx context.Context) (context.Context, context.CancelFunc) {
 	if pm.Records.KeepsList() || pm.Req.Probe() {
-		return timing.Patiently(ctx, timing.AnswerShare)
+		return timing.ForSlowStep(ctx, timing.AnswerShare)
 	}
 	return timing.ForUpkeep(ctx, pm.Scores.Last().UpkeepLate)
 }
@@ -65,7 +65,7 @@ func (pm *Monitor) update(ctx context.Context, status query.Status) error {
 	before := pm.Scores.Last()
 	var recordErr error
 	keepRecord := func() { recordErr = pm.List.KeepRecord(ctx, self, status, history) }
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() {
 			if len(before.Nodes) > 0 {
 				keepRecord()

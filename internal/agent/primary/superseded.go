@@ -36,7 +36,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) er
 	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.LastSeen().BegunSerial, h) {
 		return nil
 	}
-	err = parallel.Beside(func() { pm.Scores.DisqualifySelf(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
+	err = parallel.Both(func() { pm.Scores.DisqualifySelf(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })
 	return reason.Superseded.Because(err, record.LastToldToPromote(), h.Timeline)
 }
 

@@ -383,7 +383,7 @@ var (
 		Text: "not promoted: a primary, or its standby, answers at %s, where primary_conninfo leads; expected none",
 		Help: "if the cluster is to follow another site: pgsqlms site follow HOST. To take over, stop that primary, and then: pgsqlms site promote",
 	})
-	FollowsOutside = register(ocf.Reason{
+	FollowsForeignPrimary = register(ocf.Reason{
 		Name: "follows-outside", Code: ocf.ErrGeneric,
 		Text: "not promoted: %s",
 		Help: "declare that site: pgsqlms site follow HOST; then, if its primary is stopped permanently: pgsqlms site promote",

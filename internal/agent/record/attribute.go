@@ -19,21 +19,21 @@ const attrStored = "stored"
 const writtenBy = " agent="
 
 // Published returns the valid attributes of all nodes.
-func (rk *Keeper) Published(ctx context.Context) (map[string]election.Knowledge, error) {
+func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSummary, error) {
 	known, _, err := rk.publishedOrReplaced(ctx)
 	return known, err
 }
 
 // publishedOrReplaced is Published, and also returns the nodes whose attribute was written by another agent than they now run.
-func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]election.Knowledge, replaced []string, err error) {
+func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]election.StoredSummary, replaced []string, err error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var texts, versions map[string]string
 	var versionsErr error
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
 		func() (err error) { texts, err = rk.CRM.PrivateOfAll(ctx, rk.Req.Attribute(attrStored)); return err })
-	known = map[string]election.Knowledge{}
+	known = map[string]election.StoredSummary{}
 	for node, text := range texts {
 		if k, valid := parseAttribute(text, versions[node]); valid {
 			known[node] = k
@@ -44,36 +44,36 @@ func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]ele
 	return known, replaced, errors.Join(err, versionsErr)
 }
 
-// ownKnowledge returns this node's attribute, or the zero value if it has no valid one.
-func (rk *Keeper) ownKnowledge(ctx context.Context) (election.Knowledge, error) {
+// ownSummary returns this node's attribute, or the zero value if it has no valid one.
+func (rk *Keeper) ownSummary(ctx context.Context) (election.StoredSummary, error) {
 	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored))
 	k, _ := parseAttribute(text, rk.Program)
 	return k, err
 }
 
 // parseAttribute parses the attribute of a node whose agent has the given version. An empty version matches any writer.
-func parseAttribute(text, version string) (k election.Knowledge, valid bool) {
+func parseAttribute(text, version string) (k election.StoredSummary, valid bool) {
 	text, writer, _ := strings.Cut(text, writtenBy)
 	if version != "" && version != writer {
 		return k, false
 	}
-	k, err := election.ParseKnowledge(text)
+	k, err := election.ParseStoredSummary(text)
 	return k, err == nil
 }
 
 // formatAttribute returns the value of this node's attribute for k.
-func (rk *Keeper) formatAttribute(k election.Knowledge) string {
+func (rk *Keeper) formatAttribute(k election.StoredSummary) string {
 	return k.String() + writtenBy + rk.Program
 }
 
 // publish sets this node's attribute.
-func (rk *Keeper) publish(ctx context.Context, k election.Knowledge) error {
+func (rk *Keeper) publish(ctx context.Context, k election.StoredSummary) error {
 	rk.State.Update(func(st *State) { st.StoredPublished = "" })
 	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(k))
 }
 
 // publishAndWait sets this node's attribute and waits until attrd has it, so that later answers of other nodes come after it.
-func (rk *Keeper) publishAndWait(ctx context.Context, k election.Knowledge) error {
+func (rk *Keeper) publishAndWait(ctx context.Context, k election.StoredSummary) error {
 	if err := rk.publish(ctx, k); err != nil {
 		return err
 	}
@@ -84,11 +84,11 @@ func (rk *Keeper) publishAndWait(ctx context.Context, k election.Knowledge) erro
 //
 // lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all attributes of its
 // node, and this can tell up to a minute before the version is read back.
-func (rk *Keeper) PublishStored(ctx context.Context) (k election.Knowledge, lost bool, err error) {
-	published, err := rk.ownKnowledge(ctx)
+func (rk *Keeper) PublishStored(ctx context.Context) (k election.StoredSummary, lost bool, err error) {
+	published, err := rk.ownSummary(ctx)
 	before, _ := parseAttribute(rk.State.Get().StoredPublished, "")
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
-	k = rk.Stored().Knowledge(published.Unbroken)
+	k = rk.Stored().StoredSummary(published.RecordIsCurrent)
 	if err == nil && k.String() != published.String() {
 		err = rk.publishAndWait(ctx, k)
 	}
@@ -101,7 +101,7 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 		return nil
 	}
 	s, err := rk.storeOrWarn(ctx, election.Stored.Confirmed)
-	k, st := s.Knowledge(true), rk.State.Get()
+	k, st := s.StoredSummary(true), rk.State.Get()
 	k.Version = record.Version()
 	if err != nil || st.StoredPublished == rk.formatAttribute(k) && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
 		return err

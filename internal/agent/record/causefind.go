@@ -40,7 +40,7 @@ func (f *CauseFinder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	defer cancel()
 	n := f.Req.Notify
 	var writeErr error
-	_ = parallel.Beside(
+	_ = parallel.Both(
 		func() {
 			if needsCause(n, f.Req.Node()) && !f.demotesRefusedCandidate(ctx) {
 				writeErr = f.file().Replace(f.causeOf(ctx, f.Req.Transition()))

@@ -19,14 +19,14 @@ func (rk *Keeper) IsConfirmed(t wal.Timeline) bool { return rk.isConfirmed(rk.St
 // such record follows if the primary is outside the cluster.
 func (rk *Keeper) IsLasting(t wal.Timeline) bool {
 	s := rk.Stored()
-	behind := s.Record.Synchronous() && s.Record.History.Timeline < t && !s.FollowsOutside
+	behind := s.Record.Synchronous() && s.Record.History.Timeline < t && !s.FollowsForeignPrimary
 	return rk.isConfirmed(s, t) && !s.Record.Alone() && !behind
 }
 
 func (rk *Keeper) isConfirmed(s election.Stored, t wal.Timeline) bool {
 	st := rk.State.Get()
-	return st.StoredPublished == rk.formatAttribute(s.Knowledge(true)) && st.ConfirmedTimeline == t &&
-		(system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsOutside)
+	return st.StoredPublished == rk.formatAttribute(s.StoredSummary(true)) && st.ConfirmedTimeline == t &&
+		(system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsForeignPrimary)
 }
 
 // ConfirmWithPrimary makes a standby unbroken if it receives timeline t from the record's primary, and that has no later record.
@@ -38,16 +38,16 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 	case record == nil:
 		done = true
 	case !record.Synchronous() || rk.Stored().Record.Version() != record.Version():
-		done, err = rk.detectOutsidePrimary(ctx, record, t)
+		done, err = rk.detectForeignPrimary(ctx, record, t)
 	default:
-		var published election.Knowledge
+		var published election.StoredSummary
 		if published, attributesLost, err = rk.PublishStored(ctx); err == nil {
 			done, err = rk.compareWithPrimary(ctx, record, t, published)
 		}
 	}
 	if done {
 		rk.State.Update(func(st *State) {
-			st.StoredPublished = rk.formatAttribute(rk.Stored().Knowledge(true))
+			st.StoredPublished = rk.formatAttribute(rk.Stored().StoredSummary(true))
 			st.StoredPublishedAt, st.ConfirmedTimeline = rk.Host.Now(), t
 		})
 	}
@@ -57,19 +57,19 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 // compareWithPrimary stores and publishes the confirmation if the primary vouches for the record. If done is false, the next monitor
 // has to try again.
 func (rk *Keeper) compareWithPrimary(
-	ctx context.Context, record *election.Record, t wal.Timeline, published election.Knowledge,
+	ctx context.Context, record *election.Record, t wal.Timeline, published election.StoredSummary,
 ) (done bool, err error) {
 	primary, vouched, err := rk.primaryVouches(ctx, record, t)
 	if err != nil {
 		return false, err
 	}
 	if !vouched { // for another timeline than the record's, no primary vouches before the record has changed
-		done, err := rk.detectOutsidePrimary(ctx, record, t)
-		return done && (t != record.History.Timeline || rk.Stored().FollowsOutside), err
+		done, err := rk.detectForeignPrimary(ctx, record, t)
+		return done && (t != record.History.Timeline || rk.Stored().FollowsForeignPrimary), err
 	}
 	s, err := rk.Store(ctx, func(s election.Stored) election.Stored { return s.ConfirmedBy(primary) })
-	if err == nil && s.Knowledge(true).String() != published.String() {
-		err = rk.publish(ctx, s.Knowledge(true))
+	if err == nil && s.StoredSummary(true).String() != published.String() {
+		err = rk.publish(ctx, s.StoredSummary(true))
 	}
 	majorityIsNew := record.Majority > 0 && !primary.InMajority && primary.Version.Before(record.Version())
 	return err == nil && !majorityIsNew, err
@@ -77,7 +77,7 @@ func (rk *Keeper) compareWithPrimary(
 
 // primaryVouches reports whether the record's primary has no later record, and has voted for no other node. A primary with an
 // older agent publishes nothing and writes no revision; then it is enough that Pacemaker considers it promoted. k is what it publishes.
-func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (k election.Knowledge, _ bool, _ error) {
+func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (k election.StoredSummary, _ bool, _ error) {
 	if len(record.Next) > 0 || record.History.Timeline != t {
 		return k, false, nil
 	}

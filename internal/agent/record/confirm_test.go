@@ -41,10 +41,10 @@ func TestAStandbyNoticesThatItsAttributesAreLost(t *testing.T) {
 
 func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
 	for name, c := range map[string]struct {
-		sync       string
-		lastSerial uint64
-		candidates []string
-		unbroken   bool
+		sync            string
+		lastSerial      uint64
+		candidates      []string
+		recordIsCurrent bool
 	}{
 		"the first election":     {"prefer", 0, []string{"a"}, true},
 		"the record was deleted": {"prefer", 5, []string{"a"}, false},
@@ -59,7 +59,7 @@ func TestOnlyTheFirstElectionMakesAVoterUnbroken(t *testing.T) {
 		require.NoError(t, err)
 		known, err := a.Records.Published(t.Context())
 		require.NoError(t, err)
-		assert.Equal(t, c.unbroken, known["b"].Unbroken, name)
+		assert.Equal(t, c.recordIsCurrent, known["b"].RecordIsCurrent, name)
 	}
 }
 
@@ -89,7 +89,7 @@ func TestAVoteDoesNotStoreTheNodesOwnProposalToGoOnAlone(t *testing.T) {
 		a, _, _ := agenttest.MonitoredWith(t, node, "serial=5 timeline=1 node=a revision=1 sync=a:1:b,c majority=3", map[string]string{})
 		stored, err := a.Records.StoreVote(t.Context(), &proposed, "a")
 		require.NoError(t, err)
-		k := stored.Knowledge
+		k := stored.StoredSummary
 		assert.Equal(t, want, k.Version.Revision, node)
 	}
 }

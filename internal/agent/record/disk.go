@@ -38,7 +38,7 @@ func (rk *Keeper) StoredIfComplete() election.Stored {
 // Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied, so that
 // no monitor reads the disk. After an error, the result is what should have been stored.
 func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
-	return rk.store(command.WithPatience(ctx, 0), change)
+	return rk.store(command.WithMaxTimeout(ctx, 0), change)
 }
 
 // store is Store within the patience of ctx, for a step that fails without it.
@@ -92,7 +92,7 @@ func (rk *Keeper) VoteWarning() string {
 	switch st := rk.State.Get(); {
 	case st.Unstored != "" && rk.KeepsList():
 		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
-	case st.Held == election.HeldUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
+	case st.FlushedLSN == election.FlushedLSNUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
 		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"
 	}
 	return ""

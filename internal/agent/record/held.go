@@ -27,8 +27,8 @@ const (
 	heldTimeout = 200 * time.Millisecond
 )
 
-// Held returns the LSN that this node's WAL must reach for its vote to count.
-func (rk *Keeper) Held() wal.LSN { return max(rk.State.Get().Held, rk.Stored().Held) }
+// FlushedLSN returns the LSN that this node's WAL must reach for its vote to count.
+func (rk *Keeper) FlushedLSN() wal.LSN { return max(rk.State.Get().FlushedLSN, rk.Stored().FlushedLSN) }
 
 // CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
@@ -39,16 +39,16 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 	}
 	// A rejoin removes only WAL after the fork, and the noted LSN may lie there.
 	rejoined := rk.DB.IsRejoined()
-	if rejoined && rk.Held() != election.HeldUnknown {
-		rk.lowerHeld(ctx, min(rk.Held(), control.Checkpoint))
+	if rejoined && rk.FlushedLSN() != election.FlushedLSNUnknown {
+		rk.lowerFlushedLSN(ctx, min(rk.FlushedLSN(), control.Checkpoint))
 	}
 	replaced := !rejoined && rk.Server.MayBeBackup() || rk.isReplaced(ctx, control)
 	if replaced {
-		rk.State.Save(func(st *State) { st.Held = election.HeldUnknown })
+		rk.State.Save(func(st *State) { st.FlushedLSN = election.FlushedLSNUnknown })
 	}
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored {
 		if s = s.ForSystem(control.SystemIdentifier); replaced {
-			s.Held = election.HeldUnknown
+			s.FlushedLSN = election.FlushedLSNUnknown
 		}
 		return s
 	})
@@ -56,9 +56,9 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 
 // isReplaced reports whether the data is of another system, or lacks WAL that it has had.
 func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) bool {
-	held := rk.Held()
+	held := rk.FlushedLSN()
 	switch {
-	case held == election.HeldUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
+	case held == election.FlushedLSNUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
 		return true
 	case control.Replayed().LSN >= held:
 		return false
@@ -72,9 +72,9 @@ func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) b
 	return true
 }
 
-// BoundHeld replaces an unknown LSN before a start or a demotion, if the primary answers. Without a record, no commit is known to be at stake.
-func (rk *Keeper) BoundHeld(ctx context.Context) {
-	if rk.Held() != election.HeldUnknown {
+// BoundFlushedLSN replaces an unknown LSN before a start or a demotion, if the primary answers. Without a record, no commit is known to be at stake.
+func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
+	if rk.FlushedLSN() != election.FlushedLSNUnknown {
 		return
 	}
 	if record, err := rk.ReconcileBriefly(ctx); err == nil && record != nil && !rk.Req.NoOtherPrimary() {
@@ -88,49 +88,49 @@ func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 	defer cancel()
 	s, err := rk.DB.FirstServer(wait)
 	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
-	if err != nil || !s.Primary || !ownSystem || s.End >= rk.Held() {
+	if err != nil || !s.Primary || !ownSystem || s.End >= rk.FlushedLSN() {
 		return
 	}
 	if !record.IsServedBy(s.System, s.Timeline) { // it may be from before the end of that primary's promotion
 		record, _ = rk.ReconcileBriefly(ctx)
 	}
 	if record.IsServedBy(s.System, s.Timeline) {
-		rk.lowerHeld(ctx, s.End)
+		rk.lowerFlushedLSN(ctx, s.End)
 	}
 }
 
-func (rk *Keeper) lowerHeld(ctx context.Context, to wal.LSN) {
-	rk.State.Update(func(st *State) { st.Held = to })
-	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.Held = to; return s })
+func (rk *Keeper) lowerFlushedLSN(ctx context.Context, to wal.LSN) {
+	rk.State.Update(func(st *State) { st.FlushedLSN = to })
+	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.FlushedLSN = to; return s })
 }
 
-// NoteHeld notes how much WAL a monitor has found.
-func (rk *Keeper) NoteHeld(ctx context.Context, status query.Status) {
+// NoteFlushedLSN notes how much WAL a monitor has found.
+func (rk *Keeper) NoteFlushedLSN(ctx context.Context, status query.Status) {
 	switch {
-	case status.Flushed() >= rk.Held():
+	case status.Flushed() >= rk.FlushedLSN():
 	case !status.InRecovery && rk.Req.RolePromoted():
-		rk.lowerHeld(ctx, 0)
+		rk.lowerFlushedLSN(ctx, 0)
 	case status.Streams():
-		asking, cancel := timing.Patiently(ctx, timing.MonitorShare)
+		asking, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 		defer cancel()
 		rk.boundByPrimary(asking, rk.Stored().Record)
 	}
-	held := election.HeldAfterFlushing(rk.Held(), status.Flushed())
-	rk.State.Update(func(st *State) { st.Held = held })
-	rk.storeHeld(ctx, held)
+	held := election.FlushedLSNAfter(rk.FlushedLSN(), status.Flushed())
+	rk.State.Update(func(st *State) { st.FlushedLSN = held })
+	rk.storeFlushedLSN(ctx, held)
 }
 
-// storeHeld writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
-func (rk *Keeper) storeHeld(ctx context.Context, held wal.LSN) {
+// storeFlushedLSN writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
+func (rk *Keeper) storeFlushedLSN(ctx context.Context, held wal.LSN) {
 	before := rk.Stored()
-	if before.Held >= held || !before.Record.Synchronous() || system.Within(rk.Host, rk.State.Get().HeldStoredAt, heldInterval) {
+	if before.FlushedLSN >= held || !before.Record.Synchronous() || system.Within(rk.Host, rk.State.Get().FlushedLSNStoredAt, heldInterval) {
 		return
 	}
-	rk.State.Update(func(st *State) { st.HeldStoredAt = rk.Host.Now() })
+	rk.State.Update(func(st *State) { st.FlushedLSNStoredAt = rk.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
 	defer cancel()
 	after := before
-	after.Held = held
+	after.FlushedLSN = held
 	if err := rk.Disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
 		rk.Log.Debugf("the end of this node's WAL is not stored yet: %v", err)
 	}

@@ -47,7 +47,7 @@ func standbyOfSystem7(t *testing.T) (*agenttest.Agent, *agenttest.FakeCluster, *
 	a.DB = d
 	a.UseRunDir(t.TempDir())
 	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
-	a.Records.NoteHeld(t.Context(), streaming(500))
+	a.Records.NoteFlushedLSN(t.Context(), streaming(500))
 	return a, c, d
 }
 
@@ -60,10 +60,10 @@ func TestAStartFindsReplacedData(t *testing.T) {
 		want   wal.LSN
 	}{
 		"the same data":     {"7", func(*agenttest.Agent, *data) {}, 500},
-		"an empty instance": {"8", func(*agenttest.Agent, *data) {}, election.HeldUnknown},
-		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.HeldUnknown},
+		"an empty instance": {"8", func(*agenttest.Agent, *data) {}, election.FlushedLSNUnknown},
+		"a backup":          {"7", func(_ *agenttest.Agent, d *data) { d.isBackup = true }, election.FlushedLSNUnknown},
 		"rewound":           {"7", func(_ *agenttest.Agent, d *data) { d.isBackup, d.rewound, d.end = true, true, 400 }, 0},
-		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.HeldUnknown},
+		"a snapshot":        {"7", func(_ *agenttest.Agent, d *data) { d.end = 499 }, election.FlushedLSNUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
@@ -71,14 +71,14 @@ func TestAStartFindsReplacedData(t *testing.T) {
 			reboot(t, a)
 			a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: c.system})
 			reboot(t, a)
-			assert.Equal(t, c.want, a.Records.Held())
+			assert.Equal(t, c.want, a.Records.FlushedLSN())
 		})
 	}
 }
 
 // The agents of the first releases had no record file, so after an upgrade of a stopped cluster no node has one.
 func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
-	for label, want := range map[string]wal.LSN{" system=7": election.HeldUnknown, "": 0} {
+	for label, want := range map[string]wal.LSN{" system=7": election.FlushedLSNUnknown, "": 0} {
 		for name, first := range map[string]func(*agenttest.Agent){
 			"a start":          func(a *agenttest.Agent) { a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"}) },
 			"a running server": func(*agenttest.Agent) {},
@@ -88,22 +88,22 @@ func TestAMissingRecordFileCountsIfTheRecordNamesItsSystem(t *testing.T) {
 			reboot(t, a)
 			first(a)
 			assert.NoError(t, a.Records.Refresh(t.Context()))
-			assert.Equal(t, want, a.Records.Held(), name+label)
+			assert.Equal(t, want, a.Records.FlushedLSN(), name+label)
 		}
 	}
 }
 
 func TestTheLastMonitorCountsUntilAReboot(t *testing.T) {
 	a, _, d := standbyOfSystem7(t)
-	a.Records.NoteHeld(t.Context(), streaming(600))
-	assert.Equal(t, wal.LSN(500), a.Records.Stored().Held, "not every monitor writes to the disk")
+	a.Records.NoteFlushedLSN(t.Context(), streaming(600))
+	assert.Equal(t, wal.LSN(500), a.Records.Stored().FlushedLSN, "not every monitor writes to the disk")
 	a.Forget()
 	a.Next()
 	d.end = 550
 	a.Disk.(*agenttest.FakeDisk).Fail(errors.New("read-only file system"))
 	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	a.Killed()
-	assert.Equal(t, election.HeldUnknown, a.Records.Held())
+	assert.Equal(t, election.FlushedLSNUnknown, a.Records.FlushedLSN())
 }
 
 func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
@@ -112,18 +112,18 @@ func TestOnlyTheRecordsPrimaryBoundsWhatWasAcknowledged(t *testing.T) {
 		want   wal.LSN
 	}{
 		"that primary":   {func(*remote.Server) {}, 900},
-		"a standby":      {func(s *remote.Server) { s.Primary = false }, election.HeldUnknown},
-		"an old primary": {func(s *remote.Server) { s.Timeline = 1 }, election.HeldUnknown},
-		"another system": {func(s *remote.Server) { s.System = "8" }, election.HeldUnknown},
+		"a standby":      {func(s *remote.Server) { s.Primary = false }, election.FlushedLSNUnknown},
+		"an old primary": {func(s *remote.Server) { s.Timeline = 1 }, election.FlushedLSNUnknown},
+		"another system": {func(s *remote.Server) { s.System = "8" }, election.FlushedLSNUnknown},
 	} {
 		t.Run(name, func(t *testing.T) {
 			a, _, d := standbyOfSystem7(t)
 			d.isBackup = true
 			a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 			c.change(&d.upstream)
-			a.Records.NoteHeld(t.Context(), streaming(700))
-			assert.Equal(t, c.want, a.Records.Held())
-			assert.Equal(t, c.want == election.HeldUnknown, a.Records.VoteWarning() != "")
+			a.Records.NoteFlushedLSN(t.Context(), streaming(700))
+			assert.Equal(t, c.want, a.Records.FlushedLSN())
+			assert.Equal(t, c.want == election.FlushedLSNUnknown, a.Records.VoteWarning() != "")
 		})
 	}
 }
@@ -134,8 +134,8 @@ func TestAnOutdatedRecordIsReadAgainToBoundWhatWasAcknowledged(t *testing.T) {
 	d.isBackup = true
 	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
 	d.upstream.Timeline, c.Record = 3, "serial=7 timeline=3 node=c from=2@0/200 revision=1 sync=c:1:a,b"
-	a.Records.NoteHeld(t.Context(), streaming(700))
-	assert.Equal(t, wal.LSN(900), a.Records.Held())
+	a.Records.NoteFlushedLSN(t.Context(), streaming(700))
+	assert.Equal(t, wal.LSN(900), a.Records.FlushedLSN())
 }
 
 // That is how a cluster is restored.
@@ -143,17 +143,17 @@ func TestDeletingTheRecordForgetsWhatWasHeld(t *testing.T) {
 	a, c, d := standbyOfSystem7(t)
 	d.end, c.Record = 100, ""
 	a.Records.CheckData(t.Context(), datadir.ControlData{SystemIdentifier: "7"})
-	a.Records.BoundHeld(t.Context())
-	assert.Zero(t, a.Records.Held())
+	a.Records.BoundFlushedLSN(t.Context())
+	assert.Zero(t, a.Records.FlushedLSN())
 }
 
 func TestAPromotedNodeHoldsWhatItHasFlushed(t *testing.T) {
 	a, _, _ := standbyOfSystem7(t)
-	a.Remember(func(m *assembly.ActionState) { m.Held = election.HeldUnknown })
+	a.Remember(func(m *assembly.ActionState) { m.FlushedLSN = election.FlushedLSNUnknown })
 	primary := query.Status{Current: wal.Position{Timeline: 3, LSN: 400}, Flush: 300}
-	a.Records.NoteHeld(t.Context(), primary)
-	assert.Equal(t, election.HeldUnknown, a.Records.Held(), "started by hand")
+	a.Records.NoteFlushedLSN(t.Context(), primary)
+	assert.Equal(t, election.FlushedLSNUnknown, a.Records.FlushedLSN(), "started by hand")
 	a.Req.Request = agenttest.PromotedMonitor()
-	a.Records.NoteHeld(t.Context(), primary)
-	assert.Equal(t, wal.LSN(300), a.Records.Held())
+	a.Records.NoteFlushedLSN(t.Context(), primary)
+	assert.Equal(t, wal.LSN(300), a.Records.FlushedLSN())
 }

@@ -17,9 +17,9 @@ import (
 // outsideMonitors is how many consecutive monitors must find such a primary. A node that was promoted by hand is stopped sooner.
 const outsideMonitors = 2
 
-// FollowingOutside is the change for Store that notes a primary outside the cluster.
-func FollowingOutside(s election.Stored) election.Stored {
-	s.FollowsOutside = s.Record != nil
+// FollowingForeignPrimary is the change for Store that notes a primary outside the cluster.
+func FollowingForeignPrimary(s election.Stored) election.Stored {
+	s.FollowsForeignPrimary = s.Record != nil
 	return s
 }
 
@@ -40,24 +40,24 @@ func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s remote.
 	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rk.Host.IsOn(ctx, s, node) })
 }
 
-// detectOutsidePrimary notes whether a standby follows a primary outside the cluster. It receives timeline t, for which no primary
+// detectForeignPrimary notes whether a standby follows a primary outside the cluster. It receives timeline t, for which no primary
 // of the cluster vouches. If done is false, the next monitor has to check again.
-func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
+func (rk *Keeper) detectForeignPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
 	s, err := rk.CRM.State(ctx)
 	if err != nil {
 		return false, err
 	}
 	if len(s.Promoted(rk.Req.Instance)) > 0 {
 		rk.State.Update(func(st *State) { st.OutsideSeen = 0 })
-		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsOutside = false; return s })
+		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsForeignPrimary = false; return s })
 		return true, err
 	}
 	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
 		i, _ := s.On(rk.Req.Instance, node)
 		return i.Role != crm.RoleUnpromoted
 	})
-	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.Req.Instance)) > 0 || rk.Stored().FollowsOutside {
-		return rk.Stored().FollowsOutside, nil
+	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.Req.Instance)) > 0 || rk.Stored().FollowsForeignPrimary {
+		return rk.Stored().FollowsForeignPrimary, nil
 	}
 	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
 		return false, err
@@ -73,7 +73,7 @@ func (rk *Keeper) detectOutsidePrimary(ctx context.Context, record *election.Rec
 	}
 	rk.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
 		"no node is promoted without an administrator", server.Address)
-	_, err = rk.Store(ctx, FollowingOutside)
+	_, err = rk.Store(ctx, FollowingForeignPrimary)
 	return err == nil, err
 }
 

@@ -59,7 +59,7 @@ func TestWhichPrimaryAStandbyTakesForAnotherSites(t *testing.T) {
 				_, err := a.Records.ConfirmWithPrimary(t.Context(), &record, c.receives)
 				require.NoError(t, err)
 			}
-			assert.Equal(t, c.outside, a.Records.Stored().FollowsOutside)
+			assert.Equal(t, c.outside, a.Records.Stored().FollowsForeignPrimary)
 		})
 	}
 }

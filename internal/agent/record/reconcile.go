@@ -141,7 +141,7 @@ func (rk *Keeper) read(ctx context.Context) (reading, error) {
 func (rk *Keeper) reconcile(ctx context.Context, found reading) {
 	r := found.inForce
 	if r == nil {
-		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.Held = "", rk.Host.Now(), 0 })
+		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.FlushedLSN = "", rk.Host.Now(), 0 })
 		rk.StoreOrLog(ctx, election.Stored.Deleted)
 		return
 	}

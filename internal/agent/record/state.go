@@ -13,8 +13,8 @@ type State struct {
 	Record   string    `json:"record,omitempty"`
 	Recorded time.Time `json:"recorded,omitzero"`
 
-	// RuleHeldAt is an LSN that was reached after the record's rule had come into force, or zero. Every Write resets it.
-	RuleHeldAt wal.LSN `json:"since,omitempty"`
+	// RuleInForceAt is an LSN that was reached after the record's rule had come into force, or zero. Every Write resets it.
+	RuleInForceAt wal.LSN `json:"since,omitempty"`
 
 	CIBWritten time.Time `json:"cibWritten,omitzero"` // the modification time of the CIB file when the record was last read
 	CIBChecked time.Time `json:"cibChecked,omitzero"` // the same when the check of OncePerCIB last succeeded
@@ -34,12 +34,14 @@ type State struct {
 	SystemUnreadAt time.Time `json:"systemUnread,omitzero"` // when a primary could not read its system identifier for the record
 
 	// How much WAL this node has held by the last monitor, and when that was last written to the record file.
-	Held         wal.LSN   `json:"walHeld,omitempty"`
-	HeldStoredAt time.Time `json:"walHeldStored,omitzero"`
+	FlushedLSN         wal.LSN   `json:"walHeld,omitempty"`
+	FlushedLSNStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
-func (s State) KeptByStart() State { return State{Held: s.Held, HeldStoredAt: s.HeldStoredAt} }
+func (s State) KeptByStart() State {
+	return State{FlushedLSN: s.FlushedLSN, FlushedLSNStoredAt: s.FlushedLSNStoredAt}
+}
 
 // KeptByPromotion returns the part of the state that is still valid after a promotion.
 func (s State) KeptByPromotion() State {
@@ -70,9 +72,9 @@ func supersedes(one, other string) bool {
 // LastSeen returns what this node last knew of the record, without asking the cluster.
 func (rk *Keeper) LastSeen() State { return rk.State.Get() }
 
-// SetRuleHeldAt notes an LSN that was reached while the record's rule was in force. Zero means that none is known.
-func (rk *Keeper) SetRuleHeldAt(at wal.LSN) {
-	rk.State.Update(func(st *State) { st.RuleHeldAt = at })
+// SetRuleInForceAt notes an LSN that was reached while the record's rule was in force. Zero means that none is known.
+func (rk *Keeper) SetRuleInForceAt(at wal.LSN) {
+	rk.State.Update(func(st *State) { st.RuleInForceAt = at })
 }
 
 // Expire makes the primary's next monitor read the record from the CIB.

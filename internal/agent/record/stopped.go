@@ -26,15 +26,15 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 	forMajority := stored.Record != nil && stored.Record.Majority > 0
 	if rk.KeepsList() {
 		var cancel context.CancelFunc
-		ctx, cancel = timing.Patiently(ctx, releaseShare)
+		ctx, cancel = timing.ForSlowStep(ctx, releaseShare)
 		defer cancel()
 	}
 	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
-	published, err := rk.ownKnowledge(ctx)
+	published, err := rk.ownSummary(ctx)
 	k := published
-	if k.Unbroken = false; forMajority || published.InMajority {
-		k = stored.Knowledge(false)
+	if k.RecordIsCurrent = false; forMajority || published.InMajority {
+		k = stored.StoredSummary(false)
 	}
 	if err == nil && forMajority && rk.Req.Probe() { // the attribute is valid only beside its writer's version, and no monitor follows
 		err = rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.VersionAttribute(rk.Req.Instance), rk.Program)
@@ -51,7 +51,7 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 // alone, and says so.
 func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 	if rk.Conf.MayPrefer() && rk.Req.Node() != "" {
-		wait, cancel := timing.Patiently(ctx, timing.MonitorShare)
+		wait, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 		defer cancel()
 		if _, err := rk.Reconcile(wait); err != nil {
 			rk.Log.Infof("the promotion record cannot be read: %v", err)
@@ -67,7 +67,7 @@ func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
 	if !rk.Stored().InMajority || rk.Req.RestartsWithoutPrimary() {
 		return
 	}
-	ctx, cancel := timing.Patiently(ctx, releaseShare)
+	ctx, cancel := timing.ForSlowStep(ctx, releaseShare)
 	defer cancel()
 	query, cancelQuery := timing.ForQuery(ctx)
 	defer cancelQuery()

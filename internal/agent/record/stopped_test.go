@@ -72,7 +72,7 @@ func TestAHandoverPrefersTheCandidatesThatAreLeft(t *testing.T) {
 	a, _ := counting(t)
 	require.NoError(t, a.Records.ConsentTo(t.Context(), []string{"a", "c"}))
 	require.NoError(t, a.Records.ConsentTo(t.Context(), []string{"c"}))
-	assert.True(t, election.Knowledge{VotedFor: a.Records.Stored().VotedFor}.Prefers("b", "c", nil))
+	assert.True(t, election.StoredSummary{VotedFor: a.Records.Stored().VotedFor}.AllowsHigherTerm("b", "c", nil))
 }
 
 func TestAProbeOfAStoppedInstanceStoresTheRecord(t *testing.T) {

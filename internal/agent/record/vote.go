@@ -11,19 +11,19 @@ import (
 
 // StoredVote is the result of StoreVote.
 type StoredVote struct {
-	Knowledge *election.Knowledge           // what this node has stored, for its ballot
-	Known     map[string]election.Knowledge // what the nodes had published; nil if the record needs no stored votes, or a query has failed
+	StoredSummary *election.StoredSummary           // what this node has stored, for its ballot
+	Known         map[string]election.StoredSummary // what the nodes had published; nil if the record needs no stored votes, or a query has failed
 }
 
 // StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
 // record.
 func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
 	if record == nil && len(candidates) > 0 {
-		rk.beginUnbroken(ctx)
+		rk.markRecordCurrent(ctx)
 	}
 	if !record.Synchronous() || rk.Req.Node() == "" {
-		if k := rk.Stored().Knowledge(false); record != nil && k.FollowsOutside {
-			return StoredVote{Knowledge: &k}, nil
+		if k := rk.Stored().StoredSummary(false); record != nil && k.FollowsForeignPrimary {
+			return StoredVote{StoredSummary: &k}, nil
 		}
 		return StoredVote{}, nil
 	}
@@ -35,7 +35,7 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 		return StoredVote{}, storeErr
 	}
 	published := known[rk.Req.Node()]
-	k := s.Knowledge(published.Unbroken)
+	k := s.StoredSummary(published.RecordIsCurrent)
 	switch {
 	case err != nil: // the vote then does not claim to be unbroken
 		rk.Log.Infof("what the nodes have stored is not known: %v", err)
@@ -43,11 +43,11 @@ func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candid
 	case k.String() != published.String():
 		rk.publishWithVote(ctx, k)
 	}
-	return StoredVote{Knowledge: &k, Known: known}, nil
+	return StoredVote{StoredSummary: &k, Known: known}, nil
 }
 
 // publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
-func (rk *Keeper) publishWithVote(ctx context.Context, k election.Knowledge) {
+func (rk *Keeper) publishWithVote(ctx context.Context, k election.StoredSummary) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	if err := rk.publish(ctx, k); err != nil {
@@ -55,18 +55,18 @@ func (rk *Keeper) publishWithVote(ctx context.Context, k election.Knowledge) {
 	}
 }
 
-// beginUnbroken makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
+// markRecordCurrent makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
 // the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
-func (rk *Keeper) beginUnbroken(ctx context.Context) {
+func (rk *Keeper) markRecordCurrent(ctx context.Context) {
 	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
-		rk.publishWithVote(ctx, s.Knowledge(true))
+		rk.publishWithVote(ctx, s.StoredSummary(true))
 	}
 }
 
 // ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
 // with the end of its WAL, for whichever running node Pacemaker finally chooses.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
-	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.DemotionShare)
 	defer cancel()
 	t, self := rk.Req.Transition(), rk.Req.Node()
 	var candidates []string

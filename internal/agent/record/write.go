@@ -34,7 +34,7 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 	rk.Journal.NoteRecord(st.Record, wanted.String())
 	rk.Log.Infof("the promotion record is now: %s", wanted)
 	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the later one.
-	rk.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleHeldAt = wanted.String(), time.Time{}, 0 })
+	rk.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleInForceAt = wanted.String(), time.Time{}, 0 })
 	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, wanted.String()); err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func (rk *Keeper) NoteBegun(next election.Record) {
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
 func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	var storeErr error
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
 		func() error { return rk.writePromotion(ctx, next, rk.KeepsList()) })
 	return errors.Join(err, storeErr)

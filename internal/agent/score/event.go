@@ -58,7 +58,7 @@ func For(e Event, current Current) (score int, write bool) {
 	case DemotedAndStopped: // with a positive score, Pacemaker would restart another standby to make room for it
 		return election.ScoreNotConnected, current.atLeast(election.ScorePrimary)
 	case CandidateWaits: // a location rule for the node would outweigh any other score
-		return election.ScoreBannedHeld, true
+		return election.ScoreBannedSuspended, true
 	case CandidateRefused:
 		return election.ScoreBanned, true
 	case OutvotedAgain:
@@ -69,11 +69,11 @@ func For(e Event, current Current) (score int, write bool) {
 	case Outvoted, Nominated:
 		return election.ScoreFirstStart, true
 	case ElectionWaits:
-		return election.ScoreHeld, current.atLeast(0)
+		return election.ScoreSuspended, current.atLeast(0)
 	case ElectionWon:
 		return election.ScoreBest, true
 	case NominationIgnored: // Nominated follows, and is then a change
-		return election.ScoreHeld, current.is(election.ScoreFirstStart)
+		return election.ScoreSuspended, current.is(election.ScoreFirstStart)
 	case Disqualified:
 		return election.ScoreNotConnected, current.atLeast(0)
 	}

@@ -13,8 +13,8 @@ func TestScoreForEveryEvent(t *testing.T) {
 	const (
 		keep                 = 12345 // nothing is written
 		primary, best, first = election.ScorePrimary, election.ScoreBest, election.ScoreFirstStart
-		held, absent         = election.ScoreHeld, election.ScoreNotConnected
-		banned, waits        = election.ScoreBanned, election.ScoreBannedHeld
+		held, absent         = election.ScoreSuspended, election.ScoreNotConnected
+		banned, waits        = election.ScoreBanned, election.ScoreBannedSuspended
 	)
 	columns := [8]Current{unread, {primary, true}, {best, true}, {first, true}, {0, true}, {held, true}, {absent, true}, {banned, true}}
 	always := func(s int) [8]int { return [8]int{s, s, s, s, s, s, s, s} }

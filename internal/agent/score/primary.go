@@ -25,7 +25,7 @@ const connectGrace = 10 * time.Second
 func (k *Keeper) Update(ctx context.Context, self string, status query.Status, h wal.History) (leftovers bool, err error) {
 	m := k.Last()
 	newPrimary := m.Verified.IsZero() && !k.Server.PromotedAt().IsZero()
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { k.refreshNodes(ctx) },
 		func() (err error) { leftovers, err = k.refresh(ctx, &m, status); return err })
 	if err != nil {

@@ -22,7 +22,7 @@ func (k *Keeper) PreferSelf(ctx context.Context, self, old string, running []str
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	var lowerErr error
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() { lowerErr = k.lowerOldPrimary(ctx, self, old, running) },
 		func() error {
 			if _, err := k.apply(ctx, self, Promoted, unread); err != nil {
@@ -66,7 +66,7 @@ func (k *Keeper) lowerOldPrimary(ctx context.Context, self, old string, running 
 
 // awaitBriefly is await for a promotion that has succeeded. Clients wait for its end, and attrd writes the score in any case.
 func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
-	return k.await(command.WithPatience(ctx, 0), node, e)
+	return k.await(command.WithMaxTimeout(ctx, 0), node, e)
 }
 
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
@@ -78,7 +78,7 @@ func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	if wasPromoted && refused { // a promotion that was refused before it began would be refused again, and use up migration-threshold
 		least = election.ScorePrimary
 	}
-	// Beside a fencing, the list of stops that a start gets names only the fenced node.
+	// Both a fencing, the list of stops that a start gets names only the fenced node.
 	wasRunning := k.Req.StoppedNext() || slices.Contains(n.Unpromoted, self)
 	if restarted := wasPromoted || wasRunning && k.Req.NoOtherPrimary(); !restarted || len(n.Promote) > 0 {
 		return

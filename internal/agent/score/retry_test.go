@@ -10,7 +10,7 @@ import (
 )
 
 func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
-	const primary, held = election.ScorePrimary, election.ScoreHeld
+	const primary, held = election.ScorePrimary, election.ScoreSuspended
 	for name, c := range map[string]struct {
 		lists            []string
 		own, other, want int
@@ -39,7 +39,7 @@ func TestAStartAfterAFailedPromotionHasPacemakerLookAgain(t *testing.T) {
 func TestAStartAfterACrashOfTheCandidateHasPacemakerLookAgain(t *testing.T) {
 	a, cluster := agenttest.New(map[string]string{})
 	agenttest.NextAction(a, "start", "promoted_uname=b")
-	cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreHeld}
+	cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreSuspended}
 	a.Scores.RetryPromotion(t.Context(), false)
 	assert.Equal(t, election.ScoreFirstStart, cluster.ScoreOf["b"])
 }

@@ -71,7 +71,7 @@ func (sl *Manager) LeaveSlot(ctx context.Context, why query.Cause) (left bool) {
 	if !sl.Conf.Slots || !why.OfSlot() {
 		return false
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.AnswerShare)
 	defer cancel()
 	err := sl.withSlots(ctx, func(ctx context.Context, ss *session) error {
 		left = query.IsMemberSlot(ss.slots.Used)

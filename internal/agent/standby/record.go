@@ -24,7 +24,7 @@ func (sb *Monitor) followRecord(ctx context.Context, status query.Status) (attri
 	if !changed && (!streams || sb.Records.IsLasting(status.Receiver.Timeline)) {
 		return false
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
 	record, err := sb.Records.Reconcile(ctx)
 	switch {

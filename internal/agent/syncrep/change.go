@@ -38,7 +38,7 @@ func (sy *Keeper) keepList(
 		}
 		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
 	}
-	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleHeldAt != 0
+	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleInForceAt != 0
 
 	record, begins := recordOfTimeline(present, self, h, have)
 	at := flushed(status.Standbys, h.Parent().End)
@@ -117,12 +117,12 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 // heldSince returns an LSN from which commits have waited for the current list. Zero keeps the earlier rules in the record. The rule
 // that the primary was alone stays until a standby is unbroken, because before that no election could do without the primary.
 func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	at := sy.Records.LastSeen().RuleHeldAt
+	at := sy.Records.LastSeen().RuleInForceAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
 	known, err := sy.Records.Published(ctx)
-	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, found := known[node]; return !found || k.Unbroken }) {
+	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, found := known[node]; return !found || k.RecordIsCurrent }) {
 		return 0
 	}
 	return at
@@ -142,7 +142,7 @@ func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) err
 // changeList changes a primary's setting. It saves the state first: if this action is killed, the next one must not assume that the
 // new rule held at an LSN from before the change.
 func (sy *Keeper) changeList(ctx context.Context, want election.Rule) error {
-	sy.Records.SetRuleHeldAt(0)
+	sy.Records.SetRuleInForceAt(0)
 	sy.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
 	if err := sy.setList(ctx, want); err != nil {
 		return err
@@ -166,6 +166,6 @@ func (sy *Keeper) noteInForce(ctx context.Context) error {
 	}
 	defer conn.Close()
 	at, err := conn.CommitsWaitFrom(ctx)
-	sy.Records.SetRuleHeldAt(at)
+	sy.Records.SetRuleInForceAt(at)
 	return err
 }

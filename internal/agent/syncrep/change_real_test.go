@@ -57,7 +57,7 @@ func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	cluster.Behind = "c"
 	require.NoError(t, monitor())
 	assert.NotEmpty(t, setting(), "c has an older agent, which goes by its CIB")
-	cluster.Attributes["c stored-pgsqld"] = election.Knowledge{}.String()
+	cluster.Attributes["c stored-pgsqld"] = election.StoredSummary{}.String()
 	require.ErrorContains(t, monitor(), "commits go on waiting until c has the promotion record")
 	assert.Equal(t, []election.Rule{election.AloneRule("b")}, rules(), "the record comes first")
 	assert.NotEmpty(t, setting())
@@ -89,7 +89,7 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 		a.Promoted(t)
 		a.Req.Request, a.Conf.Sync = agenttest.PromotedMonitor(), metadata.SyncPrefer
 		cluster := a.CRM.(*agenttest.FakeCluster)
-		cluster.Attributes["a stored-pgsqld"] = election.Knowledge{}.String()
+		cluster.Attributes["a stored-pgsqld"] = election.StoredSummary{}.String()
 		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
 			off(s, false, "c")
 			stoppedOn(s, "a")
@@ -134,7 +134,7 @@ func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, moni
 	}
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "a"); off(s, false, "c") })
 	cluster.QuorumState.Flags = []string{crm.FlagWaitForAll}
-	require.Eventually(t, func() bool { monitorOf(); return a.Remembered().RuleHeldAt != 0 }, time.Minute, timing.PollInterval)
+	require.Eventually(t, func() bool { monitorOf(); return a.Remembered().RuleInForceAt != 0 }, time.Minute, timing.PollInterval)
 	require.True(t, alone())
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { off(s, false, "c") })
 	a.SaveState()
@@ -318,7 +318,7 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, history))
 		return a.SQL(t, "SHOW synchronous_standby_names")
 	}
-	old := election.Knowledge{Version: before, Unbroken: true}.String()
+	old := election.StoredSummary{Version: before, RecordIsCurrent: true}.String()
 	assert.Equal(t, `ANY 1 ("a")`, setting(old, func(*crm.State) {}))
 	assert.Contains(t, cluster.Record, "sync=b:1:a,c")
 	assert.Zero(t, cluster.Preferred, "this primary may be cut off")
@@ -328,7 +328,7 @@ func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 
 	record, err := election.ParseRecord(cluster.Record)
 	require.NoError(t, err)
-	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.Knowledge{Version: record.Version()}.String(), func(*crm.State) {}))
+	assert.Equal(t, `ANY 1 ("a", "c")`, setting(election.StoredSummary{Version: record.Version()}.String(), func(*crm.State) {}))
 	assert.Equal(t, cluster.Record, a.Records.Stored().Record.String())
 	assert.Equal(t, 1, cluster.Preferred, "no node with an older agent brings the record of before back")
 }

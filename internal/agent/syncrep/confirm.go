@@ -60,7 +60,7 @@ func (sy *Keeper) unconfirmed(
 }
 
 // peersOf returns what the other cluster nodes know of the record.
-func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, record election.Record, known map[string]election.Knowledge) []election.Peer {
+func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, record election.Record, known map[string]election.StoredSummary) []election.Peer {
 	var peers []election.Peer
 	for _, node := range s.Nodes {
 		name := node.Name
@@ -72,7 +72,7 @@ func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, reco
 		// A node that `pgsqlms remove` has taken out never votes, and no probe updates what it has published.
 		removed := p.Away && sy.onlyVotes(name)
 		if k, found := known[name]; found && !removed {
-			p.Knowledge = &k
+			p.StoredSummary = &k
 		} else {
 			p.HasCopy = left || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil
 		}

@@ -81,7 +81,7 @@ func TestAnElectionThatWaitsOutranksTheCIBOfALostPrimary(t *testing.T) {
 func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
-		a.Remember(func(m *assembly.ActionState) { m.RuleHeldAt = 0x100 })
+		a.Remember(func(m *assembly.ActionState) { m.RuleInForceAt = 0x100 })
 		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
 	}
 }
@@ -135,7 +135,7 @@ func TestAnOverwrittenListHasNotHeldAtAnyLSN(t *testing.T) {
 	notification := func(s query.Status) step {
 		return func(a *agenttest.Agent, r election.Record) { require.NoError(t, a.List.KeepList(t.Context(), s, &r)) }
 	}
-	noteLSN := func(a *agenttest.Agent, _ election.Record) { a.Records.SetRuleHeldAt(500) }
+	noteLSN := func(a *agenttest.Agent, _ election.Record) { a.Records.SetRuleInForceAt(500) }
 	for name, tc := range map[string]struct {
 		steps  []step
 		keepsC bool

@@ -51,7 +51,7 @@ func (sy *Keeper) PrepareStandby(ctx context.Context, status query.Status) {
 	if !sy.Records.KeepsList() || !sy.Req.Recurring() {
 		return
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.MonitorShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
 	excluded := sy.excluded(ctx)
 	inputs := sy.Conf.WantedList() + strings.Join(excluded, " ")

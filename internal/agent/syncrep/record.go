@@ -34,11 +34,11 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Stat
 	st := sy.Records.LastSeen()
 	wanted, changed := present.Promoted(self, h, rule), true
 	if present.Describes(self, h) && len(present.Next) == 0 {
-		wanted, changed = present.Update(rule, st.RuleHeldAt, flushed(status.Standbys, h.Parent().End))
+		wanted, changed = present.Update(rule, st.RuleInForceAt, flushed(status.Standbys, h.Parent().End))
 	}
 	if identified := sy.Records.Identify(ctx, &wanted); !changed && !identified {
-		if st.RuleHeldAt == 0 {
-			sy.Records.SetRuleHeldAt(status.Current.LSN)
+		if st.RuleInForceAt == 0 {
+			sy.Records.SetRuleInForceAt(status.Current.LSN)
 		}
 	} else if err := sy.Records.Write(ctx, present, &wanted, false); err != nil {
 		return err
@@ -91,7 +91,7 @@ func (sy *Keeper) AfterPromote(ctx context.Context) error {
 
 // shortenList is keepList for a notification, within the given share of its time.
 func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
-	ctx, cancel := timing.Patiently(ctx, share)
+	ctx, cancel := timing.ForSlowStep(ctx, share)
 	defer cancel()
 	self := sy.Req.Node()
 	status, err := sy.Server.Status(ctx)

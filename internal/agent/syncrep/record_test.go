@@ -24,7 +24,7 @@ func TestAnOlderRuleIsNotDroppedForOtherWAL(t *testing.T) {
 		a.Req.Request = agenttest.PromotedMonitor()
 		cluster.Record = older
 		a.Remember(func(m *assembly.ActionState) {
-			m.Record, m.Recorded, m.RuleHeldAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
+			m.Record, m.Recorded, m.RuleInForceAt, m.Nodes = older, time.Now(), 600, []string{"a", "b", "c"}
 		})
 		far := wal.LSN(900)
 		status := query.Status{SynchronousStandbyNames: "c", Standbys: []query.Standby{

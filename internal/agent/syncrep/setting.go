@@ -43,7 +43,7 @@ func (sy *Keeper) CheckOverwritten(status query.Status) {
 		return
 	}
 	if last := sy.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
-		sy.Records.SetRuleHeldAt(0) // commits may have waited for another list since that LSN
+		sy.Records.SetRuleInForceAt(0) // commits may have waited for another list since that LSN
 	}
 	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
 		sy.State.Update(func(st *State) { st.ListReady = false })

@@ -77,7 +77,7 @@ func (l localPostgres) SelfTest(ctx context.Context, nodes []string) (readiness.
 	return command.Within(ctx, 100*time.Millisecond, func() (readiness.SelfTest, error) { return readiness.Test(ctx, l.Instance, nodes) })
 }
 
-func (l localPostgres) HasWayBack() bool { return rejoin.Of(l.Instance).HasWayBack() }
+func (l localPostgres) HasSafetyCopy() bool { return rejoin.Of(l.Instance).HasSafetyCopy() }
 
 // volumeWait limits the query to systemd, which only improves an exit reason.
 const volumeWait = time.Second

@@ -31,15 +31,15 @@ func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)
 	}
 }
 
-// ForQuery returns the context for a query to Pacemaker. Its timeout stretches in a step of Patiently.
+// ForQuery returns the context for a query to Pacemaker. Its timeout stretches in a step of ForSlowStep.
 func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
 	return command.WithTimeout(ctx, AttrdTimeout)
 }
 
-// Patiently is Part for a step that must not fail for slowness. Its queries may take as long as the step.
-func Patiently(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
+// ForSlowStep is Part for a step that must not fail for slowness. Its queries may take as long as the step.
+func ForSlowStep(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
-		ctx = command.WithPatience(ctx, time.Until(deadline))
+		ctx = command.WithMaxTimeout(ctx, time.Until(deadline))
 	}
 	return Part(ctx, fraction)
 }
@@ -47,7 +47,7 @@ func Patiently(ctx context.Context, fraction float64) (context.Context, context.
 // ForUpkeep returns the context for a monitor's upkeep. Upkeep that is repeated gets more time, or a slow machine would never finish it.
 func ForUpkeep(ctx context.Context, repeated bool) (context.Context, context.CancelFunc) {
 	if repeated {
-		return Patiently(ctx, MonitorShare)
+		return ForSlowStep(ctx, MonitorShare)
 	}
 	return context.WithTimeout(ctx, MonitorQueryTimeout)
 }

@@ -55,7 +55,7 @@ func (r *Router) starves(end wal.Position, isDue func(wal.Position) bool) bool {
 // lacksPrimary reports whether Pacemaker says that no node is promoted. An election may then wait for this standby, which votes only
 // when it does not stream.
 func (r *Router) lacksPrimary(ctx context.Context) bool {
-	if r.followsOutside() {
+	if r.followsForeignPrimary() {
 		return false
 	}
 	promoted, known := r.Peers.Promoted(ctx, timing.SilentPrimaryTimeout)

@@ -22,7 +22,7 @@ func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline)
 	if record.Node == upstream && record.History.Timeline == t {
 		return isPrimary
 	}
-	if !record.Synchronous() || r.followsOutside() {
+	if !record.Synchronous() || r.followsForeignPrimary() {
 		return ""
 	}
 	rule := latestRule(record)
@@ -54,7 +54,7 @@ func (r *Router) isBanned(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
 	scores, _ := r.Scores.Read(ctx, []string{r.Req.Node()})
-	return scores[r.Req.Node()] == election.ScoreBanned || scores[r.Req.Node()] == election.ScoreBannedHeld
+	return scores[r.Req.Node()] == election.ScoreBanned || scores[r.Req.Node()] == election.ScoreBannedSuspended
 }
 
 // latestRule returns the rule by which commits wait, or will after the promotion that has begun.

@@ -122,12 +122,12 @@ func (r *Router) askPrimary(ctx context.Context, timeout time.Duration) (s remot
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	s, err := r.DB.FirstServer(ctx)
-	return s, err == nil && (s.Primary || r.followsOutside())
+	return s, err == nil && (s.Primary || r.followsForeignPrimary())
 }
 
-// followsOutside reports whether the whole cluster follows a server at another site.
-func (r *Router) followsOutside() bool {
-	return r.Conf.RemotePrimary != "" || r.Records.Stored().FollowsOutside
+// followsForeignPrimary reports whether the whole cluster follows a server at another site.
+func (r *Router) followsForeignPrimary() bool {
+	return r.Conf.RemotePrimary != "" || r.Records.Stored().FollowsForeignPrimary
 }
 
 // endOf returns where the WAL of a standby that streams ends. After a restart it has replayed more than it has received.

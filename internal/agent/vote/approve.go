@@ -19,7 +19,7 @@ import (
 // Approve refuses a promotion that could lose commits which another node has. Otherwise it records that the promotion has begun, and
 // the caller tells PostgreSQL to promote. The safety of a promotion rests on the order of these steps.
 func (v *Voter) Approve(ctx context.Context, status query.Status) error {
-	ctx = command.WithPatience(ctx, v.Req.Timeout)
+	ctx = command.WithMaxTimeout(ctx, v.Req.Timeout)
 	if !v.Req.Notify.Present() && v.Req.Node() == "" {
 		return v.checkManualPromotion(status)
 	}
@@ -104,7 +104,7 @@ func (v *Voter) checkCandidate(ctx context.Context) (self string, err error) {
 
 // collectVotes returns the candidate's vote, and what the other nodes have published.
 func (v *Voter) collectVotes(ctx context.Context, self string, t election.Transition) (own ballot.Own, e evidence, err error) {
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { e = v.gather(ctx, self, t) },
 		func() (err error) { own, err = v.awaitOwnVote(ctx, self); return err })
 	if err != nil {
@@ -165,7 +165,7 @@ func (v *Voter) awaitOwnVote(ctx context.Context, self string) (own ballot.Own, 
 	var last error
 	patience := timing.AttrdTimeout
 	err = timing.Poll(wait, ownVoteInterval, func() (bool, error) {
-		if own, last = v.Ballots.OwnVote(command.WithPatience(ctx, patience), self); last == nil && own.Vote.Replays {
+		if own, last = v.Ballots.OwnVote(command.WithMaxTimeout(ctx, patience), self); last == nil && own.Vote.Replays {
 			last = ballot.ErrReplaying
 		}
 		switch {

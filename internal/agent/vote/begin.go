@@ -41,7 +41,7 @@ func (v *Voter) skipUsedTimelines(ctx context.Context, a approval, record *elect
 
 // recordAndRecheck replaces the record by next, checks again that the promotion is safe, and then has the scores written.
 func (v *Voter) recordAndRecheck(
-	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.Knowledge,
+	ctx context.Context, a approval, rule election.Rule, record *election.Record, next election.Record, known map[string]election.StoredSummary,
 ) error {
 	if !v.leaveUnwritten(ctx, a, record, next, known) {
 		defer v.preferSelf(ctx, a.me.Node, record) // also after a refusal: the score of a stopped old primary would hold up the next promotion
@@ -65,7 +65,7 @@ func (v *Voter) recordAndRecheck(
 // leaveUnwritten stores next on this node alone, and reports whether it has. A record or a score in the CIB aborts Pacemaker's
 // transition, and the virtual IP has to wait for another one. So both are left to the first monitor if the old primary is down with no
 // more WAL than this node, commits need nothing of that monitor, and the stored votes stand in for the record.
-func (v *Voter) leaveUnwritten(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.Knowledge) bool {
+func (v *Voter) leaveUnwritten(ctx context.Context, a approval, record *election.Record, next election.Record, known map[string]election.StoredSummary) bool {
 	if record == nil {
 		return false
 	}
@@ -92,7 +92,7 @@ func (v *Voter) preferSelf(ctx context.Context, self string, record *election.Re
 // checkConsent refuses a promotion while nodes that do not know of it could hold another election. known is what the nodes had
 // published when the promotion began; a vote carries the same information, and may be newer.
 func (v *Voter) checkConsent(
-	ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.Knowledge,
+	ctx context.Context, record *election.Record, self string, votes []election.Vote, known map[string]election.StoredSummary,
 ) error {
 	if !v.Conf.SyncGuard || !record.Synchronous() {
 		return nil
@@ -101,8 +101,8 @@ func (v *Voter) checkConsent(
 		return reason.VotesUnavailable.Because(ballot.ErrNoAnswer)
 	}
 	for _, other := range votes {
-		if other.Knowledge != nil {
-			known[other.Node] = *other.Knowledge
+		if other.StoredSummary != nil {
+			known[other.Node] = *other.StoredSummary
 		}
 	}
 	if nodes := record.BlockingNodes(self, known, v.Conf.SyncOutsiders...); len(nodes) > 0 {

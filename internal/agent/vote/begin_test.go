@@ -49,9 +49,9 @@ func TestWhichPromotionIsWrittenAtOnce(t *testing.T) {
 			a.DB = halted{Postgres: a.DB, end: func() wal.Position { return candidate.Position }}
 			a.Wire()
 			agenttest.NextAction(a, "promote", append(strings.Split(c.lists, ","), "promote_uname=b")...)
-			record, known := a.Records.Stored().Record, map[string]election.Knowledge{}
+			record, known := a.Records.Stored().Record, map[string]election.StoredSummary{}
 			for _, node := range []string{"a", "c"} {
-				known[node] = election.Knowledge{Version: record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
+				known[node] = election.StoredSummary{Version: record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
 				cluster.Attributes[node+" lsn_location-pgsqld"] = "2#500"
 				cluster.Attributes[node+" ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/1F4 from=1@0/100"
 				if c.end != "" {

@@ -26,9 +26,9 @@ func (v *Voter) BeforePromote(ctx context.Context) error {
 	if v.Req.Transition().Kind == election.Switchover {
 		return noted
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.NotificationShare)
 	defer cancel()
-	return errors.Join(noted, parallel.Beside(func() { v.Cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
+	return errors.Join(noted, parallel.Both(func() { v.Cause.FindLater(ctx) }, func() error { return v.castVote(ctx) }))
 }
 
 // castVote halts the WAL receiver and publishes where this node's WAL ends. The candidate checks its candidacy instead.

@@ -74,7 +74,7 @@ func (v *Voter) question(
 		Begun: v.Req.Action == metadata.Promote,
 	}
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.Prefers(t.OldPrimary, me.Node, e.votesWith(me)) {
+		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.AllowsHigherTerm(t.OldPrimary, me.Node, e.votesWith(me)) {
 			q.Others = append(q.Others, e.voteAtShutdown(t.OldPrimary, me))
 		}
 	} else if old, found := e.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
@@ -121,8 +121,8 @@ func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record 
 	if unraised != nil {
 		v.Log.Infof("if admin_epoch has to be raised, a monitor does that: %v", unraised)
 	}
-	if len(o.Outside) > 0 {
-		return reason.FollowsOutside.Because(err, o)
+	if len(o.ForeignFollowers) > 0 {
+		return reason.FollowsForeignPrimary.Because(err, o)
 	}
 	if len(o.Replaying) > 0 {
 		return reason.AwaitsReplay.Because(err, o)

@@ -127,7 +127,7 @@ func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 			a, cluster := agenttest.New(map[string]string{"c ballot-pgsqld": ballot, "c lsn_location-pgsqld": vote.Position.String()})
 			a.Conf.AfterCrash = c.afterCrash
 			a.Req.Deadline = time.Now().Add(time.Minute)
-			cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreBannedHeld}
+			cluster.ScoreOf = map[string]int{"b": election.ScoreBest, "c": election.ScoreBannedSuspended}
 			record, err := election.ParseRecord("serial=2 timeline=2 node=c from=1@0/100 sync=c:0")
 			require.NoError(t, err)
 			me := candidate
@@ -138,7 +138,7 @@ func TestPromotionWaitsForAReplayingNodeWithMoreWAL(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, c.refusal)
-			require.Equal(t, map[string]int{"b": election.ScoreBannedHeld, "c": election.ScoreBannedHeld}, cluster.ScoreOf)
+			require.Equal(t, map[string]int{"b": election.ScoreBannedSuspended, "c": election.ScoreBannedSuspended}, cluster.ScoreOf)
 		}))
 	}
 }

@@ -19,7 +19,7 @@ type evidence struct {
 
 	offline []election.Vote // the answers of stopped standbys to this node's LSN request
 
-	known map[string]election.Knowledge // what the nodes have stored, as read for this node's own vote; nil if that has failed
+	known map[string]election.StoredSummary // what the nodes have stored, as read for this node's own vote; nil if that has failed
 
 	// The shutdown LSNs that demoted primaries have published so far.
 	ends    map[string]wal.Position
@@ -34,7 +34,7 @@ func (v *Voter) gather(ctx context.Context, self string, t election.Transition) 
 		votes = v.Ballots.PresentTimelines
 	}
 	var found []election.Vote
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
 		func() (err error) { found, err = votes(ctx, action.Without(t.Voters, self)); return err })
 	e.votes, e.votesErr = found, err
@@ -61,9 +61,9 @@ func (e evidence) votesWith(me election.Vote) []election.Vote {
 
 // voteAtShutdown returns the vote of an old primary that has published its shutdown LSN on the candidate's timeline.
 func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
-	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Witness: true}
+	v := election.Vote{Node: node, Position: e.ends[node], History: me.History, Serial: me.Serial, Offline: true}
 	if k, found := e.known[node]; found {
-		v.Knowledge = &k
+		v.StoredSummary = &k
 	}
 	return v
 }
@@ -80,7 +80,7 @@ func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, runn
 		return election.Vote{}, false
 	}
 	end, k := e.ends[record.Node], e.known[record.Node]
-	valid := k.Prefers(record.Node, me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
+	valid := k.AllowsHigherTerm(record.Node, me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
 		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline &&
 		me.Position.LSN < end.LSN+maxShutdownRecordSize
 	return e.voteAtShutdown(record.Node, me), valid

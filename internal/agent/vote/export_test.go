@@ -47,13 +47,13 @@ func (v *Voter) ChooseNumbersAfter(ctx context.Context, q election.Question) (el
 	return v.numbering(ctx, approval{me: q.Candidate, votes: q.Others, question: q}, q.Record).Choose()
 }
 
-func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.Knowledge) error {
+func (v *Voter) CheckConsent(ctx context.Context, r *election.Record, self string, known map[string]election.StoredSummary) error {
 	return v.checkConsent(ctx, r, self, nil, known)
 }
 
 // DecideAndRecord is a promotion from its decision to its record, by the lists of the request.
 func (v *Voter) DecideAndRecord(
-	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.Knowledge,
+	ctx context.Context, me election.Vote, record *election.Record, next election.Record, known map[string]election.StoredSummary,
 ) error {
 	t := v.Req.Transition()
 	e := v.gather(ctx, me.Node, t)

@@ -40,7 +40,7 @@ func TestACandidateDoesNotTakeAFormerPrimaryForAnotherSites(t *testing.T) {
 		a.Wire()
 		me := election.Vote{Node: "n2", Position: wal.Position{Timeline: 2, LSN: 0x300}, History: r.History, Serial: 5}
 		require.ErrorContains(t, a.Voter.RefuseLivePrimary(t.Context(), me, &r), "vip:5432")
-		assert.Equal(t, outside, a.Records.Stored().FollowsOutside, "a primary on timeline %d", timeline)
+		assert.Equal(t, outside, a.Records.Stored().FollowsForeignPrimary, "a primary on timeline %d", timeline)
 	}
 }
 

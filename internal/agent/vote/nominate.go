@@ -38,7 +38,7 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	if v.Conf.RemotePrimary != "" {
 		return result, nil
 	}
-	ctx = command.WithPatience(ctx, v.Req.Timeout)
+	ctx = command.WithMaxTimeout(ctx, v.Req.Timeout)
 	self, err := v.Req.NodeName(ctx)
 	if err != nil {
 		return result, err
@@ -60,7 +60,7 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	}
 	var promoted bool
 	var own ballot.Own
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { promoted = !scored && v.Peers.IsOtherNodePromoted(ctx, self) },
 		func() (err error) { own, err = v.Ballots.OwnVote(ctx, self); return err })
 	if err != nil || promoted {
@@ -115,9 +115,9 @@ func (v *Voter) nominateAmong(
 	var described topology.Topology
 	var unread error
 	var permit election.Permit
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() {
-			unread = parallel.Beside(
+			unread = parallel.Both(
 				func() { permit, _ = v.permit(ctx) }, // the next monitor asks again
 				func() (err error) { described, err = v.Nodes.ForElection(ctx); return err })
 		},
@@ -188,7 +188,7 @@ func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy
 		return vacancy.Votes
 	}
 	e := evidence{votes: vacancy.Votes}
-	_ = parallel.Beside( // without an answer the election goes on waiting
+	_ = parallel.Both( // without an answer the election goes on waiting
 		func() { e.known, _ = v.Records.Published(ctx) },
 		func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
 	if old, found := e.stoppedPrimary(vacancy.Votes[0], r, voters); found {

@@ -52,7 +52,7 @@ func TestAStoredVoteForAnAbsentNodeLeadsToATimelineOfOnesOwn(t *testing.T) {
 		a, cluster := agenttest.New(nil)
 		cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 		a.Req.Notify.Promoted, a.Req.Notify.Promote = []string{"a"}, []string{"b"}
-		voter := election.Vote{Node: "a", Knowledge: &election.Knowledge{VotedFor: election.CandidateTerms{votedFor: 1}}}
+		voter := election.Vote{Node: "a", StoredSummary: &election.StoredSummary{VotedFor: election.CandidateTerms{votedFor: 1}}}
 		term, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{voter}, &record)
 		assert.Equal(t, begins, last+1, votedFor)
 		assert.Zero(t, term)
@@ -97,27 +97,27 @@ func TestATermFromTheClockIsLaterAfterASecond(t *testing.T) {
 
 // The absent a may have been elected by its own vote, and may bring that record back.
 func TestAnElectionByOneOfTwoNodesTakesItsTermFromTheClock(t *testing.T) {
-	byClock := func(rule string, known election.Knowledge, votes []election.Vote, outsiders ...string) bool {
+	byClock := func(rule string, known election.StoredSummary, votes []election.Vote, outsiders ...string) bool {
 		record, err := election.ParseRecord("serial=5 timeline=2 from=1@0/100 " + rule)
 		require.NoError(t, err)
 		a, cluster := agenttest.New(nil)
 		a.Conf.SyncOutsiders, cluster.Configuration.NodeNames = outsiders, []string{"a", "b"}
 		me := candidate
-		me.Knowledge = &known
+		me.StoredSummary = &known
 		term, _ := a.Voter.ChooseNumbers(t.Context(), me, votes, &record)
 		return term > 0
 	}
 	const forB, withOutsider = "node=a sync=a:1:b", "node=b sync=b:1:a,barman"
-	var broken election.Knowledge
+	var broken election.StoredSummary
 	assert.True(t, byClock(forB, broken, nil))
-	assert.True(t, byClock(forB, election.Knowledge{Unbroken: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
+	assert.True(t, byClock(forB, election.StoredSummary{RecordIsCurrent: true, VotedFor: election.CandidateTerms{"a": 1}}, nil),
 		"a may have missed this vote, and taken its term from the clock")
-	assert.False(t, byClock(forB, election.Knowledge{Unbroken: true}, nil), "a cannot have been promoted unnoticed")
+	assert.False(t, byClock(forB, election.StoredSummary{RecordIsCurrent: true}, nil), "a cannot have been promoted unnoticed")
 	assert.False(t, byClock(forB, broken, []election.Vote{{Node: "a"}}), "a has stored a vote")
 	assert.False(t, byClock("node=b sync=b:1:a,c", broken, nil), "the vote of a elects no node")
 
 	assert.True(t, byClock(withOutsider, broken, nil, "barman"))
-	assert.False(t, byClock(withOutsider, election.Knowledge{Unbroken: true}, nil, "barman"), "a cannot have been promoted unnoticed")
+	assert.False(t, byClock(withOutsider, election.StoredSummary{RecordIsCurrent: true}, nil, "barman"), "a cannot have been promoted unnoticed")
 	assert.False(t, byClock(withOutsider, broken, []election.Vote{{Node: "a"}}, "barman"), "a has stored a vote")
 }
 
@@ -128,7 +128,7 @@ func TestTheNumberingGoesByTheNodesThatTheElectionHasRead(t *testing.T) {
 	a, cluster := agenttest.New(nil)
 	cluster.Failing, a.Req.Notify.Available = context.DeadlineExceeded, []string{"a", "b", "c"}
 	me := candidate
-	me.Knowledge = &election.Knowledge{}
+	me.StoredSummary = &election.StoredSummary{}
 	term, _ := a.Voter.ChooseNumbersAfter(t.Context(), election.Question{Candidate: me, Record: &record, Setup: election.Setup{Nodes: []string{"a", "b"}}})
 	assert.NotZero(t, term)
 }

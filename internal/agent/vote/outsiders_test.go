@@ -20,7 +20,7 @@ func TestAPromotionAllowsForAnElectionWithAnOutsider(t *testing.T) {
 		_, last := a.Voter.ChooseNumbers(t.Context(), candidate, []election.Vote{{Node: "a"}}, &record)
 		assert.Equal(t, outsiders != nil, last > 2, "timelines are skipped")
 
-		unaware := map[string]election.Knowledge{"c": {Version: record.Version(), Unbroken: true}}
+		unaware := map[string]election.StoredSummary{"c": {Version: record.Version(), RecordIsCurrent: true}}
 		err := a.Voter.CheckConsent(t.Context(), &record, "b", unaware)
 		assert.Equal(t, outsiders != nil, err != nil, "c has to know of the promotion: %v", err)
 	}

@@ -216,7 +216,7 @@ func TestAnOldScoreOfADelayedStandbyIsNoCandidacy(t *testing.T) {
 
 func TestAStandbyThatLaggedLosesItsPriority(t *testing.T) {
 	all := topology.Topology{{Name: "b", Priority: 1}, {Name: "c", Priority: 2}}
-	kept := score.HealthyRanks(all, map[string]int{"b": election.ScoreHeld, "c": election.ScoreNotReady})
+	kept := score.HealthyRanks(all, map[string]int{"b": election.ScoreSuspended, "c": election.ScoreNotReady})
 	assert.Equal(t, map[string]int{"b": 1}, kept.Priorities())
 }
 

@@ -67,7 +67,7 @@ func (v *Voter) refuseLivePrimary(
 		return nil
 	}
 	if !isClusterNode(server, me, votes, last) {
-		if _, err := v.Records.Store(ctx, record.FollowingOutside); err != nil {
+		if _, err := v.Records.Store(ctx, record.FollowingForeignPrimary); err != nil {
 			v.Log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
 		}
 	}
@@ -86,8 +86,8 @@ func (v *Voter) refuseAfterTakeover(ctx context.Context, last *election.Record) 
 	if h, err := v.Server.History(newest); err != nil || !last.IsTakenOverBy(h) {
 		return nil //nolint:nilerr // PostgreSQL cannot follow a file that is unreadable
 	}
-	_, err = v.Records.Store(ctx, record.FollowingOutside)
-	return v.abandonPromotion(ctx, reason.FollowsOutside.Because(err, "another site has taken over, and is on timeline "+newest.String()))
+	_, err = v.Records.Store(ctx, record.FollowingForeignPrimary)
+	return v.abandonPromotion(ctx, reason.FollowsForeignPrimary.Because(err, "another site has taken over, and is on timeline "+newest.String()))
 }
 
 // isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
@@ -122,7 +122,7 @@ var errVotesChanged = errors.New("another node has taken back the vote that it g
 // vote with it.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	// A node that replays its local WAL or is stopped receives no WAL.
-	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Witness })
+	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Offline })
 	switch {
 	case v.Req.Transition().Kind == election.Switchover:
 		return nil

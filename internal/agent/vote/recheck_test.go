@@ -44,8 +44,8 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 		"the old primary may have been alone": {
 			changes: map[string]string{"a lsn_location": ""}, refusedBy: vote.ErrVotesChanged,
 			change: func(_ *agenttest.Agent, q *election.Question) {
-				stored := &election.Knowledge{Version: q.Record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
-				q.Setup.SyncMode, q.Candidate.Knowledge, q.Others[0].Knowledge, q.Others[1].Knowledge = election.Prefer, stored, stored, stored
+				stored := &election.StoredSummary{Version: q.Record.Version(), VotedFor: election.CandidateTerms{"b": 1}}
+				q.Setup.SyncMode, q.Candidate.StoredSummary, q.Others[0].StoredSummary, q.Others[1].StoredSummary = election.Prefer, stored, stored, stored
 			},
 		},
 		"no guard": {

@@ -159,7 +159,7 @@ func TestSwitchoverFromAPrimaryThatIsNotRecordedYet(t *testing.T) {
 			record, err := election.ParseRecord(c.record)
 			require.NoError(t, err)
 			me := candidate
-			me.History, me.Knowledge = record.History, &election.Knowledge{VotedFor: c.votedFor}
+			me.History, me.StoredSummary = record.History, &election.StoredSummary{VotedFor: c.votedFor}
 			_, err = a.Voter.Decide(t.Context(), me, &record, switchover, a.Voter.Gather(t.Context(), "b", switchover))
 			assert.ErrorContains(t, err, "this node has nothing of what a wrote after its promotion")
 		}))

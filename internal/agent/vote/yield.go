@@ -30,7 +30,7 @@ func (v *Voter) yieldToBetterCandidate(ctx context.Context, self string, t elect
 	}
 	var e evidence
 	var own ballot.Own
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() { e = v.gatherFromStopped(ctx, self, t) },
 		func() (err error) { own, err = v.Ballots.OwnVote(ctx, self); return err })
 	if own.Vote.Inconsistent {
@@ -111,7 +111,7 @@ func (v *Voter) WithdrawCandidacy(ctx context.Context) {
 		err = v.Ballots.VoteOnce(ctx, own.Vote)
 	}
 	v.Ballots.NoteUnpromptedVote()
-	ctx, cancel := timing.Patiently(ctx, timing.NotificationShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.NotificationShare)
 	defer cancel()
 	record, unread := v.Records.Read(ctx)
 	if err != nil && unread == nil && v.Conf.SyncGuard && record.Synchronous() {

@@ -27,7 +27,7 @@ const (
 
 // Slowness returns how long so many answers may take by --query-timeout; zero without that flag.
 func Slowness(ctx context.Context, answers int) time.Duration {
-	return time.Duration(answers) * command.Patience(ctx)
+	return time.Duration(answers) * command.MaxTimeout(ctx)
 }
 
 // removalBound returns the time for one attempt to remove a constraint.
@@ -108,7 +108,7 @@ func (c *Call) CleanUpAfterPanic(name string, recovered any) {
 		return
 	}
 	if h := c.Constraint.Load(); h != nil {
-		ctx := command.WithPatience(context.Background(), c.Patience)
+		ctx := command.WithMaxTimeout(context.Background(), c.Patience)
 		c.Warn(name, "a bug in pgsqlms: removes constraint %s, within %s, and ends", h.Constraint, console.Duration(removalBound(ctx)))
 		c.removeOrReport(ctx, name, h)
 	}

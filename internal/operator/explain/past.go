@@ -161,10 +161,10 @@ func (e *explainer) stepText(s history.Step, steps []history.Step) string {
 		}
 		return node + " is to be demoted"
 	case history.KindVoted:
-		if s.Entry.Held == nil {
+		if s.Entry.EndOfWAL == nil {
 			return "cannot vote: " + s.Text
 		}
-		return "votes: holds WAL up to " + s.Entry.Held.LSN.String() + " on timeline " + s.Entry.Held.Timeline.String()
+		return "votes: holds WAL up to " + s.Entry.EndOfWAL.LSN.String() + " on timeline " + s.Entry.EndOfWAL.Timeline.String()
 	case history.KindNominated:
 		return "no node has a promotion score: " + s.Entry.Nominated + " is to be promoted"
 	case history.KindFailed:

@@ -59,7 +59,7 @@ func isRedundant(before []history.Step, s history.Step) bool {
 	same := func(b history.Step) bool {
 		return b.Kind == history.KindPreDemote && slices.Equal(b.Entry.Demotes, s.Entry.Demotes)
 	}
-	return s.Kind == history.KindVoted && s.Entry.Held == nil && s.Text == "" || s.Kind == history.KindPreDemote && slices.ContainsFunc(before, same)
+	return s.Kind == history.KindVoted && s.Entry.EndOfWAL == nil && s.Text == "" || s.Kind == history.KindPreDemote && slices.ContainsFunc(before, same)
 }
 
 // mergeRepeat merges the next step into v if it is the same failure, and reports whether it did. Fence devices are retried,

@@ -76,7 +76,7 @@ func TestQueryTimeoutHoldsForEachAnswerAboutAConstraint(t *testing.T) {
 			for patience, want := range map[time.Duration]int{0: 0, time.Minute: step.answers} {
 				c := &cli.Call{Process: cli.Process{Stdout: io.Discard, Stderr: io.Discard}, Now: time.Now, Patience: patience}
 				var p slowPacemaker
-				step.run(command.WithPatience(t.Context(), patience), c, &p)
+				step.run(command.WithMaxTimeout(t.Context(), patience), c, &p)
 				assert.Equal(t, want, p.answers, "%s, with --query-timeout %s", name, patience)
 			}
 		}

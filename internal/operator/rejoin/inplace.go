@@ -18,7 +18,7 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	if err == nil && (r.v.Way != assess.BySweep || r.found.DataDirState.Filled) {
 		r.say("puts this node's own files back")
 		kept := &r.v.KeptWAL
-		if r.v.keptWayBack = work.WayBack() != ""; r.v.keptWayBack {
+		if r.v.keptSafetyCopy = work.SafetyCopy() != ""; r.v.keptSafetyCopy {
 			kept = &r.v.Kept
 		}
 		*kept, err = work.Finish(r.Call.Now())
@@ -80,7 +80,7 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	if err := r.awaitCheckpoint(ctx, checkpointComplete); err != nil {
 		return err
 	}
-	if err := r.keepWayBack(ctx, work); err != nil {
+	if err := r.keepSafetyCopy(ctx, work); err != nil {
 		return err
 	}
 	if err := r.verifySource(ctx); err != nil {
@@ -104,7 +104,7 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 }
 
 func (r *rejoiner) cloneInPlace(ctx context.Context, work InPlaceWork) error {
-	if err := r.keepWayBack(ctx, work); err != nil {
+	if err := r.keepSafetyCopy(ctx, work); err != nil {
 		return err
 	}
 	if err := r.verifyBackup(ctx); err != nil {

@@ -186,7 +186,7 @@ func (p rejoinPlan) risksMore(now rejoinPlan) string {
 	switch {
 	case now.Risk != "" && p.Risk == "":
 		return diagnosis.RiskText(now.Risk)
-	case now.SoleCopy && !now.WayBack && !p.SoleCopy:
+	case now.SoleCopy && !now.SafetyCopy && !p.SoleCopy:
 		return assess.SoleCopyText(now.Primary)
 	case now.LostBytes != nil && (p.LostBytes == nil || *now.LostBytes > *p.LostBytes):
 		return "more would be lost: " + now.Lost

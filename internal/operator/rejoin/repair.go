@@ -156,7 +156,7 @@ type repairer struct {
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
 func (r *repairer) run(ctx context.Context) cli.ExitCode {
 	for pause := firstRepairPause; ; {
-		ctx := command.WithPatience(ctx, r.patience)
+		ctx := command.WithMaxTimeout(ctx, r.patience)
 		found, now := r.judge(ctx, pause == firstRepairPause)
 		pause = min(pause, r.longestPause(found))
 		now = r.withoutAttempt(ctx, found, now)
@@ -332,7 +332,7 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 	}
 	if w.v.Outcome == procedure.OutcomeDone {
 		r.shown = "" // the rejoin has cleared it
-		r.releaseWayBacks(found, entry.Repair)
+		r.releaseSafetyCopies(found, entry.Repair)
 	}
 	r.record(ctx, found, entry)
 	if w.v.Outcome != procedure.OutcomeDone {

@@ -27,7 +27,7 @@ func (r *repairer) putBack(ctx context.Context, found repairSurvey) bool {
 		return false // a manual rejoin has taken over
 	}
 	defer lock.Close()
-	work, back := lock.InPlace(), found.DataDirState.WayBack
+	work, back := lock.InPlace(), found.DataDirState.SafetyCopy
 	done, err := work.PutBack(ctx)
 	if done {
 		r.log.Infof("repair: has put the data back from %s", back)
@@ -65,10 +65,10 @@ func (r *repairer) clearUp(found repairSurvey) bool {
 
 // finish completes the new data of the last repair, and adds to its entry what is kept of the old data.
 func (r *repairer) finish(found repairSurvey, work InPlaceWork) error {
-	all, hasWayBack := past.Repairs(found.Journal), work.WayBack() != ""
+	all, hasSafetyCopy := past.Repairs(found.Journal), work.SafetyCopy() != ""
 	kept, err := work.Finish(r.c.Now())
 	if last := all[len(all)-1]; kept != "" {
-		last.Repair.Kept, last.Repair.OnlyWAL = kept, !hasWayBack
+		last.Repair.Kept, last.Repair.OnlyWAL = kept, !hasSafetyCopy
 		err = errors.Join(err, r.journal.Append(last))
 	}
 	return err
@@ -116,10 +116,10 @@ func (r *repairer) lastingRewindFailure(ctx context.Context, found repairSurvey)
 	return "pg_rewind would fail as it did before: " + again.Cause()
 }
 
-// releaseWayBacks cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
+// releaseSafetyCopies cuts the copies that repairs have kept down to their diverged WAL, and corrects the entry of the last repair.
 // Call it only when this node is consistent: it holds the WAL up to the fork itself then.
-func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corrected bool) {
-	hasWAL, err := r.s.Node.OldData(found.Instance).ReleaseWayBacks(found.Upstream.History)
+func (r *repairer) releaseSafetyCopies(found repairSurvey, last *past.Repair) (corrected bool) {
+	hasWAL, err := r.s.Node.OldData(found.Instance).ReleaseSafetyCopies(found.Upstream.History)
 	if err != nil {
 		r.log.Infof("repair: a copy of the old data stays: %s", console.FirstLine(err))
 	}
@@ -139,7 +139,7 @@ func (r *repairer) releaseWayBacks(found repairSurvey, last *past.Repair) (corre
 	return true
 }
 
-// releaseLate is releaseWayBacks for data that have become consistent after their repair had ended. They may need another repair by
+// releaseLate is releaseSafetyCopies for data that have become consistent after their repair had ended. They may need another repair by
 // now, which would wait for the disk space of the copy.
 func (r *repairer) releaseLate(ctx context.Context, found repairSurvey) {
 	all := past.Repairs(found.Journal)
@@ -147,7 +147,7 @@ func (r *repairer) releaseLate(ctx context.Context, found repairSurvey) {
 	if len(all) == 0 || !consistent || found.FromErr != nil || found.DataDirState.Unfinished {
 		return
 	}
-	if last := all[len(all)-1]; r.releaseWayBacks(found, last.Repair) {
+	if last := all[len(all)-1]; r.releaseSafetyCopies(found, last.Repair) {
 		r.record(ctx, found, last)
 	}
 }

@@ -58,9 +58,9 @@ func TestWhichStandbyHoldsTheWALUpToTheFork(t *testing.T) {
 		f := divergedFacts(t)
 		f.Resource.Params[metadata.RepairInPlace] = "true"
 		f.Others["n2"] = holding(f.Upstream, 0x1742228)
-		require.False(t, planRejoin(f, rejoinOptions{automatic: true}).WayBack, name)
+		require.False(t, planRejoin(f, rejoinOptions{automatic: true}).SafetyCopy, name)
 		change(&f)
-		require.True(t, planRejoin(f, rejoinOptions{automatic: true}).WayBack, name)
+		require.True(t, planRejoin(f, rejoinOptions{automatic: true}).SafetyCopy, name)
 	}
 }
 
@@ -71,7 +71,7 @@ func TestAPersonIsToldOfTheLastOtherCopy(t *testing.T) {
 	f.DataDirState.Free = operatortest.Gigabyte
 	for _, o := range []rejoinOptions{{inPlace: true}, {discard: true}, {discard: true, clone: true}} {
 		p := planRejoin(f, o)
-		require.False(t, p.Refused || p.WayBack, "%+v", o)
+		require.False(t, p.Refused || p.SafetyCopy, "%+v", o)
 		require.Contains(t, fmt.Sprint(operatortest.NotOK(p.Checks)), "if it is lost before this node streams, acknowledged commits are lost", "%+v", o)
 	}
 	require.Contains(t, confirmed.changedTo(planRejoin(f, rejoinOptions{inPlace: true})), "no node but n3")
@@ -173,15 +173,15 @@ func (w soleCopy) requireOldData(dir string) {
 	require.NoFileExists(w.T, filepath.Join(dir, "theirs.conf"))
 }
 
-// requireWayBack is the start of a script that fails without a complete copy of the data.
-const requireWayBack = `ls "$d"/data.before-rejoin-*/base/1/1 "$d"/data.before-rejoin-*/global/pg_control || exit 9
+// requireSafetyCopy is the start of a script that fails without a complete copy of the data.
+const requireSafetyCopy = `ls "$d"/data.before-rejoin-*/base/1/1 "$d"/data.before-rejoin-*/global/pg_control || exit 9
 `
 
 func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 	for name, script := range map[string]string{"a rewind": rewindBegins + `echo "pg_rewind: Done!"`, "a clone in its place": rewindBegins + "exit 1"} {
 		t.Run(name, func(t *testing.T) {
 			w := newSoleCopy(t, metadata.RepairCopy)
-			w.setRewindScript(requireWayBack + script)
+			w.setRewindScript(requireSafetyCopy + script)
 			ask := w.r.askSelf
 			w.r.askSelf = func(ctx context.Context) (query.Report, error) {
 				w.requireOldData(w.r.v.Kept)
@@ -270,11 +270,11 @@ func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 
 	w.Write("data/backup_label", "")
 	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
-	require.True(t, dir.HasWayBack(), "the new data were never started")
+	require.True(t, dir.HasSafetyCopy(), "the new data were never started")
 
 	require.NoError(t, os.Remove(filepath.Join(w.data, "backup_label")))
 	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
-	require.False(t, dir.HasWayBack())
+	require.False(t, dir.HasSafetyCopy())
 	last := past.Repairs(w.survey().Journal)[0].Repair
 	require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
 }
@@ -309,7 +309,7 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 		w.attempt(ctx)
 		found := w.survey()
 		require.True(t, found.DataDirState.Changed)
-		w.requireOldData(found.DataDirState.WayBack)
+		w.requireOldData(found.DataDirState.SafetyCopy)
 		require.False(t, w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{Repair: true}).Repair)
 		w.requireOldData(w.data)
 		w.requireDataUnchanged()
@@ -319,7 +319,7 @@ func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {
 // What has come up since the plan was made stops the repair before its first change, and uses up no attempt.
 func TestALateObstacleIsNoAttempt(t *testing.T) {
 	for name, change := range map[string]func(soleCopy, *repairSurvey){
-		"the other standby has gone": func(_ soleCopy, f *repairSurvey) { f.plan.WayBack, f.plan.NoWayBack = false, "no disk space" },
+		"the other standby has gone": func(_ soleCopy, f *repairSurvey) { f.plan.SafetyCopy, f.plan.NoSafetyCopy = false, "no disk space" },
 		"root's file": func(w soleCopy, _ *repairSurvey) {
 			w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return []pgrejoin.Obstacle{{Path: "a.bak"}}, nil }
 		},

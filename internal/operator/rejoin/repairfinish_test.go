@@ -388,7 +388,7 @@ type slowNode struct {
 }
 
 func (n slowNode) Survey(ctx context.Context, _ time.Time, _ bool) (assess.Facts, Work, error) {
-	if *n.patience = append(*n.patience, command.Patience(ctx)); len(*n.patience) == 7 {
+	if *n.patience = append(*n.patience, command.MaxTimeout(ctx)); len(*n.patience) == 7 {
 		n.end()
 	}
 	return assess.Facts{}, nil, cmp.Or(command.Pause(ctx, time.Minute), context.DeadlineExceeded)

@@ -86,8 +86,8 @@ type Work interface {
 // InPlaceWork changes the data where they are. pgrejoin.InPlace documents each method.
 type InPlaceWork interface {
 	Begin(ctx context.Context, save pgrejoin.WALSelection, primary pgrejoin.Tablespaces) error
-	KeepWayBack(ctx context.Context, now time.Time, fork wal.Position, keep pgrejoin.WALSelection, told func(done uint64)) error
-	WayBack() string
+	KeepSafetyCopy(ctx context.Context, now time.Time, fork wal.Position, keep pgrejoin.WALSelection, told func(done uint64)) error
+	SafetyCopy() string
 	Changed() bool
 	Rewind(ctx context.Context, c pg.Conninfo, stall time.Duration, told pgrejoin.Progress) error
 	Clone(ctx context.Context, c pg.Conninfo, primary pgrejoin.Tablespaces, fast bool, stall time.Duration, told pgrejoin.Progress) error
@@ -100,7 +100,7 @@ type InPlaceWork interface {
 type OldData interface {
 	OldData() ([]string, error)
 	RemoveOldData(path string) error
-	ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, err error)
+	ReleaseSafetyCopies(history wal.History) (hasWAL map[string]bool, err error)
 }
 
 // localSystem returns the System of this machine.

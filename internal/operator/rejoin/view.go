@@ -40,7 +40,7 @@ type View struct {
 	ClearError string            `json:"constraint_error,omitempty"`
 	ToDo       string            `json:"to_do,omitempty"`
 
-	keptWayBack bool // Kept is a way back, which the repair process cuts down once the node streams
+	keptSafetyCopy bool // Kept is a way back, which the repair process cuts down once the node streams
 
 	promoted   bool // the instance has become the primary before it streamed
 	unchanged  bool // the rejoin ended before it changed anything
@@ -99,7 +99,7 @@ func (v View) todo() string {
 		return "pgsqlms status"
 	case v.Left != "":
 		return "rm -r " + shell.Word(v.Left) + ", as root"
-	case v.Outcome == procedure.OutcomeDone && v.kept() != "" && !v.keptWayBack:
+	case v.Outcome == procedure.OutcomeDone && v.kept() != "" && !v.keptSafetyCopy:
 		return "rm -r " + shell.Word(v.kept()) + ", when you do not need it"
 	}
 	return ""
@@ -127,7 +127,7 @@ func (v View) EndText(s console.Style) string {
 		e.Line("the work is half-done in %s: PostgreSQL is not started on %s until it is done", v.HalfDone, v.Node)
 		e.Line("do not remove it: %s/own may hold this node's only configuration", v.HalfDone)
 	}
-	if v.Kept != "" && (!v.keptWayBack || v.Outcome != procedure.OutcomeDone) {
+	if v.Kept != "" && (!v.keptSafetyCopy || v.Outcome != procedure.OutcomeDone) {
 		e.Line("the old data is kept in %s", v.Kept)
 	}
 	if v.KeptWAL != "" {

@@ -16,31 +16,31 @@ import (
 // errPrevented marks an obstacle that has come up since the plan was made. The next survey sees it, too, and waits.
 var errPrevented = errors.New("nothing was changed")
 
-// keepWayBack copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
+// keepSafetyCopy copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
 // anew, because the plan may be hours old, and a standby may have come or gone.
-func (r *rejoiner) keepWayBack(ctx context.Context, work InPlaceWork) error {
-	if !r.automatic || !r.v.Destroys || work.WayBack() != "" || work.Changed() {
+func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
+	if !r.automatic || !r.v.Destroys || work.SafetyCopy() != "" || work.Changed() {
 		return nil
 	}
 	if now, err := r.look(ctx); err == nil && len(assess.StandbysWith(&now, r.found.Upstream, r.v.Fork.LSN)) > 0 {
 		return nil
 	}
-	if r.v.NoWayBack != "" {
-		return fmt.Errorf("%s: %w", assess.NoWayBackText(r.v.NoWayBack, r.v.Primary), errPrevented)
+	if r.v.NoSafetyCopy != "" {
+		return fmt.Errorf("%s: %w", assess.NoSafetyCopyText(r.v.NoSafetyCopy, r.v.Primary), errPrevented)
 	}
 	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.v.Primary)
 	r.meter.Start("copied")
 	total := r.found.DataDirState.Files.Bytes
-	if err := work.KeepWayBack(ctx, r.Call.Now(), r.v.Fork, r.walToSave(), func(done uint64) { r.meter.Update(done, total) }); err != nil {
+	if err := work.KeepSafetyCopy(ctx, r.Call.Now(), r.v.Fork, r.walToSave(), func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return fmt.Errorf("the data cannot be copied as a way back: %w", err)
 	}
-	r.say("the way back is in %s", work.WayBack())
+	r.say("the way back is in %s", work.SafetyCopy())
 	return nil
 }
 
 // putBack restores half-changed data from their way back, if they have one. After an interruption the next repair does that.
 func (r *rejoiner) putBack(ctx context.Context, work InPlaceWork) error {
-	back := work.WayBack()
+	back := work.SafetyCopy()
 	if ctx.Err() != nil || back == "" {
 		return nil
 	}

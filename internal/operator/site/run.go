@@ -37,7 +37,7 @@ type siteChanger struct {
 }
 
 func (r *siteChanger) surveyAndPlan(ctx context.Context, idle *procedure.IdleWait) (found survey.Survey, plan sitePlan, err error) {
-	ctx = command.WithPatience(ctx, max(sitePatience, command.Patience(ctx)))
+	ctx = command.WithMaxTimeout(ctx, max(sitePatience, command.MaxTimeout(ctx)))
 	idle.Retry(ctx, func() (survey.Survey, bool) {
 		if found, err = r.s.Look(ctx, r.Call.Now()); err == nil {
 			found.Unlogged = found.AskUnlogged(ctx)

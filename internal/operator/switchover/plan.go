@@ -159,7 +159,7 @@ func (p *switchoverPlanner) steps() {
 // bestScored reports whether a node has the best promotion score, so that it keeps the role when the constraint is removed.
 func bestScored(cib crm.CIB, r crm.Resource, node string) bool {
 	own, found := cib.Score(node, r.Name)
-	if !found || own <= election.ScoreHeld {
+	if !found || own <= election.ScoreSuspended {
 		return false
 	}
 	for _, other := range cib.NodeNames {

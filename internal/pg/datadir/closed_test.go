@@ -30,7 +30,7 @@ func (c stalledContext) Done() <-chan struct{} {
 
 // stalled returns a context with this patience, in which a read takes twice localEndWait.
 func stalled(t *testing.T, patience time.Duration) context.Context {
-	return command.WithPatience(stalledContext{t.Context(), sync.OnceFunc(func() { time.Sleep(2 * localEndWait) })}, patience)
+	return command.WithMaxTimeout(stalledContext{t.Context(), sync.OnceFunc(func() { time.Sleep(2 * localEndWait) })}, patience)
 }
 
 func TestReadingWALTakesAsLongAsThePatienceAllows(t *testing.T) {

@@ -49,7 +49,7 @@ func (p *InPlace) Begin(ctx context.Context, save WALSelection, primary Tablespa
 	if err != nil {
 		return err
 	}
-	if err := r.dropWayBack(); err != nil {
+	if err := r.dropSafetyCopy(); err != nil {
 		return err
 	}
 	if err := r.data.makeBeside(r.dir, r.work); err != nil {
@@ -190,12 +190,12 @@ func (p *InPlace) Finish(now time.Time) (kept string, err error) {
 	if err == nil && !filled {
 		err = fmt.Errorf("%s has no new data", r.dir)
 	}
-	if back := p.WayBack(); err == nil && back != "" { // from here on only ReleaseWayBacks touches it
+	if back := p.SafetyCopy(); err == nil && back != "" { // from here on only ReleaseWayBacks touches it
 		kept, err = back, r.data.asUser(func() error {
 			if err := os.RemoveAll(filepath.Join(r.work, walDir)); err != nil { // the copy has it, too
 				return err
 			}
-			return safefile.RemoveDurably(filepath.Join(r.work, wayBackPointer))
+			return safefile.RemoveDurably(filepath.Join(r.work, safetyCopyPointer))
 		})
 	} else if err == nil && hasWAL {
 		kept, err = p.keepWAL(now)
@@ -240,7 +240,7 @@ func (p *InPlace) Abandon() (unfinished bool, err error) {
 }
 
 func (p *InPlace) removeWork() error {
-	if err := p.r.dropWayBack(); err != nil {
+	if err := p.r.dropSafetyCopy(); err != nil {
 		return err
 	}
 	if err := p.r.data.asUser(p.r.emptyWork); err != nil {

@@ -125,7 +125,7 @@ func (r *Rejoin) Begin(ctx context.Context) error {
 	if err := r.checkMovable(); err != nil {
 		return err
 	}
-	if err := r.dropWayBack(); err != nil {
+	if err := r.dropSafetyCopy(); err != nil {
 		return err
 	}
 	return r.data.asUser(func() error { return r.saveOwn(ctx) })
@@ -282,7 +282,7 @@ func (r *Rejoin) Abandon() (unfinished bool, err error) {
 		}
 		return true, err
 	}
-	if err := r.dropWayBack(); err != nil {
+	if err := r.dropSafetyCopy(); err != nil {
 		return true, err
 	}
 	err = r.data.asUser(func() (err error) {

@@ -35,7 +35,7 @@ type DataDirState struct {
 	Unfinished bool   // a rejoin was interrupted or is running
 	Changed    bool   // that rejoin has begun to change the data in place
 	Filled     bool   // and they only lack the node's own files
-	WayBack    string // the complete copy from before that change; empty if there is none
+	SafetyCopy string // the complete copy from before that change; empty if there is none
 	OwnApart   string // the saved own files, if they count instead of those in the data directory; usually empty
 	Size       uint64 // of the files in the data directory, not following links
 	Sized      bool   // Size, Own and Left are complete; false after a timeout or an unreadable directory
@@ -144,7 +144,7 @@ func (p *DataDirState) inspectVolumes(dir string, spaces Tablespaces, mounted []
 func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 	if note, changed := readNote(p.Work); changed {
 		p.Exists, p.Changed, p.Filled, p.OwnApart = found != contentsNone, true, note.Filled && found == contentsComplete, filepath.Join(p.Work, ownFiles)
-		p.WayBack = completeWayBack(p.DataDir)
+		p.SafetyCopy = completeSafetyCopy(p.DataDir)
 		return p.DataDir, nil
 	}
 	whole := isMarkedComplete(p.Work)
@@ -167,7 +167,7 @@ func (p *DataDirState) place(found contents) (dir string, leftovers []string) {
 		}
 		return p.DataDir, []string{filepath.Join(p.Work, oldData), filepath.Join(p.Work, newData)}
 	}
-	if back := wayBackOf(p.DataDir); back != "" && found == contentsComplete { // see dropWayBack
+	if back := safetyCopyOf(p.DataDir); back != "" && found == contentsComplete { // see dropWayBack
 		return p.DataDir, []string{p.Work, back}
 	}
 	return p.DataDir, []string{p.Work}

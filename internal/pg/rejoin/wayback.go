@@ -23,56 +23,56 @@ import (
 //	main.pgsqlms-rejoin/way-back                    the name of the copy, until the rejoin is finished
 //	main.before-rejoin-TIME                         the copy; it is complete when it has global/pg_control
 //	main.before-rejoin-TIME/pgsqlms-tablespaces/OID the tablespaces, to which relative links in pg_tblspc lead
-//	main.before-rejoin-TIME/pgsqlms-way-back        see wayBackNote
+//	main.before-rejoin-TIME/pgsqlms-way-back        see safetyCopyNote
 //
 // Copying only what pg_rewind will change would not do: it also removes and truncates what the primary drops in the meantime.
 const (
-	wayBackPointer = "way-back"
-	wayBackFile    = "pgsqlms-way-back"
-	copiedSpaces   = "pgsqlms-tablespaces"
+	safetyCopyPointer = "way-back"
+	safetyCopyFile    = "pgsqlms-way-back"
+	copiedSpaces      = "pgsqlms-tablespaces"
 )
 
-// wayBackNote says when a copy is no longer needed, and what stays of it then.
-type wayBackNote struct {
+// safetyCopyNote says when a copy is no longer needed, and what stays of it then.
+type safetyCopyNote struct {
 	Name string       `json:"name"` // of the copy; a directory that somebody has renamed or copied is no way back
 	Fork wal.Position `json:"fork"` // up to where its WAL is the cluster's
 	Keep WALSelection `json:"keep"`
 }
 
-// wayBackOf returns the copy that the rejoin of the data directory dir has begun; empty if there is none.
-func wayBackOf(dir string) string {
-	text, _ := safefile.Read(filepath.Join(dir+datadir.RejoinSuffix, wayBackPointer), safefile.MaxSmall)
+// safetyCopyOf returns the copy that the rejoin of the data directory dir has begun; empty if there is none.
+func safetyCopyOf(dir string) string {
+	text, _ := safefile.Read(filepath.Join(dir+datadir.RejoinSuffix, safetyCopyPointer), safefile.MaxSmall)
 	if name := string(text); strings.HasPrefix(name, filepath.Base(dir)+keptSuffix) && !strings.Contains(name, "/") {
 		return filepath.Join(filepath.Dir(dir), name)
 	}
 	return ""
 }
 
-// completeWayBack is wayBackOf for a copy that is complete.
-func completeWayBack(dir string) string {
-	if back := wayBackOf(dir); back != "" && hasData(back) {
+// completeSafetyCopy is safetyCopyOf for a copy that is complete.
+func completeSafetyCopy(dir string) string {
+	if back := safetyCopyOf(dir); back != "" && hasData(back) {
 		return back
 	}
 	return ""
 }
 
-// WayBack returns this rejoin's complete copy; empty if there is none.
-func (p *InPlace) WayBack() (back string) {
-	_ = p.r.data.asUser(func() error { back = completeWayBack(p.r.dir); return nil })
+// SafetyCopy returns this rejoin's complete copy; empty if there is none.
+func (p *InPlace) SafetyCopy() (back string) {
+	_ = p.r.data.asUser(func() error { back = completeSafetyCopy(p.r.dir); return nil })
 	return back
 }
 
 // Changed reports whether a rejoin has begun to change the data.
 func (p *InPlace) Changed() bool { return p.r.data.changedInPlace() != "" }
 
-// KeepWayBack durably copies the data, after Begin. fork and keep are for ReleaseWayBacks. It reports the bytes copied so far.
-func (p *InPlace) KeepWayBack(ctx context.Context, now time.Time, fork wal.Position, keep WALSelection, told func(done uint64)) error {
+// KeepSafetyCopy durably copies the data, after Begin. fork and keep are for ReleaseSafetyCopies. It reports the bytes copied so far.
+func (p *InPlace) KeepSafetyCopy(ctx context.Context, now time.Time, fork wal.Position, keep WALSelection, told func(done uint64)) error {
 	r := p.r
 	if err := p.checkSafe(); err != nil {
 		return err
 	}
 	back := r.keptPath(now)
-	note, err := json.Marshal(wayBackNote{Name: filepath.Base(back), Fork: fork, Keep: keep})
+	note, err := json.Marshal(safetyCopyNote{Name: filepath.Base(back), Fork: fork, Keep: keep})
 	if err != nil {
 		return err
 	}
@@ -83,7 +83,7 @@ func (p *InPlace) KeepWayBack(ctx context.Context, now time.Time, fork wal.Posit
 		if _, err := os.Lstat(back); err == nil {
 			return fmt.Errorf("%s is there already, expected nothing of that name", back)
 		}
-		return safefile.Replace(filepath.Join(r.work, wayBackPointer), filepath.Base(back), 0o600)
+		return safefile.Replace(filepath.Join(r.work, safetyCopyPointer), filepath.Base(back), 0o600)
 	})
 	if err == nil {
 		err = r.data.makeBeside(r.dir, back)
@@ -93,7 +93,7 @@ func (p *InPlace) KeepWayBack(ctx context.Context, now time.Time, fork wal.Posit
 	}
 	c := copier{ctx: ctx, sync: true, progress: told}
 	return r.data.asUser(func() error {
-		if err := safefile.Replace(filepath.Join(back, wayBackFile), string(note)+"\n", 0o600); err != nil {
+		if err := safefile.Replace(filepath.Join(back, safetyCopyFile), string(note)+"\n", 0o600); err != nil {
 			return err
 		}
 		return c.gather(r.dir, back)
@@ -150,7 +150,7 @@ func (c *copier) dataFiles(from, to string, fits func(name string) bool, spaces 
 		}
 	}
 	return c.into(from, to, func(name string) bool {
-		return apart[name] == nil && name != wayBackFile && name != copiedSpaces && fits(name)
+		return apart[name] == nil && name != safetyCopyFile && name != copiedSpaces && fits(name)
 	})
 }
 
@@ -189,7 +189,7 @@ func (c *copier) into(from, to string, fits func(name string) bool) error {
 func (p *InPlace) PutBack(ctx context.Context) (done bool, err error) {
 	r := p.r
 	var note inPlaceNote
-	changed, back := false, p.WayBack()
+	changed, back := false, p.SafetyCopy()
 	if err := r.data.asUser(func() error { note, changed = readNote(r.work); return nil }); err != nil || back == "" || !changed || note.Filled {
 		return false, err
 	}
@@ -214,14 +214,14 @@ func (p *InPlace) PutBack(ctx context.Context) (done bool, err error) {
 	return err == nil, err
 }
 
-// dropWayBack removes the copy of a rejoin that has not changed the data, or has put them back.
-func (r *Rejoin) dropWayBack() error {
+// dropSafetyCopy removes the copy of a rejoin that has not changed the data, or has put them back.
+func (r *Rejoin) dropSafetyCopy() error {
 	var back string
 	err := r.data.asUser(func() error {
 		if _, changed := readNote(r.work); changed || !hasData(r.dir) {
 			return nil
 		}
-		if back = wayBackOf(r.dir); back == "" {
+		if back = safetyCopyOf(r.dir); back == "" {
 			return nil
 		}
 		return removeControlFile(back)
@@ -235,10 +235,10 @@ func (r *Rejoin) dropWayBack() error {
 	return r.data.removeBeside(r.dir, back)
 }
 
-// ReleaseWayBacks cuts the copies down to their diverged WAL, and removes those that have none. Call it only when this node is
+// ReleaseSafetyCopies cuts the copies down to their diverged WAL, and removes those that have none. Call it only when this node is
 // consistent on the given history. A copy whose fork that history lacks has WAL that this node has not, and stays. So does one in
 // which PostgreSQL was started. For each released copy, the result says whether WAL is left of it.
-func (d *DataDir) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, err error) {
+func (d *DataDir) ReleaseSafetyCopies(history wal.History) (hasWAL map[string]bool, err error) {
 	all, err := d.OldData()
 	mounted, mountsErr := d.mounts()
 	if err := errors.Join(err, mountsErr); err != nil {
@@ -248,7 +248,7 @@ func (d *DataDir) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, 
 	for _, back := range all {
 		var released, left bool
 		err := d.asUser(func() (err error) {
-			note, is := readWayBackNote(back)
+			note, is := readSafetyCopyNote(back)
 			if released = is && (note.Fork.IsZero() || history.Contains(note.Fork)) && len(within(mounted, back)) == 0; released {
 				left, err = cutDown(back, note.Keep)
 			}
@@ -267,19 +267,19 @@ func (d *DataDir) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, 
 	return hasWAL, nil
 }
 
-// HasWayBack reports whether a copy waits for ReleaseWayBacks.
-func (d *DataDir) HasWayBack() (has bool) {
+// HasSafetyCopy reports whether a copy waits for ReleaseSafetyCopies.
+func (d *DataDir) HasSafetyCopy() (has bool) {
 	all, _ := d.OldData()
 	_ = d.asUser(func() error {
-		has = slices.ContainsFunc(all, func(back string) bool { _, is := readWayBackNote(back); return is })
+		has = slices.ContainsFunc(all, func(back string) bool { _, is := readSafetyCopyNote(back); return is })
 		return nil
 	})
 	return has
 }
 
-// readWayBackNote returns the note of a directory, and whether that is a way back which nobody uses.
-func readWayBackNote(back string) (note wayBackNote, is bool) {
-	text, err := safefile.Read(filepath.Join(back, wayBackFile), safefile.MaxLarge)
+// readSafetyCopyNote returns the note of a directory, and whether that is a way back which nobody uses.
+func readSafetyCopyNote(back string) (note safetyCopyNote, is bool) {
+	text, err := safefile.Read(filepath.Join(back, safetyCopyFile), safefile.MaxLarge)
 	_, running := os.Lstat(filepath.Join(back, "postmaster.pid"))
 	return note, err == nil && json.Unmarshal(text, &note) == nil && note.Name == filepath.Base(back) && errors.Is(running, fs.ErrNotExist)
 }
@@ -295,10 +295,10 @@ func cutDown(back string, keep WALSelection) (hasWAL bool, err error) {
 		err = ignoreNotExist(safefile.RemoveEntries(log, func(name string) bool { return !names[name] && !isHistoryFile(name) }))
 	}
 	if err == nil {
-		err = safefile.RemoveEntries(back, func(name string) bool { return name != walDir && name != wayBackFile })
+		err = safefile.RemoveEntries(back, func(name string) bool { return name != walDir && name != safetyCopyFile })
 	}
 	if err != nil || len(names) == 0 {
 		return false, err
 	}
-	return true, safefile.RemoveDurably(filepath.Join(back, wayBackFile))
+	return true, safefile.RemoveDurably(filepath.Join(back, safetyCopyFile))
 }

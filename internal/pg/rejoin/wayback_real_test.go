@@ -37,17 +37,17 @@ func TestRealWayBack(t *testing.T) {
 	begin := func() *InPlace {
 		p, _ := old.beginInPlace(r, save)
 		require.NoError(t, r.RecoverInPlace(t.Context()))
-		require.NoError(t, p.KeepWayBack(t.Context(), time.Now(), source.Divergence.Left, save, func(uint64) {}))
+		require.NoError(t, p.KeepSafetyCopy(t.Context(), time.Now(), source.Divergence.Left, save, func(uint64) {}))
 		return p
 	}
 	p := begin()
-	first := p.WayBack()
+	first := p.SafetyCopy()
 	primary.plant("unreadable", "the name comes after postgresql.conf")
 	require.NoError(t, os.Chmod(primary.data("unreadable"), 0))
 	require.ErrorContains(t, p.Rewind(t.Context(), old.conninfo(), stallTest, nil), "ermission denied")
 	unfinished, err := p.Abandon()
 	require.True(t, unfinished && err == nil)
-	require.Equal(t, first, old.layout().WayBack)
+	require.Equal(t, first, old.layout().SafetyCopy)
 
 	p = r.InPlace() // as the next process would
 	done, err := p.PutBack(t.Context())
@@ -68,9 +68,9 @@ func TestRealWayBack(t *testing.T) {
 	old.rejoined(primary, "old")
 	require.Equal(t, "1", old.sql("SELECT n FROM public.spaced"))
 
-	released, err := Of(old.Instance).ReleaseWayBacks(wal.History{Timeline: 9})
+	released, err := Of(old.Instance).ReleaseSafetyCopies(wal.History{Timeline: 9})
 	require.True(t, len(released) == 0 && err == nil, "that history lacks the fork")
-	released, err = Of(old.Instance).ReleaseWayBacks(source.History)
+	released, err = Of(old.Instance).ReleaseSafetyCopies(source.History)
 	require.NoError(t, err)
 	require.Equal(t, map[string]bool{back: true}, released)
 	left, err := filepath.Glob(back + "/*/*")

@@ -33,7 +33,7 @@ func (i *instance) UnfinishedRejoin() (string, error) {
 	return i.dataDir + ".rejoin", nil
 }
 
-func (i *instance) HasWayBack() bool {
+func (i *instance) HasSafetyCopy() bool {
 	has, _ := look(i, "HasWayBack", func() bool { return len(i.data.forks) > 0 })
 	return has
 }

@@ -23,14 +23,14 @@ import (
 type rejoinFiles struct {
 	rejoining       bool     // its work directory is there
 	changed, filled bool     // the note in that directory
-	wayBack         *dataDir // the complete copy that it names
+	safetyCopy      *dataDir // the complete copy that it names
 	forks           []wal.Position
 }
 
 const (
-	workDir    = "/data.pgsqlms-rejoin"
-	wayBackDir = "/data.before-rejoin"
-	copySteps  = 3
+	workDir       = "/data.pgsqlms-rejoin"
+	safetyCopyDir = "/data.before-rejoin"
+	copySteps     = 3
 )
 
 // Rejoin is a process's work on the data of its node.
@@ -59,7 +59,7 @@ func (c *Cluster) HasNotRunSinceCopy(m *machine.Node) bool {
 // IsHalfReplaced reports whether only a primary can make the node's data whole again.
 func (c *Cluster) IsHalfReplaced(m *machine.Node) bool {
 	d := c.on(m).data
-	return d.changed && !d.filled && d.wayBack == nil
+	return d.changed && !d.filled && d.safetyCopy == nil
 }
 
 // NeedsClone reports whether a node or a primary has removed WAL without which pg_rewind cannot bring the node back. It is false for
@@ -87,8 +87,8 @@ func (r *Rejoin) State(ctx context.Context) (rejoin.DataDirState, error) {
 		Work:   workDir, Exists: true, Size: size, Sized: true, FreeInside: free,
 		Labeled: d.backupLabel, Unfinished: d.rejoining, Changed: d.changed, Filled: d.filled, Files: rejoin.Files{Complete: true, Bytes: size},
 	}
-	if d.changed && d.wayBack != nil {
-		s.WayBack = wayBackDir
+	if d.changed && d.safetyCopy != nil {
+		s.SafetyCopy = safetyCopyDir
 	}
 	return s, nil
 }
@@ -159,7 +159,7 @@ func (r *Rejoin) Begin(ctx context.Context, _ rejoin.WALSelection, _ rejoin.Tabl
 	err := r.step(ctx, "BeginRejoin")
 	if err == nil {
 		if r.data.rejoining = true; !r.data.changed {
-			r.data.wayBack = nil
+			r.data.safetyCopy = nil
 		}
 	}
 	return err
@@ -185,20 +185,20 @@ func (r *Rejoin) RecoverInPlace(ctx context.Context) error {
 	return nil
 }
 
-func (r *Rejoin) KeepWayBack(ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64)) error {
+func (r *Rejoin) KeepSafetyCopy(ctx context.Context, _ time.Time, fork wal.Position, _ rejoin.WALSelection, _ func(uint64)) error {
 	if err := r.longStep(ctx, "KeepWayBack"); err != nil {
 		return err
 	}
 	back := *r.data
 	back.wal.records, back.histories, back.files = slices.Clone(back.wal.records), maps.Clone(back.histories), maps.Clone(back.files)
 	back.forks = append(slices.Clone(back.forks), fork)
-	r.data.wayBack = &back
+	r.data.safetyCopy = &back
 	return nil
 }
 
-func (r *Rejoin) WayBack() string {
-	if has, _ := look(r.instance, "WayBack", func() bool { return r.data.wayBack != nil }); has {
-		return wayBackDir
+func (r *Rejoin) SafetyCopy() string {
+	if has, _ := look(r.instance, "WayBack", func() bool { return r.data.safetyCopy != nil }); has {
+		return safetyCopyDir
 	}
 	return ""
 }
@@ -286,10 +286,10 @@ func (r *Rejoin) PutBack(ctx context.Context) (done bool, err error) {
 		return false, err
 	}
 	d := r.data
-	if d.wayBack == nil || !d.changed || d.filled {
+	if d.safetyCopy == nil || !d.changed || d.filled {
 		return false, nil
 	}
-	back := *d.wayBack
+	back := *d.safetyCopy
 	back.forks, back.autoConf, back.standbySignal = d.forks, d.autoConf, true
 	*d = back
 	return true, nil
@@ -303,8 +303,8 @@ func (r *Rejoin) Finish(time.Time) (kept string, err error) {
 	if !d.filled {
 		return "", errors.New("there are no new data")
 	}
-	if d.wayBack != nil {
-		d.forks, kept = d.wayBack.forks, wayBackDir
+	if d.safetyCopy != nil {
+		d.forks, kept = d.safetyCopy.forks, safetyCopyDir
 	}
 	d.rejoinFiles, r.placed = rejoinFiles{forks: d.forks}, true
 	return kept, nil
@@ -314,12 +314,12 @@ func (r *Rejoin) Abandon() (unfinished bool, err error) {
 	if err := r.call(machine.DataIO, "AbandonRejoin", ""); err != nil || r.data.changed {
 		return true, err
 	}
-	r.data.rejoining, r.data.wayBack = false, nil
+	r.data.rejoining, r.data.safetyCopy = false, nil
 	return false, nil
 }
 
-// ReleaseWayBacks forgets the copies whose forks the history contains. The model keeps nothing of them.
-func (r *Rejoin) ReleaseWayBacks(history wal.History) (hasWAL map[string]bool, err error) {
+// ReleaseSafetyCopies forgets the copies whose forks the history contains. The model keeps nothing of them.
+func (r *Rejoin) ReleaseSafetyCopies(history wal.History) (hasWAL map[string]bool, err error) {
 	if err := r.call(machine.DataIO, "ReleaseWayBacks", ""); err != nil {
 		return nil, err
 	}

@@ -165,7 +165,7 @@ func (b *Box) readAnswers(ctx context.Context, self string, running []string) (v
 		ballot, to, _ := strings.Cut(answer, requestSeparator)
 		v, err := election.ParseBallot(node, ballot)
 		switch {
-		case err != nil || !v.Witness || slices.Contains(running, node):
+		case err != nil || !v.Offline || slices.Contains(running, node):
 		case to == request:
 			votes = append(votes, v)
 		case requester(to) != self && slices.Contains(running, requester(to)):
@@ -222,7 +222,7 @@ func (b *Box) isFormerPrimary(ctx context.Context) bool {
 // offlineVote returns the vote by the instance's files. It refuses files that are being replaced, which may show less WAL than
 // the node has acknowledged.
 func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v election.Vote, err error) {
-	ctx, cancel := timing.Patiently(ctx, timing.AnswerShare) // a delayed standby may have much WAL to read
+	ctx, cancel := timing.ForSlowStep(ctx, timing.AnswerShare) // a delayed standby may have much WAL to read
 	defer cancel()
 	record, err := b.Records.Reconcile(ctx)
 	if err != nil {
@@ -249,10 +249,10 @@ func (b *Box) offlineVote(ctx context.Context, self, candidate string) (v electi
 		return v, err
 	}
 	b.Records.CheckData(ctx, control)
-	v.Witness = true
+	v.Offline = true
 	stored, err := b.Records.StoreVote(ctx, record, candidate)
-	v.Knowledge = stored.Knowledge
-	return v.Under(record, b.Records.Held(), b.Conf.SyncGuard), err
+	v.StoredSummary = stored.StoredSummary
+	return v.Under(record, b.Records.FlushedLSN(), b.Conf.SyncGuard), err
 }
 
 // ClearOfflineLSN deletes the answer. It must precede a start, after which the instance may acknowledge more than the answer

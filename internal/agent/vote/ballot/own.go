@@ -21,8 +21,8 @@ var ErrReplaying = errors.New("PostgreSQL still replays the WAL it found at its 
 // Own is this node's vote, with what was read for it.
 type Own struct {
 	Vote   election.Vote
-	Record *election.Record              // that the vote refers to
-	Known  map[string]election.Knowledge // see record.StoredVote
+	Record *election.Record                  // that the vote refers to
+	Known  map[string]election.StoredSummary // see record.StoredVote
 }
 
 // OwnVote returns this node's vote. It is stored on the disk, but not published.
@@ -31,7 +31,7 @@ func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	var r *election.Record
 	var recordErr error
 	var s datadir.WALPosition
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
@@ -53,8 +53,8 @@ func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	default:
 		v, err = b.voteOf(self, s)
 	}
-	v.Knowledge = stored.Knowledge
-	return Own{Vote: v.Under(r, b.Records.Held(), b.Conf.SyncGuard), Record: r, Known: stored.Known}, err
+	v.StoredSummary = stored.StoredSummary
+	return Own{Vote: v.Under(r, b.Records.FlushedLSN(), b.Conf.SyncGuard), Record: r, Known: stored.Known}, err
 }
 
 // candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.

@@ -82,7 +82,7 @@ func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, re
 	defer cancel()
 	var positions, ballots map[string]string
 	var ballotsErr error
-	err = parallel.Beside(
+	err = parallel.Both(
 		func() { ballots, ballotsErr = b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrBallot)) },
 		func() (err error) { positions, err = b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote)); return err })
 	if err = cmp.Or(err, ballotsErr); err != nil {

@@ -19,7 +19,7 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 	defer cancel()
 	self, err := b.Req.NodeName(ctx)
 	if err == nil {
-		err = parallel.Beside(
+		err = parallel.Both(
 			func() { b.Archive.PublishAtShutdown(ctx, self, end.Timeline) },
 			func() error { return b.CRM.SetPrivate(ctx, self, b.Req.Attribute(attrShutdown), end.String()) })
 	}
@@ -32,7 +32,7 @@ func (b *Box) PublishShutdownLSN(ctx context.Context, end wal.Position) {
 // get that far. If the instance was not shut down cleanly its end is unknown, and only the outdated value is deleted.
 func (b *Box) PublishStopped(ctx context.Context) {
 	var control datadir.ControlData
-	err := parallel.Beside(
+	err := parallel.Both(
 		func() { b.ClearShutdownLSN(ctx) },
 		func() (err error) { control, err = b.DB.Control(ctx); return err })
 	if err == nil && control.State == datadir.StateShutDown && !b.Server.MayBeBackup() {
@@ -47,7 +47,7 @@ func (b *Box) RenewHandover(ctx context.Context) {
 	if len(candidates) == 0 || !b.Req.StaysDownWithoutPrimary() || !b.Records.Stored().Record.PromotedLast(self) {
 		return
 	}
-	ctx, cancel := timing.Patiently(ctx, timing.DemotionShare)
+	ctx, cancel := timing.ForSlowStep(ctx, timing.DemotionShare)
 	defer cancel()
 	_, published, err := b.ShutdownLSN(ctx, self)
 	if published {

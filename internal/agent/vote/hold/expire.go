@@ -13,7 +13,7 @@ import (
 // expire handles a hold that has run out without a new primary. It extends the hold while a promotion is under way. Otherwise
 // it withdraws the vote, and then ends the hold if that is safe. It leaves the hold of a later vote alone.
 func (h *Holder) expire(own Marker) {
-	ctx := command.WithPatience(context.Background(), Timeout) // the follower's has ended, and each step has its own timeout
+	ctx := command.WithMaxTimeout(context.Background(), Timeout) // the follower's has ended, and each step has its own timeout
 	if m, current := h.reread(own); !current || h.extendForPromotion(ctx, m) {
 		return
 	}
@@ -66,7 +66,7 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 	if i, found := s.On(h.Req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
 		return true
 	}
-	if m.state() != Held {
+	if m.state() != Halted {
 		return false
 	}
 	due := false

@@ -111,4 +111,4 @@ func (h *Holder) ReleaseOnPromotion(ctx context.Context) {
 }
 
 // Drop forgets the hold of a WAL receiver that no longer runs.
-func (h *Holder) Drop() { h.handleAlways(context.Background(), receiverNotHeld) }
+func (h *Holder) Drop() { h.handleAlways(context.Background(), receiverNotHalted) }

@@ -6,7 +6,7 @@ type State int
 // The states of the hold. In all but Streaming, the receiver is halted and the marker file exists.
 const (
 	Streaming         State = iota // there is no hold
-	Held                           // this node has voted, and waits for the new primary
+	Halted                         // this node has voted, and waits for the new primary
 	Promoting                      // this node was told to promote, and PostgreSQL has yet to notice
 	Diverged                       // this node may be unable to follow the primary; the monitors compare their histories
 	DivergedPromoting              // both: the follower treats it as Promoting, the monitors as Diverged
@@ -26,7 +26,7 @@ func stateOf(promoting, diverged bool) State {
 	case diverged:
 		return Diverged
 	}
-	return Held
+	return Halted
 }
 
 // event is something that an action or the follower does or finds.
@@ -36,10 +36,10 @@ const (
 	noEvent event = iota
 
 	// These have the same transition in every state.
-	voted           // this node is about to vote
-	oldTimelineSent // the receiver gets WAL from beyond the point at which the cluster left that timeline
-	safeToResume    // there is a primary to follow, no danger from the old one, or PostgreSQL has begun to promote
-	receiverNotHeld // the receiver has ended, or could not be halted
+	voted             // this node is about to vote
+	oldTimelineSent   // the receiver gets WAL from beyond the point at which the cluster left that timeline
+	safeToResume      // there is a primary to follow, no danger from the old one, or PostgreSQL has begun to promote
+	receiverNotHalted // the receiver has ended, or could not be halted
 
 	// These depend on the state.
 	voteNeedsNoHold    // the candidate was the last primary, or the receiver cannot be halted; the state is that before the vote
@@ -84,12 +84,12 @@ type step struct {
 func next(s State, e event) step {
 	switch e {
 	case voted:
-		return step{Held, haltWithFollower}
+		return step{Halted, haltWithFollower}
 	case oldTimelineSent:
 		return step{Diverged, haltAtOnce}
 	case safeToResume:
 		return step{Streaming, resume}
-	case receiverNotHeld:
+	case receiverNotHalted:
 		return step{Streaming, removeMarker}
 	case unsafeToResume:
 		return step{stateOf(s.promoting(), true), keepHalted}

@@ -9,7 +9,7 @@ import (
 )
 
 func TestTransitions(t *testing.T) {
-	const S, H, P, D, DP = Streaming, Held, Promoting, Diverged, DivergedPromoting
+	const S, H, P, D, DP = Streaming, Halted, Promoting, Diverged, DivergedPromoting
 	always := func(s step) [5]step { return [5]step{s, s, s, s, s} }
 	stay := func(s, h, p, d, dp effect) [5]step { return [5]step{{S, s}, {H, h}, {P, p}, {D, d}, {DP, dp}} }
 	rows := map[event][5]step{
@@ -17,7 +17,7 @@ func TestTransitions(t *testing.T) {
 		voted:              always(step{H, haltWithFollower}),
 		oldTimelineSent:    always(step{D, haltAtOnce}),
 		safeToResume:       always(step{S, resume}),
-		receiverNotHeld:    always(step{S, removeMarker}),
+		receiverNotHalted:  always(step{S, removeMarker}),
 		voteNeedsNoHold:    {{S, resume}, {S, resume}, {S, resume}, {D, nothing}, {DP, nothing}},
 		promotionOrdered:   {{S, awaitSignal}, {P, awaitSignal}, {P, awaitSignal}, {DP, awaitSignal}, {DP, awaitSignal}},
 		switchoverOrdered:  {{S, nothing}, {P, awaitSignal}, {P, awaitSignal}, {DP, awaitSignal}, {DP, awaitSignal}},
@@ -41,7 +41,7 @@ func TestTransitions(t *testing.T) {
 // An older release on the same node reads and writes the marker, too.
 func TestMarkerEncoding(t *testing.T) {
 	for s, flags := range map[State]string{
-		Held: ``, Promoting: `"ordered":true,`, Diverged: `"diverged":true,`, DivergedPromoting: `"ordered":true,"diverged":true,`,
+		Halted: ``, Promoting: `"ordered":true,`, Diverged: `"diverged":true,`, DivergedPromoting: `"ordered":true,"diverged":true,`,
 	} {
 		text := `{"given":"0001-01-01T00:00:00Z",` + flags + `"renewed":2}`
 		written, err := json.Marshal(Marker{Renewals: 2}.in(s))

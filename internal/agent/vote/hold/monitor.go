@@ -11,7 +11,7 @@ import (
 // that of an instance which does not answer.
 func (h *Holder) ReleaseOverdue(ctx context.Context) {
 	s, m := h.read()
-	if !m.overdue(h.Host) || s == Held && h.extendForPromotion(ctx, m) {
+	if !m.overdue(h.Host) || s == Halted && h.extendForPromotion(ctx, m) {
 		return
 	}
 	if h.handle(ctx, s, m, foundOverdue).released {
@@ -42,7 +42,7 @@ func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record
 	h.Log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted",
 		status.Receiver.Timeline, left)
 	if r.err != nil {
-		h.handleAlways(ctx, receiverNotHeld) // the next monitor tries again
+		h.handleAlways(ctx, receiverNotHalted) // the next monitor tries again
 		h.Log.Infof("the WAL receiver goes on: %v", r.err)
 	}
 	return true

@@ -22,7 +22,7 @@ func (j *checker) copies() {
 	default:
 		j.Fork = j.End
 	}
-	j.NoWayBack = j.wayBackObstacle()
+	j.NoSafetyCopy = j.safetyCopyObstacle()
 	if j.SoleCopy = len(StandbysWith(&j.Survey, j.Upstream, j.Fork.LSN)) == 0; !j.SoleCopy {
 		return
 	}
@@ -31,17 +31,17 @@ func (j *checker) copies() {
 			"start another standby first, or leave --in-place and --discard-old out")
 		return
 	}
-	if j.NoWayBack != "" {
+	if j.NoSafetyCopy != "" {
 		todo := "free disk space in " + ParentOf(j.DataDirState.DataDir)
 		if !j.DataDirState.Files.Complete {
 			todo = "try again when the storage is less busy"
 		}
-		j.Fail("no-room-for-way-back", "space", "", NoWayBackText(j.NoWayBack, j.Source),
+		j.Fail("no-room-for-way-back", "space", "", NoSafetyCopyText(j.NoSafetyCopy, j.Source),
 			"a second standby that streams, or disk space for a copy of the data until this node streams",
 			todo+", or start another standby; or take the risk: "+inPlaceCommand)
 		return
 	}
-	j.WayBack = true
+	j.SafetyCopy = true
 }
 
 // SoleCopyText says what a repair without a way back risks.
@@ -49,13 +49,13 @@ func SoleCopyText(source string) string {
 	return "no node but " + source + " is known to hold this node's commits: if it is lost before this node streams, acknowledged commits are lost for good"
 }
 
-// NoWayBackText says why an automatic repair waits, given the reason against a copy.
-func NoWayBackText(why, source string) string {
+// NoSafetyCopyText says why an automatic repair waits, given the reason against a copy.
+func NoSafetyCopyText(why, source string) string {
 	return why + ", and no node but " + source + " is known to hold this node's commits"
 }
 
-// wayBackObstacle returns why a copy of the data cannot be kept; "" if it can.
-func (j *checker) wayBackObstacle() string {
+// safetyCopyObstacle returns why a copy of the data cannot be kept; "" if it can.
+func (j *checker) safetyCopyObstacle() string {
 	d := j.DataDirState
 	if !d.Files.Complete {
 		return "the size of the data is not known"

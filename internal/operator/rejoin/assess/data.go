@@ -50,12 +50,12 @@ type Rejoin struct {
 	InPlace  bool                `json:"-"` // the data directory is repaired where it is, and not moved
 	SavedWAL rejoin.WALSelection `json:"-"` // what is kept of the old data then
 
-	SoleCopy  bool         `json:"last_other_copy,omitempty"` // the data becomes unusable, and only the primary is known to hold its commits
-	Destroys  bool         `json:"-"`                         // the data are usable now, and will not be until the repair is done
-	Fork      wal.Position `json:"-"`                         // up to where their WAL is the cluster's; zero if unknown
-	WayBack   bool         `json:"-"`                         // a copy of the data is kept until this node streams
-	NoWayBack string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
-	Curable   bool         `json:"-"`                         // WhyClone lies with the primary, and may end
+	SoleCopy     bool         `json:"last_other_copy,omitempty"` // the data becomes unusable, and only the primary is known to hold its commits
+	Destroys     bool         `json:"-"`                         // the data are usable now, and will not be until the repair is done
+	Fork         wal.Position `json:"-"`                         // up to where their WAL is the cluster's; zero if unknown
+	SafetyCopy   bool         `json:"-"`                         // a copy of the data is kept until this node streams
+	NoSafetyCopy string       `json:"-"`                         // why there is no disk space for that copy; empty if there is
+	Curable      bool         `json:"-"`                         // WhyClone lies with the primary, and may end
 
 	Risk   history.Risk `json:"commits_at_risk,omitempty"` // why acknowledged commits may be among what would be lost
 	Unseen []string     `json:"-"`                         // nodes that do not stream: if they have diverged too, most nodes have

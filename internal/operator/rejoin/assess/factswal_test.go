@@ -33,7 +33,7 @@ func TestReadWALTakesAsLongAsThePatienceAllows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for patience, want := range map[time.Duration]wal.Position{0: {}, time.Minute: files.end} {
 			f := Facts{Survey: survey.Survey{Local: survey.Answer{Err: syscall.ECONNREFUSED}}}
-			f.ReadWAL(command.WithPatience(t.Context(), patience), files)
+			f.ReadWAL(command.WithMaxTimeout(t.Context(), patience), files)
 			assert.Equal(t, want, f.End, patience)
 			assert.Equal(t, want.IsZero(), f.EndErr != nil)
 		}

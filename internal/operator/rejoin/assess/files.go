@@ -54,7 +54,7 @@ func (j *checker) isHarmless(o rejoin.Obstacle) bool {
 	case !o.IsData():
 		return true
 	}
-	return j.Way != ByRewind && (!j.WayBack || o.Kind != rejoin.Unreadable)
+	return j.Way != ByRewind && (!j.SafetyCopy || o.Kind != rejoin.Unreadable)
 }
 
 func UnreadableText(user, path string) string {

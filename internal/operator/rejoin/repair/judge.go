@@ -158,7 +158,7 @@ func LastRunFailed(journal []past.Entry) bool {
 
 // CanPutBack reports whether the last repair has left half-changed data, and a complete copy from before.
 func CanPutBack(f Situation) bool {
-	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.WayBack != ""
+	return leftHalfChanged(f) && !f.DataDirState.Filled && f.DataDirState.SafetyCopy != ""
 }
 
 // CanClearUp reports whether only the work directory of the last repair keeps whole data from being started, while there is no primary.

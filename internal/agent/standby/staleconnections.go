@@ -126,7 +126,7 @@ func (sb *Monitor) streamsWithoutPrimary(ctx context.Context, status query.Statu
 		return false, false
 	}
 	stored := sb.Records.Stored()
-	if stored.Record == nil || stored.FollowsOutside || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
+	if stored.Record == nil || stored.FollowsForeignPrimary || record.IsUnrecorded(stored.Record, status.Receiver.Timeline) {
 		return false, true
 	}
 	last := stored.Record.LastToldToPromote()
