@@ -9,6 +9,7 @@ import (
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/metadata"
 )
 
 // rewriteInterval is how long a status stays while only its numbers change. Positions and byte counts differ between any two
@@ -51,7 +52,9 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 	n.Subject = cmp.Or(n.Subject, n.Text)
 	text, m := n.Text, r.State.Get()
 	same := m.StatusText == text
-	if same && text == "" || text != "" && m.StatusSubject == n.Subject && system.Within(r.Host, m.StatusWrittenAt, rewriteInterval) {
+	cleared := same && text == "" && !r.mayShowUnknownText()
+	recent := text != "" && m.StatusSubject == n.Subject && system.Within(r.Host, m.StatusWrittenAt, rewriteInterval)
+	if cleared || recent {
 		return
 	}
 	ctx, cancel := r.Req.FinalContext(ctx)
@@ -74,11 +77,19 @@ func (r *Reporter) Show(ctx context.Context, n Notice) {
 // itself. The state file gets the text, and the first monitor that finds nothing wrong therefore clears it, even if the repair has
 // ended long before. The subject stays: a monitor that still finds the cause of the repair does not replace the text at once.
 func (r *Reporter) ShowOfRepair(ctx context.Context, node string, status nodereport.Status) error {
-	if err := status.Publish(ctx, r.CRM, node, r.Req.Instance); err != nil {
-		return err
+	if status.Text != "" { // first, because attrd may take a text although the call times out
+		r.State.Save(func(m *State) { m.StatusText = status.Text })
 	}
-	r.State.Save(func(m *State) { m.StatusText = status.Text })
-	return nil
+	return status.Publish(ctx, r.CRM, node, r.Req.Instance)
+}
+
+// Republish makes the next monitor write the status, even if it is unchanged.
+func (r *Reporter) Republish() { r.State.Update(func(m *State) { m.StatusWrittenAt = time.Time{} }) }
+
+// mayShowUnknownText reports whether the attribute may have a text that the state file lacks: the file is new, or an older
+// release has repaired this node, and written the attribute itself.
+func (r *Reporter) mayShowUnknownText() bool {
+	return r.Conf.Repair != metadata.RepairOff && r.State.Get().StatusWrittenAt.IsZero()
 }
 
 // ShowWarning shows the warning, unless the status has more to say than that PostgreSQL replays its WAL.
@@ -115,4 +126,6 @@ func (r *Reporter) SetWarning(text string) { r.warning = text }
 func (r *Reporter) SetStorageWarning(text string) { r.storageWarning = text }
 
 // ShowsMoreThanWarning reports whether the node's status differs from what SetWarning has set.
-func (r *Reporter) ShowsMoreThanWarning() bool { return r.State.Get().StatusText != r.warning }
+func (r *Reporter) ShowsMoreThanWarning() bool {
+	return r.State.Get().StatusText != r.warning || r.mayShowUnknownText()
+}

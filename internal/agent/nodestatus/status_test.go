@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/nodereport"
+	"pgsqlms/metadata"
 )
 
 // Each change of a node's status makes Pacemaker compute a transition. Changed numbers alone must not cause one at every monitor.
@@ -55,6 +56,20 @@ func TestAMonitorEndsTheStatusThatARepairHasLeft(t *testing.T) {
 	assert.Equal(t, "not rebuilt", agenttest.ReadState(a.StateFile()).StatusText, "the monitor is another process")
 	a.Status.ShowText(t.Context(), "")
 	assert.Empty(t, cluster.Status["b"])
+}
+
+func TestAMonitorEndsAStatusThatTheStateFileLacks(t *testing.T) {
+	a, cluster := agenttest.New(nil)
+	a.Conf.Repair = metadata.RepairRewind
+	ended := func() bool {
+		require.NoError(t, cluster.SetStatus(t.Context(), "b", "pgsqld", "not rebuilt"))
+		a.Status.ShowText(t.Context(), "")
+		return cluster.Status["b"] == ""
+	}
+	assert.True(t, ended(), "without a state file")
+	assert.False(t, ended(), "no monitor writes without a cause")
+	a.Status.Republish()
+	assert.True(t, ended(), "after a probe")
 }
 
 func TestTheCauseOfARepairDoesNotReplaceItsStatusAtOnce(t *testing.T) {
