@@ -10,22 +10,25 @@ import (
 )
 
 // A record and a ballot are written as "label=value label=value", in ASCII without quotes, so that they pass unchanged
-// through the tools, the XML and the logs of every version of Pacemaker. An unknown label comes from a newer agent, and is
-// ignored.
+// through the tools, the XML and the logs of every version of Pacemaker. An unknown label comes from a newer agent, and
+// is ignored.
 
-// labels is such a text, split into its values. It keeps the first parse error.
+// labels is the text of a record or a ballot, split into its values. It keeps the first parse error.
 type labels struct {
 	values map[string][]string
 	err    error
 }
 
-// readLabels splits s into labels and values. Only the labels named in repeated may occur twice.
-func readLabels(s string, repeated ...string) *labels {
+// readLabels splits a text such as "serial=17 timeline=5 node=n2" into labels and values. Only the labels named in
+// repeated may occur twice.
+func readLabels(text string, repeated ...string) *labels {
 	l := &labels{values: map[string][]string{}}
-	for _, field := range strings.Split(s, " ") {
+	for _, field := range strings.Split(text, " ") {
 		label, value, found := strings.Cut(field, "=")
+		hasLabel := found && isWord(label)
+		hasValue := value != "" && isPlain(value)
 		switch {
-		case !found || !isWord(label) || value == "" || !isPlain(value):
+		case !hasLabel || !hasValue:
 			l.fail("%q: expected label=value", clip(field))
 		case len(l.values[label]) > 0 && !slices.Contains(repeated, label):
 			l.fail("label %q comes twice", clip(label))
@@ -53,6 +56,7 @@ func (l *labels) text(label string, needed bool) (string, bool) {
 	return v[0], true
 }
 
+// number parses a value such as serial=17. It returns 0 if the label is missing.
 func (l *labels) number(label string, needed bool) uint64 {
 	s, found := l.text(label, needed)
 	if !found {
@@ -77,6 +81,7 @@ func (l *labels) timeline(label string, needed bool) wal.Timeline {
 	return t
 }
 
+// lsn parses a value such as lsn=0/7000000. It returns 0 if the label is missing.
 func (l *labels) lsn(label string, needed bool) wal.LSN {
 	s, found := l.text(label, needed)
 	if !found {
@@ -89,7 +94,7 @@ func (l *labels) lsn(label string, needed bool) wal.LSN {
 	return at
 }
 
-// system parses a system identifier, which may be missing.
+// system parses a system identifier such as system=7300000000000000001, which may be missing.
 func (l *labels) system() string {
 	if n := l.number("system", false); n != 0 {
 		return strconv.FormatUint(n, 10)
@@ -103,79 +108,88 @@ func writeSystem(b *strings.Builder, system string) {
 	}
 }
 
-// history parses timeline=5 from=4@0/5000060,3@0/4000028.
+// history parses timeline=5 from=4@0/5000060,3@0/4000028: timeline 5 began where 4 was left at 0/5000060, and timeline
+// 4 where 3 was left at 0/4000028.
 func (l *labels) history() wal.History {
-	t := l.timeline("timeline", true)
-	if t == 0 {
+	timeline := l.timeline("timeline", true)
+	if timeline == 0 {
 		return wal.History{}
 	}
-	h := wal.History{Timeline: t}
-	if s, found := l.text("from", false); found {
-		h.Ancestors = l.switchPoints("from", s)
+	history := wal.History{Timeline: timeline}
+	if text, found := l.text("from", false); found {
+		history.Ancestors = l.switchPoints("from", text)
 	}
-	if parent := h.Parent(); parent.Timeline >= t {
-		l.fail("from: timeline %d cannot be left for timeline %d", parent.Timeline, t)
+	if parent := history.Parent(); parent.Timeline >= timeline {
+		l.fail("from: timeline %d cannot be left for timeline %d", parent.Timeline, timeline)
 	}
-	return h
+	return history
 }
 
-// switchPoints parses a list of timeline switch points, the latest first, as in 4@0/5000060,3@0/4000028.
-func (l *labels) switchPoints(label, s string) (way []wal.Ancestor) {
-	for _, place := range slices.Backward(strings.Split(s, ",")) {
-		timeline, end, found := strings.Cut(place, "@")
-		t, err := wal.ParseTimeline(timeline)
-		at, err2 := wal.ParseLSN(end)
-		if !found || err != nil || err2 != nil {
+// switchPoints parses a list of timeline switch points, the latest first, as in 4@0/5000060,3@0/4000028. The result has
+// the oldest first.
+func (l *labels) switchPoints(label, text string) (ancestors []wal.Ancestor) {
+	for _, place := range slices.Backward(strings.Split(text, ",")) {
+		timelineText, endText, found := strings.Cut(place, "@")
+		timeline, timelineErr := wal.ParseTimeline(timelineText)
+		end, endErr := wal.ParseLSN(endText)
+		if !found || timelineErr != nil || endErr != nil {
 			l.fail("%s: %q: expected timeline@LSN", label, clip(place))
 			return nil
 		}
-		if n := len(way); n > 0 && (t <= way[n-1].Timeline || at < way[n-1].End) {
-			l.fail("%s: %s: timelines and the places where they were left go down from left to right", label, clip(place))
-			return nil
+		if len(ancestors) > 0 {
+			// Two timelines may be left at the same LSN, if the later timeline has no WAL.
+			if older := ancestors[len(ancestors)-1]; timeline <= older.Timeline || end < older.End {
+				l.fail("%s: %s: timelines and the places where they were left go down from left to right",
+					label, clip(place))
+				return nil
+			}
 		}
-		way = append(way, wal.Ancestor{Timeline: t, End: at})
+		ancestors = append(ancestors, wal.Ancestor{Timeline: timeline, End: end})
 	}
-	return way
+	return ancestors
 }
 
 // rule parses n1:1:n2,n3 (the primary, how many standbys it needs, and their names), or n1:0.
-func (l *labels) rule(label, s string) Rule {
-	parts := strings.Split(s, ":")
+func (l *labels) rule(label, text string) Rule {
+	parts := strings.Split(text, ":")
 	if len(parts) < 2 || len(parts) > 3 {
-		l.fail("%s=%s: expected primary:number:names", label, clip(s))
+		l.fail("%s=%s: expected primary:number:names", label, clip(text))
 		return Rule{}
 	}
-	r := Rule{Primary: l.name(parts[0])}
+	rule, hasNames := Rule{Primary: l.name(parts[0])}, len(parts) == 3
 	need, err := strconv.ParseInt(parts[1], 10, 32)
-	if err != nil || need < 0 || strconv.Itoa(int(need)) != parts[1] || need == 0 && len(parts) == 3 {
-		l.fail("%s=%s: expected a number of standbys, 0 without names", label, clip(s))
+	isPlainNumber := err == nil && need >= 0 && strconv.Itoa(int(need)) == parts[1] // not +1 or 01
+	isAsynchronousWithNames := need == 0 && hasNames
+	if !isPlainNumber || isAsynchronousWithNames {
+		l.fail("%s=%s: expected a number of standbys, 0 without names", label, clip(text))
 	}
-	r.Need = int(need)
-	if len(parts) == 3 {
+	rule.Need = int(need)
+	if hasNames {
 		for _, name := range strings.Split(parts[2], ",") {
-			r.Of = append(r.Of, l.name(name))
+			rule.Of = append(rule.Of, l.name(name))
 		}
 	}
-	return r
+	return rule
 }
 
-// attempt parses a rule, a colon, and a list of switch points.
-func (l *labels) attempt(label, s string) Attempt {
-	end := strings.LastIndexByte(s, ':')
-	if end < 0 {
-		l.fail("%s=%s: expected primary:number:names:timeline@LSN", label, clip(s))
+// attempt parses a rule, a colon, and a list of switch points. In n3:1:n1,n2:5@0/7000000,4@0/5000060 the promotion of
+// n3 began at 0/7000000 on timeline 5. The remaining switch points are the history of timeline 5.
+func (l *labels) attempt(label, text string) Attempt {
+	colon := strings.LastIndexByte(text, ':')
+	if colon < 0 {
+		l.fail("%s=%s: expected primary:number:names:timeline@LSN", label, clip(text))
 		return Attempt{}
 	}
-	a := Attempt{Rule: l.rule(label, s[:end])}
-	if way := l.switchPoints(label, s[end+1:]); len(way) > 0 {
-		last := len(way) - 1
-		a.At = wal.Position{Timeline: way[last].Timeline, LSN: way[last].End}
-		a.History = wal.History{Timeline: a.At.Timeline, Ancestors: slices.Clip(way[:last])}
+	attempt := Attempt{Rule: l.rule(label, text[:colon])}
+	if points := l.switchPoints(label, text[colon+1:]); len(points) > 0 {
+		last := len(points) - 1
+		attempt.At = wal.Position{Timeline: points[last].Timeline, LSN: points[last].End}
+		attempt.History = wal.History{Timeline: attempt.At.Timeline, Ancestors: slices.Clip(points[:last])}
 		if last == 0 {
-			a.History.Ancestors = nil
+			attempt.History.Ancestors = nil
 		}
 	}
-	return a
+	return attempt
 }
 
 func (l *labels) name(s string) string {
@@ -214,8 +228,8 @@ func (r Rule) text() string {
 	return text
 }
 
-// escape encodes an arbitrary name. Letters, digits and . _ - stand for themselves, and any other byte becomes % and two
-// hexadecimal digits. The empty name is a lone %.
+// escape encodes an arbitrary name. Letters, digits and . _ - stand for themselves, and any other byte becomes % and
+// two hexadecimal digits. So "db 1" becomes db%201. The empty name is a lone %.
 func escape(name string) string {
 	if name == "" {
 		return "%"
@@ -231,6 +245,7 @@ func escape(name string) string {
 	return b.String()
 }
 
+// unescape decodes a name such as db%201, and reports whether escape would have written it that way.
 func unescape(s string) (string, bool) {
 	if s == "%" {
 		return "", true
@@ -256,7 +271,9 @@ func unescape(s string) (string, bool) {
 }
 
 func isNameByte(c byte) bool {
-	return isDigit(c) || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '.' || c == '_' || c == '-'
+	isLower, isUpper := c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z'
+	isLetter, isSign := isLower || isUpper, c == '.' || c == '_' || c == '-'
+	return isLetter || isDigit(c) || isSign
 }
 
 func isWord(s string) bool {

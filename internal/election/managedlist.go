@@ -6,12 +6,12 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// With the parameter sync, the agent manages the primary's synchronous_standby_names. The record must then contain a rule
-// before the first commit is acknowledged under it: see Keep.
+// With the parameter sync, the agent manages the primary's synchronous_standby_names. The record must then contain a
+// rule before the first commit is acknowledged under it: see Keep.
 
-// AloneRule returns the rule of a primary that acknowledges commits without any standby. Those commits are on that node
-// only, so no election is settled without its vote. The rule is stored as "1 of itself", which has the same effect on
-// agents that predate it.
+// AloneRule returns the rule of a primary that acknowledges commits without any standby. These commits are on the
+// primary only, so no election is settled without its vote. The rule is stored as "1 of itself", which has the same
+// effect on agents that predate it.
 func AloneRule(primary string) Rule { return Rule{Primary: primary, Need: 1, Of: []string{primary}} }
 
 // IsAlone reports whether commits under this rule are on the primary only.
@@ -30,26 +30,42 @@ func (r *Record) Alone() bool {
 	return r != nil && slices.ContainsFunc(r.rules(), Rule.IsAlone)
 }
 
-// KeptRule is RuleFor for a primary whose synchronous_standby_names the agent manages. There an empty setting means that
-// the primary is alone, not asynchronous replication whose commits may be lost.
+// KeptRule is RuleFor for a primary whose synchronous_standby_names the agent manages. There an empty setting means
+// that the primary is alone, not asynchronous replication whose commits may be lost.
+//
+// Example: n2 is stopped, so n1 empties its list and acknowledges commits. Then n1 is lost, and n2 is started. Any vote
+// settles an asynchronous rule, so n2 would be promoted without these commits.
 func KeptRule(setting, primary string, nodes, connected []string) (Rule, error) {
-	r, err := RuleFor(setting, primary, nodes, connected)
-	if err == nil && r.Need == 0 {
-		r = AloneRule(primary)
+	rule, err := RuleFor(setting, primary, nodes, connected)
+	if err == nil && rule.Need == 0 {
+		rule = AloneRule(primary)
 	}
-	return r, err
+	return rule, err
 }
 
 // Keep returns the record that a primary with a managed list needs, and whether it differs from r. Commits are
-// acknowledged under have, the rule of the setting in force, and will be under want once the setting is changed. Before
-// that happens, votes that settle the record must settle both. Obsolete rules are dropped when have was in force at since, and as
-// many standbys as it requires have flushed WAL up to there; see Update. That does not depend on want, or each standby that joins
-// would keep a primary on record as alone for two more monitors.
+// acknowledged under have, the rule of the setting in force, and will be under want once the setting is changed.
+//
+// since is an LSN that the primary reached while have was in force, or zero if none is known yet. flushed is each
+// standby's flush LSN, by application name.
 func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN) (kept Record, changed bool) {
 	kept = r.clone()
+
+	// 1. Drop the older rules, but only when enough standbys of the current list have their commits.
+	//
+	// Example: n1 needed 1 of n2, n3, and only n3 has confirmed the last commit. n3 is stopped, and the list becomes
+	// n2. If the old rule went at once and n1 were lost, the vote of n2 would settle the record without the commit.
+	//
+	// This step does not depend on want. Otherwise each standby that joins would keep a primary on record as alone for
+	// two more monitors.
 	if r.hasRuleFor(have) && since != 0 && have.countFlushed(since, flushed) >= have.Need {
 		kept.Sync = []Rule{have}
 	}
+
+	// 2. Make sure that votes which settle the record settle both have and want, before the setting is changed.
+	//
+	// Example: n1 needs 1 of n2, and adds n3 to its list. Only n3 confirms the next commit, and n1 is lost. If the
+	// record still lacked n3, the vote of n2 would settle it without the commit.
 	for _, rule := range []Rule{have, want} {
 		if !kept.hasRuleFor(rule) {
 			older := kept.Sync
@@ -63,16 +79,26 @@ func (r Record) Keep(have, want Rule, since wal.LSN, flushed map[string]wal.LSN)
 	return kept, true
 }
 
-// hasRuleFor reports whether a rule of the record covers this one. An earlier primary's rule does not: it is settled by that node's
-// vote, which says nothing about this primary's commits.
+// hasRuleFor reports whether the record has a rule of the same primary that covers rule. An earlier primary's rule does
+// not count: the earlier primary's vote settles it, and says nothing about the present primary's commits.
+//
+// Example: n2 has taken over from n1, and needs 1 of n3. The record still has "n1 needs 1 of n2", which covers "n2 is
+// alone" by its names. n2 continues alone, and is lost. Unless the record says that n2 was alone, the votes of n1 and
+// n3 settle it, although only n2 has the last commits.
 func (r Record) hasRuleFor(rule Rule) bool {
-	return slices.ContainsFunc(r.Sync, func(k Rule) bool { return sameName(k.Primary, rule.Primary) && k.covers(rule) })
+	return slices.ContainsFunc(r.Sync, func(recorded Rule) bool {
+		return sameName(recorded.Primary, rule.Primary) && recorded.covers(rule)
+	})
 }
 
-// AssumingAlone returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is the latest
-// record: any of those nodes may since have been a primary that continued alone.
+// AssumingAlone returns r with an AloneRule added for each of nodes. A node uses it when it cannot know whether r is
+// the latest record: any of the nodes may since have been a primary that continued alone.
+//
+// Example: in a cluster of two nodes, n1 needs 1 of n2. Pacemaker is stopped on n2, while Corosync keeps its quorum
+// there. n1 continues alone, and is lost. Pacemaker is started on n2 again. By the record that n2 has, its own vote
+// would elect it, without the commits that n1 has acknowledged alone.
 func (r Record) AssumingAlone(nodes []string) Record {
-	if !r.Synchronous() {
+	if !r.Synchronous() { // no election waits for asynchronous commits
 		return r
 	}
 	r = r.clone()
@@ -82,8 +108,8 @@ func (r Record) AssumingAlone(nodes []string) Record {
 	return r
 }
 
-// Loosens reports whether want may acknowledge a commit that r would not. If so, no node may act on a record that lacks
-// want.
+// Loosens reports whether votes that settle r may miss a commit that is acknowledged under want. If so, no node may act
+// on a record that lacks want. For example, "n1 needs 1 of n2" is loosened by adding n3, and by continuing alone.
 func (r Rule) Loosens(want Rule) bool { return !r.covers(want) }
 
 // StandbySet is what a primary with a managed list of synchronous standbys knows about the other nodes.
@@ -93,10 +119,10 @@ type StandbySet struct {
 	Listed  []string // the standbys that commits wait for now; none while the primary is alone
 	Streams []string // nodes whose standby streams, and has flushed nearly everything
 	Away    []string // nodes whose standby does not run, according to Pacemaker, or will not confirm a commit soon
-	Beside  []string // outsiders that any list names, also while they confirm nothing
+	Beside  []string // outsiders that every list names, even while they confirm nothing
 
-	// Excluded are the nodes for which commits should not wait. If too few others are left, they count as away with Prefer, and
-	// as ordinary standbys without it.
+	// Excluded are the nodes for which commits should not wait. If too few others are left, the excluded nodes count as
+	// away with Prefer, and as ordinary standbys without it.
 	Excluded []string
 
 	Spec              SyncSpec
@@ -106,52 +132,70 @@ type StandbySet struct {
 }
 
 // Rule returns the rule that commits should wait by. A standby joins the list when it streams, and leaves it when it is
-// away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer or
-// alone.
-func (c StandbySet) Rule() Rule {
-	r := c.confirmingRule()
-	if !r.IsAlone() {
-		r.Of = union(r.Of, c.Beside)
+// away. If too few are left, the last list stays and commits wait, unless Prefer lets the primary continue with fewer
+// or alone.
+func (set StandbySet) Rule() Rule {
+	rule := set.confirmingRule()
+	if !rule.IsAlone() {
+		rule.Of = union(rule.Of, set.Beside)
 	}
-	return r
+	return rule
 }
 
-// confirmingRule is Rule without Beside.
-func (c StandbySet) confirmingRule() Rule {
-	c.Others = c.Spec.Eligible(c.Others, c.Excluded)
-	if c.Prefer {
-		c.Away, c.Streams = union(c.Away, c.Excluded), except(c.Streams, c.Excluded...)
+// confirmingRule is Rule without Beside. In the examples, n1 is the primary, and sync_standbys is ANY 1 (*).
+func (set StandbySet) confirmingRule() Rule {
+	set.Others = set.Spec.Eligible(set.Others, set.Excluded)
+	if set.Prefer {
+		// Eligible may have kept excluded nodes. With Prefer, commits wait for fewer standbys instead.
+		set.Away, set.Streams = union(set.Away, set.Excluded), except(set.Streams, set.Excluded...)
 	}
-	all := c.Spec.Rule(c.Primary, c.Others)
-	if c.Prefer && len(c.available(all.Of)) < all.Need { // a standby outside sync_standbys is better than none
-		all.Of = c.Others
+	full := set.Spec.Rule(set.Primary, set.Others)
+	if set.Prefer && len(set.available(full.Of)) < full.Need { // a standby outside sync_standbys is better than none
+		full.Of = set.Others
 	}
-	known, there := c.listedOrStreaming(all.Of), c.available(all.Of)
-	enough := len(there) >= all.Need || c.acceptsFewer(there, all.Of)
+	listedOrStreaming, available := set.listedOrStreaming(full.Of), set.available(full.Of)
+	enough := len(available) >= full.Need || set.acceptsFewer(available, full.Of)
 	switch {
-	case enough && len(there) == 0:
-		return AloneRule(c.Primary)
+	case enough && len(available) == 0:
+		// Example: with Prefer, n2 and n3 are both away.
+		return AloneRule(set.Primary)
 	case enough:
-		return Rule{Primary: c.Primary, Need: min(all.Need, len(there)), Of: there}
-	case len(known) >= all.Need:
-		return Rule{Primary: c.Primary, Need: all.Need, Of: known}
+		// Example: n3 is away, and leaves the list. Once the record has dropped the old rule, n1 may be lost, too, and
+		// the vote of n2 is enough. If n3 stayed in the list, that election would wait for n3.
+		return Rule{Primary: set.Primary, Need: min(full.Need, len(available)), Of: available}
+	case len(listedOrStreaming) >= full.Need:
+		// Example: without Prefer, n2 is away after n3 has left the list. n2 stays in it, and commits wait.
+		return Rule{Primary: set.Primary, Need: full.Need, Of: listedOrStreaming}
 	}
-	return all
+	// Too few standbys are listed or stream, as when the list is still empty. Commits wait for whichever come first.
+	return full
 }
 
-// listedOrStreaming returns those of nodes that are in the list, or stream and so may join it.
-func (c StandbySet) listedOrStreaming(nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !containsName(c.Streams, node) && !containsName(c.Listed, node) })
+// listedOrStreaming returns the nodes that are in the list, or that stream and so may join it.
+func (set StandbySet) listedOrStreaming(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool {
+		return !containsName(set.Streams, node) && !containsName(set.Listed, node)
+	})
 }
 
-// available returns those of nodes that are listed or streaming, and not away.
-func (c StandbySet) available(nodes []string) []string {
-	return slices.DeleteFunc(c.listedOrStreaming(nodes), func(node string) bool { return containsName(c.Away, node) })
+// available returns the nodes that are listed or streaming, and not away.
+func (set StandbySet) available(nodes []string) []string {
+	return except(set.listedOrStreaming(nodes), set.Away...)
 }
 
-// acceptsFewer reports whether commits should continue with fewer standbys than configured: either they are no fewer than now,
-// or all others are away.
-func (c StandbySet) acceptsFewer(there, all []string) bool {
-	noFewer := c.IsAlone || len(c.Listed) > 0 && len(there) >= len(c.Listed)
-	return c.Prefer && (noFewer || c.AwayNodesWillKnow && subset(all, slices.Concat(there, c.Away)))
+// acceptsFewer reports whether commits should continue with only the available standbys, although these are fewer than
+// sync_standbys asks for. wanted are all standbys that the list could name.
+func (set StandbySet) acceptsFewer(available, wanted []string) bool {
+	// Commits wait for no fewer standbys than now. Example: sync_standbys asks for two, n1 is alone, and n2 returns.
+	// Commits wait for n2 at once, although n3 is still away.
+	keepsAsMany := len(set.Listed) > 0 && len(available) >= len(set.Listed)
+	noFewer := set.IsAlone || keepsAsMany
+
+	// Commits wait for fewer standbys than now only if all the others are away, and not just slow to connect. Nor may
+	// an away node be able to act on its old record. Example: n2 is off, so n1 continues alone, and is lost later. If
+	// n2 could boot and get a quorum by itself, it would still have the record "n1 needs 1 of n2".
+	othersAreAway := set.AwayNodesWillKnow && subset(wanted, slices.Concat(available, set.Away))
+
+	// With sync=strict, commits wait however long the standbys are away.
+	return set.Prefer && (noFewer || othersAreAway)
 }

@@ -10,8 +10,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Promotion is the record's permanent entry about one promotion. It lets every node report the same history, even one that
-// was down.
+// Promotion is the record's permanent entry about one promotion. It lets every node report the same history, even a
+// node that was down.
 type Promotion struct {
 	Timeline wal.Timeline // the timeline that it began; 0 until the new primary has recorded it
 	Time     int64        // when it began, in Unix time; 0 if not recorded
@@ -23,30 +23,49 @@ type Promotion struct {
 	Lost     Loss
 	Forced   bool // by a Permit; an older agent drops it
 
-	// GivenUp are the unfinished promotions before it that the lineage does not continue. Lost covers what they have acknowledged.
+	// GivenUp are the earlier, unfinished promotions that the lineage does not continue. Lost also covers the commits
+	// that their nodes have acknowledged.
 	GivenUp []GivenUp
 }
 
 // GivenUp is a promotion that was begun, and whose node was lost before the record named its timeline.
+//
+// Example: n2 is promoted, and is lost before any standby has followed it. n3 is promoted instead. n2 returns on a
+// timeline that the lineage lacks, just like a node that was promoted by hand and may have commits of its own. The
+// entry tells the automatic repair that the election of n3 has allowed for the timeline of n2.
 type GivenUp struct {
 	Node string
-	At   wal.Position // see Attempt.At; without an LSN if only a stored vote has shown the promotion
+	At   wal.Position // see Attempt.At; without an LSN if the record did not show the promotion
 }
 
-// Explains reports whether a node whose WAL has left the lineage at this place is on that promotion's timeline.
+// Explains reports whether node, whose WAL has left the lineage at the position left, is on the timeline of the
+// promotion that was given up.
 func (g GivenUp) Explains(node string, left wal.Position) bool {
-	return left == g.At || node == g.Node && left.Timeline == g.At.Timeline && left.LSN < g.At.LSN
+	// The promoted node may have left slightly before the recorded position, because a promotion drops an incomplete
+	// WAL record at the end.
+	promotedNodeLeftEarlier := node == g.Node && left.Timeline == g.At.Timeline && left.LSN < g.At.LSN
+
+	// At the very position, node may also be a standby that has followed the promoted node.
+	return left == g.At || promotedNodeLeftEarlier
 }
 
-// UnrecordedPromotions returns those that the election of me gives up although the record may lack them, as after a power loss before
-// the CIB was saved. They are those of absent nodes for which a standby has stored a vote; a primary that hands over votes for every node.
-// They are also those of unnoticed, which the election has allowed for: see Outcome.Unnoticed.
-func (r *Record) UnrecordedPromotions(me Vote, votes []Vote, known map[string]StoredSummary, unnoticed []string) (all []GivenUp) {
+// UnrecordedPromotions returns the promotions that the election of me gives up, although the record may lack them.
+// known is what the nodes publish. unnoticed are the absent nodes that the election has allowed for without any stored
+// vote: see Outcome.Unnoticed.
+//
+// Example: n2 votes for n3, and n3 is promoted. The power fails before the CIB is saved. n1 and n2 return, and elect
+// n2. Now only the stored vote of n2 shows that the cluster has promoted n3. Without an entry, the repair would take n3
+// for a node that was promoted by hand.
+func (r *Record) UnrecordedPromotions(
+	me Vote, votes []Vote, known map[string]StoredSummary, unnoticed []string,
+) (all []GivenUp) {
 	if r == nil {
 		return nil
 	}
 	voters := append(NodesOf(votes), me.Node)
 	var votedFor CandidateTerms
+	// Only the standbys' votes count. A primary that hands over votes for every running node, so its votes do not show
+	// which node was the candidate.
 	for _, node := range except(voters, r.Node) {
 		votedFor = votedFor.with(known[node].VotedFor)
 	}
@@ -60,7 +79,8 @@ func unrecordedPromotion(node string, from wal.Timeline) GivenUp {
 	return GivenUp{Node: node, At: wal.Position{Timeline: from}}
 }
 
-// GaveUpUnrecorded reports whether p has given up such a promotion of a node from a timeline.
+// GaveUpUnrecorded reports whether p has given up an unrecorded promotion of node from a timeline; see
+// UnrecordedPromotions.
 func (p Promotion) GaveUpUnrecorded(node string, from wal.Timeline) bool {
 	return slices.Contains(p.GivenUp, unrecordedPromotion(node, from))
 }
@@ -100,31 +120,34 @@ func (l Loss) String() string {
 	return text + sign
 }
 
-func parseLoss(s string) (l Loss, ok bool) {
-	if s == "" {
-		return l, false
+// parseLoss parses the bytes, or ? if they are unknown, followed by + if the election was settled and by - if not.
+func parseLoss(text string) (loss Loss, ok bool) {
+	if text == "" {
+		return loss, false
 	}
-	number, sign := s[:len(s)-1], s[len(s)-1]
-	l.Settled = sign == '+'
+	number, sign := text[:len(text)-1], text[len(text)-1]
+	loss.Settled = sign == '+'
 	if number != "?" {
 		n, err := strconv.ParseUint(number, 10, 64)
 		if err != nil {
 			return Loss{}, false
 		}
-		l.Bytes, l.Known = n, true
+		loss.Bytes, loss.Known = n, true
 	}
-	return l, sign == '+' || sign == '-'
+	return loss, sign == '+' || sign == '-'
 }
 
-// maxPastText limits the length of the record's list of promotions, in characters. The list also has at most MaxAncestors entries.
+// maxPastText limits the length of the record's list of promotions, in characters. The list also has at most
+// MaxAncestors entries.
 const maxPastText = 1600
 
-// maxGivenUp is how many of the latest promotions that it has given up an entry names.
+// maxGivenUp limits how many promotions an entry names as given up. The latest are kept.
 const maxGivenUp = 4
 
-// text formats the promotion as it is stored in the record.
+// text formats the promotion as it is stored in the record; readPromotion has an example.
 func (p Promotion) text() string {
-	text := fmt.Sprintf("%d:%d:%s:%s:%s:%s:%s", p.Timeline, p.Time, escape(p.From), escape(p.To), escape(string(p.Cause)), escape(p.Subject), p.Lost)
+	text := fmt.Sprintf("%d:%d:%s:%s:%s:%s:%s",
+		p.Timeline, p.Time, escape(p.From), escape(p.To), escape(string(p.Cause)), escape(p.Subject), p.Lost)
 	for _, g := range p.GivenUp[max(0, len(p.GivenUp)-maxGivenUp):] {
 		text += ":" + escape(g.Node) + "@" + g.At.String()
 	}
@@ -137,8 +160,8 @@ func (p Promotion) text() string {
 	return text
 }
 
-// pastText returns the value of the label "past". It holds all promotions, the latest first, because older agents accept
-// the label only once.
+// pastText returns the value of the label "past". It holds all promotions, the latest first, because older agents
+// accept the label only once.
 func pastText(past []Promotion) string {
 	var texts []string
 	length := 0
@@ -152,8 +175,8 @@ func pastText(past []Promotion) string {
 	return strings.Join(texts, ",")
 }
 
-// readPast parses the value of the label "past", and skips entries that it cannot parse: no decision depends on them, and
-// they must not make an election fail.
+// readPast parses the value of the label "past", and skips entries that it cannot parse: no decision depends on them,
+// and they must not make an election fail.
 func readPast(s string) (past []Promotion) {
 	for _, text := range strings.Split(s, ",") {
 		if p, ok := readPromotion(text); ok {
@@ -163,13 +186,17 @@ func readPast(s string) (past []Promotion) {
 	return past
 }
 
-func readPromotion(s string) (Promotion, bool) {
-	parts := strings.Split(s, ":")
+// readPromotion parses one entry, timeline:time:from:to:cause:subject:loss, and its optional further fields. In this
+// example, n3 began timeline 8 after n1 was fenced, lacked no WAL, and gave up a promotion of n2 from timeline 6:
+//
+//	8:1767225600:n1:n3:fenced:%:0+:n2@6#83889816
+func readPromotion(text string) (Promotion, bool) {
+	parts := strings.Split(text, ":")
 	if len(parts) < 7 { // a newer agent may add fields
 		return Promotion{}, false
 	}
-	timeline, err := strconv.ParseUint(parts[0], 10, 32)
-	at, err2 := strconv.ParseInt(parts[1], 10, 64)
+	timeline, timelineErr := strconv.ParseUint(parts[0], 10, 32)
+	began, timeErr := strconv.ParseInt(parts[1], 10, 64)
 	names := make([]string, 4)
 	for n := range names {
 		name, ok := unescape(parts[2+n])
@@ -179,10 +206,12 @@ func readPromotion(s string) (Promotion, bool) {
 		names[n] = name
 	}
 	lost, ok := parseLoss(parts[6])
+	further := parts[7:]
 	return Promotion{
-		Timeline: wal.Timeline(timeline), Time: at, From: names[0], To: names[1], Cause: Cause(names[2]), Subject: names[3], Lost: lost,
-		GivenUp: readGivenUp(parts[7:]), Command: readCommand(parts[7:]), Forced: slices.Contains(parts[7:], forcedField),
-	}, ok && err == nil && err2 == nil
+		Timeline: wal.Timeline(timeline), Time: began,
+		From: names[0], To: names[1], Cause: Cause(names[2]), Subject: names[3], Lost: lost,
+		GivenUp: readGivenUp(further), Command: readCommand(further), Forced: slices.Contains(further, forcedField),
+	}, ok && timelineErr == nil && timeErr == nil
 }
 
 // forcedField is the further field of an entry that is Forced.
@@ -191,6 +220,8 @@ const forcedField = "forced"
 // commandField begins the further field of an entry that has its Command.
 const commandField = "by-"
 
+// readCommand returns the command from a further field such as by-switchover. A field with @ is a promotion that was
+// given up, even if the name of its node begins with "by-".
 func readCommand(fields []string) string {
 	for _, field := range fields {
 		if text, found := strings.CutPrefix(field, commandField); found && !strings.Contains(field, "@") {
@@ -201,7 +232,7 @@ func readCommand(fields []string) string {
 	return ""
 }
 
-// readGivenUp parses the further fields of an entry, such as n1@6#83889816, and skips those of another form.
+// readGivenUp parses the further fields of an entry, such as n1@6#83889816, and skips fields of another form.
 func readGivenUp(fields []string) (all []GivenUp) {
 	for _, field := range fields {
 		name, position, _ := strings.Cut(field, "@")
@@ -220,28 +251,35 @@ func (r Record) WithPromotion(p Promotion) Record {
 	return r
 }
 
-// pastAfter returns the list of promotions after node has begun the timeline of h. Promotions that were in progress get
-// their timelines, and those that began none are dropped.
-func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
-	if len(h.Ancestors) == 0 {
+// pastAfter returns the list of promotions after node has begun the timeline of history. Unfinished promotions get
+// their timelines, and are dropped if they began no timeline of history.
+//
+// Example: n2 is promoted from timeline 4, n3 follows it on timeline 5, and n2 is lost before it has recorded that. n3
+// is promoted to timeline 6. The entry of n3 gets timeline 6, and the entry of n2 gets timeline 5. Had n3 left timeline
+// 4 itself, the entry of n2 would be dropped, and the entry of n3 would name it as given up.
+func (r *Record) pastAfter(node string, history wal.History) (past []Promotion) {
+	if len(history.Ancestors) == 0 {
 		return nil // the cluster's first timeline, which no promotion began
 	}
 	if r != nil {
 		for _, p := range r.Past {
 			switch {
 			case p.Timeline != 0:
-			case p.To == node && !containsTimeline(past, h.Timeline):
-				p.Timeline, p.GivenUp = h.Timeline, slices.Concat(p.GivenUp, r.givenUpBy(node, h))
+				// This promotion has ended before.
+			case p.To == node && !containsTimeline(past, history.Timeline):
+				// This is the latest attempt of node, which has just ended.
+				p.Timeline, p.GivenUp = history.Timeline, slices.Concat(p.GivenUp, r.givenUpBy(node, history))
 			default:
-				p.Timeline = r.timelineOfPromoted(p.To, h)
+				p.Timeline = r.timelineOfPromoted(p.To, history)
 			}
 			if p.Timeline != 0 && !containsTimeline(past, p.Timeline) {
 				past = append(past, p)
 			}
 		}
 	}
-	if !containsTimeline(past, h.Timeline) {
-		p := Promotion{Timeline: h.Timeline, To: node}
+	// No entry was written before this promotion, as when it was made by hand, or by an older agent.
+	if !containsTimeline(past, history.Timeline) {
+		p := Promotion{Timeline: history.Timeline, To: node}
 		if r != nil {
 			p.From = r.Node
 		}
@@ -251,11 +289,12 @@ func (r *Record) pastAfter(node string, h wal.History) (past []Promotion) {
 	return past
 }
 
-// givenUpBy returns the unfinished promotions of other nodes that have begun no ancestor of node's timeline, which has the history h.
-func (r *Record) givenUpBy(node string, h wal.History) (all []GivenUp) {
-	for _, a := range r.Next {
-		if other := a.Rule.Primary; other != node && r.timelineOfPromoted(other, h) == 0 {
-			all = append(all, GivenUp{Node: other, At: a.At})
+// givenUpBy returns the unfinished promotions of other nodes that have begun no ancestor of node's new timeline.
+// history is the history of that timeline.
+func (r *Record) givenUpBy(node string, history wal.History) (all []GivenUp) {
+	for _, attempt := range r.Next {
+		if other := attempt.Rule.Primary; other != node && r.timelineOfPromoted(other, history) == 0 {
+			all = append(all, GivenUp{Node: other, At: attempt.At})
 		}
 	}
 	return all
@@ -265,30 +304,42 @@ func containsTimeline(past []Promotion, t wal.Timeline) bool {
 	return slices.ContainsFunc(past, func(p Promotion) bool { return p.Timeline == t })
 }
 
-// timelineOfPromoted returns the ancestor timeline of h that an unfinished promotion of the node promoted began, or 0 if there is
-// none.
-func (r *Record) timelineOfPromoted(promoted string, h wal.History) wal.Timeline {
-	for n, parent := range h.Ancestors[:len(h.Ancestors)-1] {
-		for _, a := range r.Next {
-			if a.Rule.Primary == promoted && parent.Timeline == a.At.Timeline && parent.End <= a.At.LSN {
-				return h.Ancestors[n+1].Timeline
+// timelineOfPromoted returns the ancestor timeline in history that an unfinished promotion of node began, or 0 if there
+// is none.
+func (r *Record) timelineOfPromoted(node string, history wal.History) wal.Timeline {
+	// The last ancestor is left out: it leads to the timeline of history itself, which the present primary began.
+	for n, parent := range history.Ancestors[:len(history.Ancestors)-1] {
+		for _, attempt := range r.Next {
+			// A new timeline begins where the node's WAL ended, or slightly before.
+			leftByAttempt := parent.Timeline == attempt.At.Timeline && parent.End <= attempt.At.LSN
+			if attempt.Rule.Primary == node && leftByAttempt {
+				return history.Ancestors[n+1].Timeline
 			}
 		}
 	}
 	return 0
 }
 
-// KeepsFailingBack reports whether node has lost the primary's role by a failure three times in a row, and had taken it from a healthy
-// primary in between, as a location constraint has it do. Only its failures then keep it from interrupting the clients once more.
+// KeepsFailingBack reports whether node has lost the primary's role by a failure three times in a row, and has taken
+// the role back from a healthy primary in between.
+//
+// Example: a location constraint prefers n1. n1 fails, and n2 takes over. The repair clears the failures of n1, so
+// Pacemaker moves the role back, and n1 fails again. Each round interrupts the clients twice. Only the failures of n1
+// keep it from another round, so they must then not be cleared.
 func (r Record) KeepsFailingBack(node string) bool {
 	const rounds = 3
 	moves := slices.DeleteFunc(slices.Clone(r.Past), func(p Promotion) bool { return p.From == p.To })
 	if len(moves) < 2*rounds-1 {
 		return false
 	}
+	// From the latest move backwards, node must have failed, taken the role back, failed, taken it back, and failed.
 	for n, p := range moves[:2*rounds-1] {
-		failed, tookBack := p.From == node && p.Cause == CauseFailed, p.To == node && (p.Cause == CauseMoved || p.Cause == CauseSwitched)
-		if n%2 == 0 && !failed || n%2 == 1 && !tookBack {
+		fromHealthyPrimary := p.Cause == CauseMoved || p.Cause == CauseSwitched
+		fits := p.From == node && p.Cause == CauseFailed
+		if n%2 == 1 {
+			fits = p.To == node && fromHealthyPrimary
+		}
+		if !fits {
 			return false
 		}
 	}

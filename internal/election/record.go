@@ -10,12 +10,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// MaxAncestors is how many of a timeline's latest ancestors a record or a ballot names. The limit keeps the value short. A
-// node that has missed more promotions than that cannot be told from a diverged one, and must be rebuilt.
+// MaxAncestors is how many of a timeline's latest ancestors a record or a ballot names. The limit keeps the value
+// short. A node that has missed more promotions than that cannot be told from a diverged node, and must be rebuilt.
 const MaxAncestors = 16
 
-// Record is the cluster's own account of its WAL: which timeline is the cluster's, which node began it, and which standbys
-// must confirm its commits. It is stored as one cluster property, and every election checks the votes against it.
+// Record is the cluster's own account of its WAL: which timeline is the cluster's, which node began it, and which
+// standbys must confirm its commits. It is stored as one cluster property, and every election checks the votes against
+// it.
 //
 // A promotion writes it twice. Promoting is written before the server is told to promote, so that a timeline which was
 // begun, and perhaps written to, is known to be the cluster's even if its node is never seen again. Promoted is written
@@ -25,28 +26,29 @@ type Record struct {
 	Node    string      // the node that was promoted, and began the timeline
 	History wal.History // the history of that timeline, with at most MaxAncestors
 
-	// System is the system identifier of the cluster's data. An older agent drops it, and the next newer primary adds it again.
+	// System is the system identifier of the cluster's data. An older agent drops it, and the next newer primary adds
+	// it again.
 	System string
 
-	// Majority is the number of nodes if no primary goes on alone unless at least half of them know, and otherwise zero; see
-	// Uninformed. An older agent drops it.
+	// Majority is the number of nodes if no primary continues alone unless at least half of them know, and otherwise
+	// zero; see Uninformed. An older agent drops it.
 	Majority uint64
 
 	// Revision counts the changes of the rules under one serial. With a list that the agent manages it is set from the
 	// start.
 	Revision uint64
 
-	// Sync are the rules under which commits may have been acknowledged: the current one, then older ones, the newest
-	// first. An older rule stays as long as a commit that it acknowledged may be on none of the current rule's standbys.
-	// An election must satisfy all of them.
+	// Sync are the rules under which commits may have been acknowledged: the current rule, then older rules, the newest
+	// first. An older rule stays as long as a commit that it acknowledged may be on none of the current rule's
+	// standbys: see Update. An election must satisfy all of them.
 	Sync []Rule
 
-	// Next are the promotions that were begun since and not seen to end, in the order in which they began. Their rules
-	// count as well.
+	// Next are the unfinished promotions: they were begun after the promotion of Node, and not seen to end. They are in
+	// the order in which they began. Their rules count as well.
 	Next []Attempt
 
-	// Reserved is the timeline that the last promotion which skipped numbers set out to begin, as long as History has not
-	// reached it; otherwise zero. See Skipping.
+	// Reserved is the timeline that the last promotion which skipped numbers set out to begin, as long as History has
+	// not reached it; otherwise zero. See Skipping.
 	Reserved wal.Timeline
 
 	// AloneSince is the Unix time since which the primary has acknowledged commits alone; see AloneRule. No decision
@@ -64,38 +66,52 @@ type Attempt struct {
 	History wal.History  // the history of At's timeline, with at most MaxAncestors
 }
 
-// Promoting returns the record to write before the winner of an election is promoted. rule is the one under which the
+// Promoting returns the record to write before the winner of an election is promoted. rule is the rule under which the
 // winner will acknowledge commits. The result is empty if there is no record to add to.
+//
+// Example: n1 is lost. n2 is promoted, acknowledges a commit that n3 confirms, and is lost before its first monitor. n1
+// returns. Without the entry in Next, the record would still name n1 as the last primary, and the vote of n1 would
+// settle it.
 func (r *Record) Promoting(winner Vote, rule Rule) Record {
 	if r == nil {
 		return Record{}
 	}
-	n := r.clone()
-	n.Serial, n.Revision, n.System = n.Serial+1, 0, cmp.Or(n.System, winner.System)
-	h, found := winner.History.Until(winner.Position.Timeline)
+	begun := r.clone()
+	// The new serial makes all earlier votes stale. In the example, n3's vote for n2 lacks the commit that n3 has
+	// confirmed since, so it must not count in the next election.
+	begun.Serial, begun.Revision = r.Serial+1, 0
+	begun.System = cmp.Or(r.System, winner.System)
+	history, found := winner.History.Until(winner.Position.Timeline)
 	if !found {
-		h = wal.History{Timeline: winner.Position.Timeline}
+		history = wal.History{Timeline: winner.Position.Timeline}
 	}
-	n.Next = append(n.Next, Attempt{Rule: rule.withPrimary(winner.Node), At: winner.Position, History: h.Latest(MaxAncestors)})
-	return n
+	begun.Next = append(begun.Next, Attempt{
+		Rule: rule.withPrimary(winner.Node), At: winner.Position, History: history.Latest(MaxAncestors),
+	})
+	return begun
 }
 
-// Promoted returns the record to write once node has begun the timeline of h. It is written after a promotion, and by a
-// primary that finds no record, or one that names another node. Earlier rules stay until Update finds them obsolete.
-func (r *Record) Promoted(node string, h wal.History, rule Rule) Record {
-	n := Record{Serial: 1, Node: node, History: h.Latest(MaxAncestors), Sync: []Rule{rule.withPrimary(node)}}
+// Promoted returns the record to write once node has begun the timeline of history. It is written after a promotion,
+// and by a primary that finds no record, or a record that names another node.
+func (r *Record) Promoted(node string, history wal.History, rule Rule) Record {
+	ended := Record{Serial: 1, Node: node, History: history.Latest(MaxAncestors), Sync: []Rule{rule.withPrimary(node)}}
 	if r != nil {
-		n.Serial, n.Majority = r.Serial+1, r.Majority
-		n.keepUncovered(r.rules())
-		if r.Reserved > h.Timeline {
-			n.Reserved = r.Reserved
+		ended.Serial, ended.Majority = r.Serial+1, r.Majority
+		// Earlier rules stay until Update or Keep finds them obsolete. Example: n1 needed 1 of n2, n3, and only n2 has
+		// confirmed its last commit. n2 is promoted, needs 1 of n3, and is lost before n3 has caught up. The vote of n3
+		// settles the new rule, but n3 lacks the commit.
+		ended.keepUncovered(r.rules())
+		// Example: n2 sets out to begin timeline 9 and is lost, and n1 stays the primary on timeline 4. n2 may have
+		// begun timeline 9, so the next promotion must still skip that number.
+		if r.Reserved > history.Timeline {
+			ended.Reserved = r.Reserved
 		}
-		if r.KnowsAsPrimary(node, h) { // any other primary may have other data, as after pg_upgrade
-			n.System = r.System
+		if r.KnowsAsPrimary(node, history) { // any other primary may have other data, as after pg_upgrade
+			ended.System = r.System
 		}
 	}
-	n.Past = r.pastAfter(node, n.History)
-	return n
+	ended.Past = r.pastAfter(node, ended.History)
+	return ended
 }
 
 // Describes reports whether the record names node as the primary, on the timeline with history h.
@@ -103,49 +119,58 @@ func (r *Record) Describes(node string, h wal.History) bool {
 	return r != nil && r.Node == node && r.History.Same(h)
 }
 
-// Update returns the record that the primary's monitor should write, and whether it differs from r. rule is the primary's
-// current rule. since is an LSN that the primary reached after rule took effect, or zero if none is known yet. flushed is
-// each standby's flush LSN, by application name. Once as many standbys as rule needs have flushed up to since, they have
-// everything that an older rule acknowledged, and the older rules are dropped.
+// Update returns the record that the primary's monitor should write, and whether it differs from r. It follows a list
+// that the administrator sets; Keep is for a list that the agent manages.
+//
+// rule is the primary's current rule. since is an LSN that the primary reached after rule took effect, or zero if none
+// is known yet. flushed is each standby's flush LSN, by application name.
+//
+// Example: the administrator changes the list of n1 from n2 to n3, while n3 lags. Then n1 is lost. The vote of n3
+// settles the new rule, but the last commits under the old rule are only on n2. So the old rule stays beside the new
+// rule until n3 has flushed up to since.
 func (r Record) Update(rule Rule, since wal.LSN, flushed map[string]wal.LSN) (Record, bool) {
 	rule = rule.withPrimary(r.Node)
 	if len(r.Sync) == 0 || !r.Sync[0].Same(rule) {
-		n := r.clone()
-		n.Sync = []Rule{rule}
-		n.keepUncovered(r.Sync)
-		return n, true
+		// The list has changed. Record the new rule, and keep the older rules.
+		updated := r.clone()
+		updated.Sync = []Rule{rule}
+		updated.keepUncovered(r.Sync)
+		return updated, true
 	}
 	if len(r.Sync) == 1 || since == 0 || rule.countFlushed(since, flushed) < rule.Need {
 		return r, false
 	}
-	n := r.clone()
-	n.Sync = n.Sync[:1]
-	return n, true
+	// Every commit under an older rule lies before since. As many standbys as the current rule needs have flushed that
+	// far, so the old commits are now as safe as new commits.
+	updated := r.clone()
+	updated.Sync = updated.Sync[:1]
+	return updated, true
 }
 
-// countFlushed returns how many of the rule's standbys have flushed up to l.
-func (r Rule) countFlushed(l wal.LSN, flushed map[string]wal.LSN) int {
-	n := 0
+// countFlushed returns how many of the rule's standbys have flushed up to lsn.
+func (r Rule) countFlushed(lsn wal.LSN, flushed map[string]wal.LSN) int {
+	count := 0
 	for _, name := range r.Of {
 		for application, at := range flushed {
-			if sameName(name, application) && at >= l {
-				n++
-				break
+			if sameName(name, application) && at >= lsn {
+				count++
+				break // n2 and N2 are one standby
 			}
 		}
 	}
-	return n
+	return count
 }
 
-// keepUncovered appends those of the older rules, newest first, that no newer rule covers. If the current rule is asynchronous it
-// keeps none: an administrator who turns synchronous replication off wants no election to wait.
+// keepUncovered appends each of the older rules, newest first, that no newer rule covers. Promoted and Update have
+// examples of the commits that an election would overlook otherwise.
 func (r *Record) keepUncovered(older []Rule) {
 	if r.Sync[0].Need == 0 {
+		// An administrator who turns synchronous replication off wants no election to wait.
 		return
 	}
-	for _, o := range older {
-		if o.Need > 0 && !slices.ContainsFunc(r.Sync, func(n Rule) bool { return n.covers(o) }) {
-			r.Sync = append(r.Sync, o)
+	for _, old := range older {
+		if old.Need > 0 && !slices.ContainsFunc(r.Sync, func(newer Rule) bool { return newer.covers(old) }) {
+			r.Sync = append(r.Sync, old)
 		}
 	}
 }
@@ -165,6 +190,7 @@ func (r *Record) rules() (rules []Rule) {
 	if r == nil {
 		return nil
 	}
+	// A node whose promotion is unfinished may have acknowledged commits already: see the example at Promoting.
 	for _, a := range slices.Backward(r.Next) {
 		rules = append(rules, a.Rule)
 	}
@@ -210,26 +236,30 @@ func (r Record) String() string {
 // ErrRecord is wrapped by the error for a record that cannot be parsed.
 var ErrRecord = errors.New("the cluster's record")
 
-// ParseRecord parses the text that String returns. It ignores unknown labels.
-func ParseRecord(s string) (Record, error) {
-	l := readLabels(s, "sync", "next")
-	r := Record{Serial: l.number("serial", true), History: l.history(), Revision: l.number("revision", false)}
-	if node, found := l.text("node", true); found {
-		r.Node = l.name(node)
+// ParseRecord parses the text that String returns. It ignores unknown labels. Example:
+//
+//	serial=17 timeline=5 node=n2 from=4@0/5000060 revision=3 sync=n2:1:n1,n3 system=7300000000000000001
+func ParseRecord(text string) (Record, error) {
+	fields := readLabels(text, "sync", "next")
+	record := Record{
+		Serial: fields.number("serial", true), History: fields.history(), Revision: fields.number("revision", false),
 	}
-	for _, s := range l.values["sync"] {
-		r.Sync = append(r.Sync, l.rule("sync", s))
+	if node, found := fields.text("node", true); found {
+		record.Node = fields.name(node)
 	}
-	for _, s := range l.values["next"] {
-		r.Next = append(r.Next, l.attempt("next", s))
+	for _, value := range fields.values["sync"] {
+		record.Sync = append(record.Sync, fields.rule("sync", value))
 	}
-	r.System, r.Reserved, r.AloneSince = l.system(), l.timeline("reserved", false), l.number("alone", false)
-	r.Majority = l.number("majority", false)
-	if past, found := l.text("past", false); found {
-		r.Past = readPast(past)
+	for _, value := range fields.values["next"] {
+		record.Next = append(record.Next, fields.attempt("next", value))
 	}
-	if l.err != nil {
-		return Record{}, fmt.Errorf("%w %q: %w", ErrRecord, clip(s), l.err)
+	record.System, record.Reserved = fields.system(), fields.timeline("reserved", false)
+	record.AloneSince, record.Majority = fields.number("alone", false), fields.number("majority", false)
+	if past, found := fields.text("past", false); found {
+		record.Past = readPast(past)
 	}
-	return r, nil
+	if fields.err != nil {
+		return Record{}, fmt.Errorf("%w %q: %w", ErrRecord, clip(text), fields.err)
+	}
+	return record, nil
 }

@@ -11,8 +11,8 @@ import (
 // promotes the highest; a negative score is never promoted.
 const (
 	ScorePrimary      = 1001  // the primary itself
-	ScoreBest         = 1000  // the standby furthest ahead; the next ones 990, 980, ...
-	ScoreStep         = 10    //
+	ScoreBest         = 1000  // the standby furthest ahead; the next standbys get 990, 980, ...
+	ScoreStep         = 10    // from one standby to the next
 	ScoreFirstStart   = 1     // the former primary, while no node has a score yet
 	ScoreNotReady     = -1    // connected, but still being set up, or lagging too far
 	ScoreSuspended    = -2    // could be promoted, but an election waits for somebody's vote
@@ -20,11 +20,11 @@ const (
 
 	// ScoreBanned is Pacemaker's -INFINITY, which no location rule can outweigh. A node gets it when a switchover to it
 	// was cancelled, or when it was chosen although another node has more WAL, and keeps it until it is seen streaming.
-	// Otherwise Pacemaker would retry the administrator's constraint for it again and again.
+	// Otherwise Pacemaker would retry the administrator's constraint for it again and again: see atMost.
 	ScoreBanned = -1_000_000
 
-	// ScoreBannedSuspended equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent that the
-	// node has enough WAL to be promoted, and that the election only waits for a vote.
+	// ScoreBannedSuspended equals ScoreBanned for Pacemaker, which knows nothing below -INFINITY. It tells the agent
+	// that the node has enough WAL to be promoted, and that the election only waits for a vote.
 	ScoreBannedSuspended = ScoreBanned - 1
 
 	// ScoreNever is -INFINITY, too. It is for a standby that would have a positive score, but may not be the primary.
@@ -51,105 +51,124 @@ type ScoreInput struct {
 
 	NeverPrimary []string       // nodes that may not be promoted
 	Priority     map[string]int // comes before the amount of WAL
-	Cascading    []string       // meant to stream from another standby: last among those of their priority
+	Cascading    []string       // meant to stream from another standby: last among the nodes of their priority
 }
 
-// rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the order
-// changes at every monitor, and each score that is written makes Pacemaker compute a transition. The vote before a
-// promotion compares exactly.
+// rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the
+// order changes at every monitor, and each score that is written makes Pacemaker compute a transition. The vote before
+// a promotion compares exactly.
 const rankTolerance = 1 << 20
 
-// Scores returns the promotion score of every node.
-func Scores(s ScoreInput) map[string]int {
-	scores := map[string]int{s.Primary: ScorePrimary}
-	for _, node := range s.Nodes {
-		if node == s.Primary {
+// Scores returns the promotion score of every node. The scores only choose Pacemaker's candidate; the election decides
+// whether the candidate is promoted.
+func Scores(input ScoreInput) map[string]int {
+	scores := map[string]int{input.Primary: ScorePrimary}
+	for _, node := range input.Nodes {
+		if node == input.Primary {
 			continue
 		}
-		scores[node] = s.atMost(node, ScoreNotConnected)
+		scores[node] = input.atMost(node, ScoreNotConnected)
 	}
 	var ranked []string
-	for _, standby := range order(s) {
-		if !standby.Ready || s.MaxLag > 0 && lag(s.Current, standby.Written) > s.MaxLag {
-			scores[standby.Node] = s.atMost(standby.Node, ScoreNotReady)
+	for _, standby := range order(input) {
+		lagsTooFar := input.MaxLag > 0 && lag(input.Current, standby.Written) > input.MaxLag
+		if !standby.Ready || lagsTooFar {
+			scores[standby.Node] = input.atMost(standby.Node, ScoreNotReady)
 			continue
 		}
-		if slices.Contains(s.NeverPrimary, standby.Node) {
+		if slices.Contains(input.NeverPrimary, standby.Node) {
 			scores[standby.Node] = ScoreNever
 			continue
 		}
 		ranked = append(ranked, standby.Node)
 	}
+	// The sorts are stable, so the last sort weighs most: first the priority, then streaming directly from the primary,
+	// and then the amount of WAL.
 	sort.SliceStable(ranked, func(i, j int) bool {
-		return !slices.Contains(s.Cascading, ranked[i]) && slices.Contains(s.Cascading, ranked[j])
+		return !slices.Contains(input.Cascading, ranked[i]) && slices.Contains(input.Cascading, ranked[j])
 	})
-	sort.SliceStable(ranked, func(i, j int) bool { return s.Priority[ranked[i]] > s.Priority[ranked[j]] })
-	for i, node := range append(ranked, kept(s)...) {
+	sort.SliceStable(ranked, func(i, j int) bool { return input.Priority[ranked[i]] > input.Priority[ranked[j]] })
+	for i, node := range append(ranked, kept(input)...) {
 		scores[node] = max(ScoreBest-i*ScoreStep, ScoreFirstStart)
 	}
 	return scores
 }
 
-// atMost returns score for a node that may not be promoted, unless the node is banned: a ban stays.
-func (s ScoreInput) atMost(node string, score int) int {
-	if s.Previous[node] <= ScoreBanned && s.Previous[node] != ScoreNever {
+// atMost returns score for a node that may not be promoted, unless the node is banned: a ban stays until the node
+// streams.
+//
+// Example: an administrator moves the primary's role from n1 to n2. n2 lacks WAL, so the switchover is cancelled, and
+// n2 is banned. The constraint of the move stays, and outweighs any finite score. If n2 got ScoreNotConnected now,
+// Pacemaker would demote the healthy n1 again.
+func (input ScoreInput) atMost(node string, score int) int {
+	if input.Previous[node] <= ScoreBanned && input.Previous[node] != ScoreNever {
 		return ScoreBanned
 	}
 	return score
 }
 
-// kept returns the nodes of Kept whose standbys are not ready yet, ordered by score. It leaves out those that could not be
-// promoted before either.
-func kept(s ScoreInput) []string {
+// kept returns the nodes of Kept whose standbys are not ready yet, ordered by score. It leaves out the nodes that could
+// not be promoted before either.
+//
+// Example: n2 is promoted, and n3 needs some seconds to connect to it. If n3 got a negative score meanwhile and n2 were
+// lost, Pacemaker would have no candidate.
+func kept(input ScoreInput) []string {
 	var nodes []string
-	for _, node := range s.Kept {
-		ready := slices.ContainsFunc(s.Standbys, func(b Standby) bool { return b.Node == node && b.Ready })
-		promotable := (s.Previous[node] >= 0 || s.Previous[node] == ScoreSuspended) && !slices.Contains(s.NeverPrimary, node)
-		if node != s.Primary && slices.Contains(s.Nodes, node) && !ready && promotable {
+	for _, node := range input.Kept {
+		isOtherNode := node != input.Primary && slices.Contains(input.Nodes, node)
+		ready := slices.ContainsFunc(input.Standbys, func(s Standby) bool { return s.Node == node && s.Ready })
+		wasPromotable := input.Previous[node] >= 0 || input.Previous[node] == ScoreSuspended
+		promotable := wasPromotable && !slices.Contains(input.NeverPrimary, node)
+		if isOtherNode && !ready && promotable {
 			nodes = append(nodes, node)
 		}
 	}
-	sort.SliceStable(nodes, func(i, j int) bool { return s.Previous[nodes[i]] > s.Previous[nodes[j]] })
+	sort.SliceStable(nodes, func(i, j int) bool { return input.Previous[nodes[i]] > input.Previous[nodes[j]] })
 	return nodes
 }
 
-// order returns the standbys, the furthest ahead first. Among those within the same rankTolerance bytes, synchronous ones
-// come first, and then the current scores decide.
-func order(s ScoreInput) []Standby {
-	standbys := onePerNode(s)
+// order returns the standbys, the furthest ahead first. Among standbys within the same rankTolerance bytes, the
+// synchronous standbys come first, and then the current scores decide.
+func order(input ScoreInput) []Standby {
+	standbys := onePerNode(input)
 	head := wal.LSN(0)
-	for _, b := range standbys {
-		head = max(head, b.Written)
+	for _, standby := range standbys {
+		head = max(head, standby.Written)
 	}
 	sort.SliceStable(standbys, func(i, j int) bool {
 		a, b := standbys[i], standbys[j]
-		if x, y := lag(head, a.Written)/rankTolerance, lag(head, b.Written)/rankTolerance; x != y {
-			return x < y
+		if lagA, lagB := lag(head, a.Written)/rankTolerance, lag(head, b.Written)/rankTolerance; lagA != lagB {
+			return lagA < lagB
 		}
 		if a.Sync != b.Sync {
 			return a.Sync
 		}
-		if p, q := s.Previous[a.Node], s.Previous[b.Node]; p != q {
-			return p > q
+		if scoreA, scoreB := input.Previous[a.Node], input.Previous[b.Node]; scoreA != scoreB {
+			return scoreA > scoreB
 		}
 		return a.Node < b.Node
 	})
 	return standbys
 }
 
-// onePerNode returns each node's best connection. After a connection breaks, its row stays until wal_sender_timeout. A
-// standby whose name is no cluster node's, or is the primary's own, is left out.
-func onePerNode(s ScoreInput) []Standby {
+// onePerNode returns each node's best connection. A standby whose name is no cluster node's, or is the primary's own,
+// is left out.
+//
+// Example: the connection of n2 breaks, and n2 connects again. Its old row stays in pg_stat_replication until
+// wal_sender_timeout, and would make n2 seem to lag.
+func onePerNode(input ScoreInput) []Standby {
 	best := map[string]Standby{}
-	for _, b := range s.Standbys {
-		old, seen := best[b.Node]
-		if slices.Contains(s.Nodes, b.Node) && b.Node != s.Primary && (!seen || better(b, old)) {
-			best[b.Node] = b
+	for _, standby := range input.Standbys {
+		isOtherNode := slices.Contains(input.Nodes, standby.Node) && standby.Node != input.Primary
+		old, seen := best[standby.Node]
+		isBestSoFar := !seen || better(standby, old)
+		if isOtherNode && isBestSoFar {
+			best[standby.Node] = standby
 		}
 	}
 	standbys := make([]Standby, 0, len(best))
-	for _, b := range best {
-		standbys = append(standbys, b)
+	for _, standby := range best {
+		standbys = append(standbys, standby)
 	}
 	return standbys
 }

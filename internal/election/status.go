@@ -5,9 +5,9 @@ import (
 	"strings"
 )
 
-// StatusCode is the prefix of a node's status, the one text in which its agent reports a problem with the instance (shown
-// by crm_mon -A). Agents and commands act on the code; the rest of the text is for people. The codes are words because
-// people read them too. They never change, because other releases on other nodes look for them.
+// StatusCode is the prefix of a node's status, the one text in which its agent reports a problem with the instance
+// (shown by crm_mon -A). Agents and commands act on the code; the rest of the text is for people. The codes are words
+// because people read them too. They never change, because other releases on other nodes look for them.
 type StatusCode string
 
 // The codes that an agent or a command acts on.
@@ -25,7 +25,7 @@ const (
 // Text returns a status that consists of this code and rest.
 func (c StatusCode) Text(rest string) string { return string(c) + rest }
 
-// IsClosed reports whether the code is that of a standby which needs a primary in order to accept connections.
+// IsClosed reports whether the code marks a standby that needs a primary in order to accept connections.
 func (c StatusCode) IsClosed() bool { return c == StatusClosed || c == StatusInconsistent }
 
 // NotPromoted begins the exit reason of a promotion that the election does not allow. The election's status follows.
@@ -48,21 +48,26 @@ func IsCatchUpFailure(status string) bool { return strings.HasPrefix(status, cat
 // noStreaming begins the status of a standby that has not streamed for some time.
 const noStreaming = "does not stream"
 
-// ShowsNoStreaming reports whether a status is such a standby's, and does not just say that it is not that far yet.
+// ShowsNoStreaming reports whether a status says that a standby has not streamed for some time. "does not stream yet"
+// does not count: that standby still replays the WAL that it was started with.
 func ShowsNoStreaming(status string) bool {
 	return strings.HasPrefix(status, noStreaming) && !strings.HasPrefix(status, noStreaming+" yet")
 }
 
-// closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name follows.
-const closedSourceStatus = "no WAL can be fetched from a standby that accepts no connections and may not be the primary: "
+// closedSourceStatus is part of the status of an election that lacks the WAL of a closed standby. The node's name
+// follows.
+const closedSourceStatus = "no WAL can be fetched from a standby that accepts no connections " +
+	"and may not be the primary: "
 
-// AwaitsClosedStandby reports whether a status says that the election lacks WAL which only a closed standby is known to have.
+// AwaitsClosedStandby reports whether a status says that the election lacks WAL which only a closed standby is known to
+// have.
 func AwaitsClosedStandby(status string) bool { return strings.Contains(status, closedSourceStatus) }
 
-// StatusCodeOf returns the code with which a status begins.
+// StatusCodeOf returns the code with which a status begins. For "waits for n1 or n3" that is StatusWaits.
 func StatusCodeOf(status string) StatusCode {
 	for _, code := range []StatusCode{
-		StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair, StatusStorageHangs, StatusClosed, StatusInconsistent,
+		StatusDiverged, StatusWaits, StatusNoneWithinLimit, StatusRepair,
+		StatusStorageHangs, StatusClosed, StatusInconsistent,
 	} {
 		if strings.HasPrefix(status, string(code)) {
 			return code

@@ -10,9 +10,9 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a minority,
-// or be replaced by an older copy. So each node stores the newest record that it has seen, and publishes what it has
-// stored.
+// The CIB carries the record from node to node, but is not trusted to keep it: a write may be lost, reach only a
+// minority, or be replaced by an older copy. So each node stores the newest record that it has seen, and publishes what
+// it has stored.
 
 // Version orders the records of a cluster.
 type Version struct{ Serial, Revision uint64 }
@@ -25,9 +25,9 @@ func (r *Record) Version() Version {
 	return Version{r.Serial, r.Revision}
 }
 
-// Before reports whether v is older than o.
-func (v Version) Before(o Version) bool {
-	return cmp.Or(cmp.Compare(v.Serial, o.Serial), cmp.Compare(v.Revision, o.Revision)) < 0
+// Before reports whether v is older than other.
+func (v Version) Before(other Version) bool {
+	return cmp.Or(cmp.Compare(v.Serial, other.Serial), cmp.Compare(v.Revision, other.Revision)) < 0
 }
 
 // Stored is what a node keeps on its own disk.
@@ -36,66 +36,83 @@ type Stored struct {
 
 	System string // the system identifier of the node's data; empty until its instance is started
 
-	// FlushedLSN is an LSN that the node's WAL has reached, or FlushedLSNUnknown. A vote below it proves nothing: see Vote.Under.
+	// FlushedLSN is an LSN that the node's WAL has reached, or FlushedLSNUnknown. A vote below it proves nothing: see
+	// Vote.Under.
 	FlushedLSN wal.LSN
 
 	// LastSerial is the highest serial that the node has seen, even of a deleted record. The next record continues from
-	// there, so that a node which missed the deletion cannot bring the old one back.
+	// there. Example: the record with serial 17 is deleted while n3 is off. If the next record began at 1, n3 would
+	// return with the higher serial, and bring the old record back.
 	LastSerial uint64
 
-	// VotedFor are the candidates that the node has voted for, and whose promotion it has not seen in a record. Each may
-	// have been promoted. A record that names another node does not rule that out: it may come from an earlier election.
+	// VotedFor are the candidates that the node has voted for, and whose promotion it has not seen in a record. Each
+	// may have been promoted. A record that names another node does not rule that out: it may come from an earlier
+	// election.
 	VotedFor CandidateTerms
 
-	// FollowsForeignPrimary means that, under the record's serial, the node has received WAL from a primary that the cluster did
-	// not promote.
+	// FollowsForeignPrimary means that, under the record's serial, the node has received WAL from a foreign primary,
+	// that is, a primary which the cluster did not promote.
 	FollowsForeignPrimary bool
 
-	// InMajority means that the node counts for Record.Majority: a primary has confirmed its record, and it was not Released since.
-	// Unlike StoredSummary.RecordIsCurrent, it outlasts a power loss and the loss of the quorum.
+	// InMajority means that the node counts for Record.Majority: a primary has confirmed its record, and it was not
+	// Released since. Unlike StoredSummary.RecordIsCurrent, it outlasts a power loss and the loss of the quorum.
 	InMajority bool
 }
 
-// InForce returns the record to use, given the one in the CIB, and whether the CIB's is out of date. A record without a
-// revision is either the first of its serial, or was written by an older agent, which drops the revision. In that case it
-// is unknown which of the two is newer, and the rules of both count.
-func (s Stored) InForce(cib Record) (r Record, outdated bool) {
+// InForce returns the record to use, given the record in the CIB, and whether the CIB's record is outdated.
+func (s Stored) InForce(cib Record) (inForce Record, outdated bool) {
 	own := s.Record
 	switch {
 	case own.Supersedes(&cib):
+		// The CIB has lost a promotion. Example: n2 replaces n1. Then n1 returns, and its older copy of the CIB wins.
+		// By that record n1 is the last primary, and its vote would settle an election without the commits of n2.
 		return *own, true
 	case !own.SamePromotion(&cib) || own.Revision <= cib.Revision:
 		return cib, false
 	}
-	r = own.clone()
+	// The CIB has lost a change of the rules. Example: revision 2 says that n1 is alone, and the CIB falls back to
+	// revision 1, "n1 needs 1 of n2". The vote of n2 would settle that rule.
+	inForce = own.clone()
+
+	// A record without a revision is either the first of its serial, or was written by an older agent, which drops the
+	// revision. It is then unknown which of the two records is newer, so the rules of both count.
 	for _, rule := range cib.Sync {
-		if cib.Revision == 0 && !slices.ContainsFunc(r.Sync, rule.Same) {
-			r.Sync = append(r.Sync, rule)
+		if cib.Revision == 0 && !slices.ContainsFunc(inForce.Sync, rule.Same) {
+			inForce.Sync = append(inForce.Sync, rule)
 		}
 	}
-	return r, true
+	return inForce, true
 }
 
-// AfterSeeing returns what the node stores after it has seen record r.
-func (s Stored) AfterSeeing(r Record) Stored {
-	if _, outdated := s.InForce(r); outdated {
+// AfterSeeing returns what the node stores after it has seen a record.
+func (s Stored) AfterSeeing(seen Record) Stored {
+	if _, outdated := s.InForce(seen); outdated {
 		return s
 	}
-	if s.IsEmpty() && r.System != "" { // it may have lost its system disk; under older agents, it may never have had the file
+	// A node that has stored nothing may have lost its system disk. Example: only n3 confirms a commit. n3 is then
+	// restored from an older backup, without its record file, and n1 is lost. The votes of n2 and n3 would settle the
+	// record, although neither has the commit. A record without a system identifier comes from an older agent, under
+	// which the node may never have had the file.
+	if s.IsEmpty() && seen.System != "" {
 		s.FlushedLSN = FlushedLSNUnknown
 	}
-	if s.Record == nil || s.Record.Serial != r.Serial {
-		s.VotedFor, s.FollowsForeignPrimary = s.VotedFor.without(r.LastToldToPromote()), false
+	// The vote for the node that the record shows as promoted is no longer needed. Any other vote stays. Example: n1
+	// votes for n2, later for n3, and only then sees the record of n2's promotion. n3 may have been promoted since.
+	if s.Record == nil || s.Record.Serial != seen.Serial {
+		s.VotedFor, s.FollowsForeignPrimary = s.VotedFor.without(seen.LastToldToPromote()), false
 	}
-	s.Record, s.LastSerial, s.InMajority = &r, max(s.LastSerial, r.Serial), s.InMajority && r.Majority > 0
+	s.Record, s.LastSerial = &seen, max(s.LastSerial, seen.Serial)
+
+	// Under a record without Majority, the primary may continue alone without telling this node.
+	s.InMajority = s.InMajority && seen.Majority > 0
 	return s
 }
 
 // Deleted returns what the node stores after it has seen that the administrator deleted the record.
 func (s Stored) Deleted() Stored { return Stored{System: s.System, LastSerial: s.LastSerial} }
 
-// ForSystem returns what the node stores for data with this system identifier. A record for other data is dropped: it belongs to
-// another cluster, or predates a major upgrade.
+// ForSystem returns what the node stores for data with this system identifier. A record for other data is dropped: it
+// belongs to another cluster, or predates a major upgrade.
 func (s Stored) ForSystem(system string) Stored {
 	if !s.IsAbout(system) {
 		s = s.Deleted()
@@ -104,37 +121,52 @@ func (s Stored) ForSystem(system string) Stored {
 	return s
 }
 
-// Voting returns what the node stores before it votes for candidates. known is what the nodes publish. The candidates are
-// allowed a later term than any other candidate in there, so that all voters name the same term.
+// Voting returns what the node stores before it votes for candidates. known is what the nodes publish.
+//
+// The candidates are allowed a later term than any other candidate. Example: n1 votes for n3 with term 1. n3 stores its
+// promotion, and is lost. n1 now votes for n2 with term 2, so the record of n3 does not win when n3 returns.
 func (s Stored) Voting(known map[string]StoredSummary, candidates ...string) Stored {
-	others := s.VotedFor
-	for _, k := range known {
-		others = others.with(k.VotedFor)
+	// The other nodes' votes count, too, so that all voters name the same term. Suppose that n2 has never voted for n3.
+	// By its own votes it would allow itself only term 1, and Confirm would make it wait for n3.
+	allVotes := s.VotedFor
+	for _, summary := range known {
+		allVotes = allVotes.with(summary.VotedFor)
 	}
-	term := others.without(candidates...).highest(s.Record.Version().Term()) + 1
+	term := allVotes.without(candidates...).highest(s.Record.Version().Term()) + 1
 	for _, node := range candidates {
 		s.VotedFor = s.VotedFor.with(CandidateTerms{node: term})
 	}
 	return s
 }
 
-// Confirmed returns what the node stores once it knows that the record's primary is still the primary, so no candidate was
-// promoted.
+// Confirmed returns what the node stores once it knows that the record's primary is still the primary, so no candidate
+// was promoted.
+//
+// Example: n3 votes for n2, but the switchover is cancelled, and n1 stays the primary. If n3 kept that vote, a later
+// election without n2 might have to allow for a promotion of n2 that never happened.
 func (s Stored) Confirmed() Stored {
 	s.VotedFor, s.FollowsForeignPrimary, s.InMajority = nil, false, s.Record != nil && s.Record.Majority > 0
 	return s
 }
 
-// MayHaveLeft reports whether a successor of the primary on timeline t may have been promoted: the record shows one, or the node has
-// voted for one and has not seen what came of it. During an unfinished promotion the replaced primary may be on any later timeline.
-func (s Stored) MayHaveLeft(t wal.Timeline) bool {
-	r := s.Record
-	if r == nil {
+// MayHaveLeft reports whether the cluster may have left a timeline, that is, whether a successor of the primary on that
+// timeline may have been promoted. A standby must then not stream from that primary: it would confirm commits that the
+// successor lacks.
+func (s Stored) MayHaveLeft(timeline wal.Timeline) bool {
+	record := s.Record
+	if record == nil {
 		return false
 	}
-	voted := len(s.VotedFor.without(r.Node)) > 0 && t <= r.History.Timeline ||
-		len(r.Next) > 0 && len(s.VotedFor.without(r.LastToldToPromote())) > 0
-	return voted || r.HasLeft(t, r.Successors()...)
+	// Example: n1 is wrongly reported as fenced, and keeps running. n3 votes for n2, and has not seen what came of
+	// that. n2 may be the primary by now, although the record on n3 still names n1.
+	votedAgainstPrimary := len(s.VotedFor.without(record.Node)) > 0 && timeline <= record.History.Timeline
+
+	// During an unfinished promotion the replaced primary may be on any later timeline. Example: the record has n1 on
+	// timeline 4, and the promotion of n2 as begun. n2 runs on timeline 5, and is wrongly reported as fenced. n3 votes
+	// for n1, so timeline 5 may have been left, too.
+	votedAgainstSuccessor := len(record.Next) > 0 && len(s.VotedFor.without(record.LastToldToPromote())) > 0
+
+	return votedAgainstPrimary || votedAgainstSuccessor || record.HasLeft(timeline, record.Successors()...)
 }
 
 // StoredSummary is the summary of its stored state that a node publishes, in a node attribute and with its vote.
@@ -144,84 +176,102 @@ type StoredSummary struct {
 	FollowsForeignPrimary bool
 	InMajority            bool
 
-	// RecordIsCurrent means that Pacemaker has not left the node's instance stopped since the primary last confirmed that its
-	// record is current, or since the cluster's first election. Such a node cannot have missed a change, because no primary
-	// proceeds without its confirmation: see Rule.MayChange and Record.BlockingNodes.
+	// RecordIsCurrent means that Pacemaker has not left the node's instance stopped since the primary last confirmed
+	// that the node's record is current, or since the cluster's first election. The node then cannot have missed a
+	// change, because no primary proceeds without its confirmation: see Rule.MayChange and Record.BlockingNodes.
+	//
+	// Otherwise its record may be outdated. Example: n2 is stopped, so n1 continues alone without waiting for n2 to
+	// store that. When n2 is started again, its record still says that n1 needs 1 of n2.
 	RecordIsCurrent bool
 }
 
 // StoredSummary returns the summary that the node publishes.
 func (s Stored) StoredSummary(recordIsCurrent bool) StoredSummary {
-	return StoredSummary{Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsForeignPrimary: s.FollowsForeignPrimary, InMajority: s.InMajority, RecordIsCurrent: recordIsCurrent}
+	return StoredSummary{
+		Version: s.Record.Version(), VotedFor: s.VotedFor, FollowsForeignPrimary: s.FollowsForeignPrimary,
+		InMajority: s.InMajority, RecordIsCurrent: recordIsCurrent,
+	}
 }
 
-// VouchesFor reports whether k, published by the record's primary, shows that a node which has stored this version has
-// missed nothing.
-func (k StoredSummary) VouchesFor(stored Version) bool {
-	return k.RecordIsCurrent && len(k.VotedFor) == 0 && k.Version.Serial == stored.Serial && !stored.Before(k.Version)
+// VouchesFor reports whether this summary, which the record's primary has published, shows that a standby with the
+// stored version has missed nothing. The standby's record then counts as current, and elections trust it.
+func (summary StoredSummary) VouchesFor(stored Version) bool {
+	// The primary must have missed nothing itself, and must not have voted. Example: n1 hands over, and votes for n2.
+	// n2 may be the primary by now, although n1 and the standby n3 have the same record.
+	isStillPrimary := summary.RecordIsCurrent && len(summary.VotedFor) == 0
+
+	// Example: n1 is alone by revision 2, and n3 has stored only revision 1, "n1 needs 1 of n3". If the record of n3
+	// counted as current and n1 were lost, n3 would be elected without the commits that n1 has acknowledged alone.
+	hasPrimarysRecord := summary.Version.Serial == stored.Serial && !stored.Before(summary.Version)
+	return isStillPrimary && hasPrimarysRecord
 }
 
 // HasVotedFor reports whether the node has stored a vote for a candidate.
-func (k *StoredSummary) HasVotedFor(candidate string) bool {
-	return k != nil && k.VotedFor[candidate] != 0
+func (summary *StoredSummary) HasVotedFor(candidate string) bool {
+	return summary != nil && summary.VotedFor[candidate] != 0
 }
 
-// String returns the text in which it is published:
+// String returns the text in which the summary is published. The label unbroken stands for RecordIsCurrent, majority
+// for InMajority, and outside for FollowsForeignPrimary:
 //
 //	stored=17.3 for=n2:1,n3:2 unbroken=yes
-func (k StoredSummary) String() string {
-	text := fmt.Sprintf("stored=%d.%d", k.Version.Serial, k.Version.Revision)
-	if len(k.VotedFor) > 0 {
-		names := make([]string, len(k.VotedFor))
-		for n, node := range k.VotedFor.Nodes() {
-			names[n] = fmt.Sprintf("%s:%d", escape(node), k.VotedFor[node])
+func (summary StoredSummary) String() string {
+	text := fmt.Sprintf("stored=%d.%d", summary.Version.Serial, summary.Version.Revision)
+	if len(summary.VotedFor) > 0 {
+		names := make([]string, len(summary.VotedFor))
+		for n, node := range summary.VotedFor.Nodes() {
+			names[n] = fmt.Sprintf("%s:%d", escape(node), summary.VotedFor[node])
 		}
 		text += " for=" + strings.Join(names, ",")
 	}
-	if k.RecordIsCurrent {
+	if summary.RecordIsCurrent {
 		text += " unbroken=yes"
 	}
-	if k.InMajority {
+	if summary.InMajority {
 		text += " majority=yes"
 	}
-	if k.FollowsForeignPrimary {
+	if summary.FollowsForeignPrimary {
 		text += " outside=yes"
 	}
 	return text
 }
 
 // ParseStoredSummary parses the text that String returns. It ignores unknown labels.
-func ParseStoredSummary(s string) (StoredSummary, error) {
-	l := readLabels(s)
-	k := l.knowledge()
-	if l.err != nil {
-		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", clip(s), l.err)
+func ParseStoredSummary(text string) (StoredSummary, error) {
+	fields := readLabels(text)
+	summary := fields.knowledge()
+	if fields.err != nil {
+		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", clip(text), fields.err)
 	}
-	return k, nil
+	return summary, nil
 }
 
-func (l *labels) knowledge() (k StoredSummary) {
+// knowledge parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has stored
+// serial 17 with revision 3, and a vote that lets n2 begin term 1.
+func (l *labels) knowledge() (summary StoredSummary) {
 	version, _ := l.text("stored", true)
 	serial, revision, _ := strings.Cut(version, ".")
-	var bad, alsoBad error
-	k.Version.Serial, bad = strconv.ParseUint(serial, 10, 64)
-	k.Version.Revision, alsoBad = strconv.ParseUint(revision, 10, 64)
-	if bad != nil || alsoBad != nil {
+	var serialErr, revisionErr error
+	summary.Version.Serial, serialErr = strconv.ParseUint(serial, 10, 64)
+	summary.Version.Revision, revisionErr = strconv.ParseUint(revision, 10, 64)
+	if serialErr != nil || revisionErr != nil {
 		l.fail("stored=%s: expected serial.revision", clip(version))
 	}
 	if names, found := l.text("for", false); found {
 		for vote := range strings.SplitSeq(names, ",") {
 			name, number, _ := strings.Cut(vote, ":")
 			term, err := strconv.ParseUint(number, 10, 32)
-			if err != nil || term == 0 {
+			if err != nil || term == 0 { // term 0 would mean no vote: see HasVotedFor
 				l.fail("for: %q: expected name:term", clip(vote))
 			}
-			k.VotedFor = k.VotedFor.with(CandidateTerms{l.name(name): Term(term)})
+			summary.VotedFor = summary.VotedFor.with(CandidateTerms{l.name(name): Term(term)})
 		}
 	}
 	recordIsCurrent, _ := l.text("unbroken", false)
-	outside, _ := l.text("outside", false)
-	majority, _ := l.text("majority", false)
-	k.RecordIsCurrent, k.FollowsForeignPrimary, k.InMajority = recordIsCurrent == "yes", outside == "yes", majority == "yes"
-	return k
+	followsForeignPrimary, _ := l.text("outside", false)
+	inMajority, _ := l.text("majority", false)
+	summary.RecordIsCurrent = recordIsCurrent == "yes"
+	summary.FollowsForeignPrimary = followsForeignPrimary == "yes"
+	summary.InMajority = inMajority == "yes"
+	return summary
 }

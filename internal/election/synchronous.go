@@ -6,14 +6,18 @@ import "slices"
 // with the guard on has every acknowledged commit.
 func (r *Record) Synchronous() bool { return r != nil && r.synchronous() }
 
-// PrimaryHasVoted reports whether votes contain one that the record's primary gave after its promotion.
+// PrimaryHasVoted reports whether votes contain a vote that the record's primary gave after its promotion. The serial
+// shows that: the vote with which the node won its own election has an earlier serial.
 func (r *Record) PrimaryHasVoted(votes []Vote) bool {
-	return r != nil && slices.ContainsFunc(votes, func(v Vote) bool { return sameName(v.Node, r.Node) && v.Serial == r.Serial })
+	return r != nil && slices.ContainsFunc(votes, func(v Vote) bool {
+		return sameName(v.Node, r.Node) && v.Serial == r.Serial
+	})
 }
 
-// SettledBy reports whether every acknowledged commit is provably on at least one of these voters.
+// SettledBy reports whether every acknowledged commit is provably on at least one of these voters. The voters must
+// settle each of the record's rules: see Rule.votesShort. With asynchronous replication no votes prove anything.
 func (r *Record) SettledBy(voters []string) bool {
-	return r.Synchronous() && !slices.ContainsFunc(r.rules(), func(s Rule) bool { return !s.settledBy(voters) })
+	return r.Synchronous() && !slices.ContainsFunc(r.rules(), func(rule Rule) bool { return !rule.settledBy(voters) })
 }
 
 // WaitsFor reports whether commits may wait for the confirmation of node, under the current rule.
@@ -24,14 +28,17 @@ func (r *Record) WaitsFor(node string) bool {
 // WaitsFor reports whether the confirmation of node counts for commits.
 func (r Rule) WaitsFor(node string) bool { return r.Need > 0 && containsName(r.Listed(), node) }
 
-// PromotedLast reports whether node is known to be the last one promoted. It is false while another node's promotion is
-// unfinished: that node may be a primary, too.
+// PromotedLast reports whether node is known to be the last node that was promoted.
+//
+// It is false while another node's promotion is unfinished. Example: the record names n1, and shows that n2 was told to
+// promote. n2 may be a primary by now, with commits that n1 lacks.
 func (r *Record) PromotedLast(node string) bool {
-	return r != nil && r.Node == node && !slices.ContainsFunc(r.Next, func(a Attempt) bool { return !sameName(a.Rule.Primary, node) })
+	isOfOtherNode := func(a Attempt) bool { return !sameName(a.Rule.Primary, node) }
+	return r != nil && r.Node == node && !slices.ContainsFunc(r.Next, isOfOtherNode)
 }
 
-// Forecast is how an election without the primary would end, by the record's rules. It assumes that the voters are unbroken, as
-// standbys are that have streamed for a few seconds.
+// Forecast is how an election without the primary would end, by the record's rules. It assumes that each voter's record
+// is current, as is true of a standby that has streamed for a few seconds.
 type Forecast int
 
 // The forecasts.

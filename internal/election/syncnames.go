@@ -63,38 +63,40 @@ func (t nameToken) String() string {
 	return strconv.Quote(clip(t.text))
 }
 
-func scanNames(s string) (tokens []nameToken, err error) {
-	for s != "" {
-		var t nameToken
+// scanNames splits a setting into tokens. ANY 1 (n2, "n-3") becomes the keyword ANY, the number 1, a sign, the name n2,
+// a sign, the name n-3, and a sign.
+func scanNames(rest string) (tokens []nameToken, err error) {
+	for rest != "" {
+		var token nameToken
 		length := 1
-		switch c := s[0]; {
+		switch c := rest[0]; {
 		case strings.IndexByte(" \t\n\r\f\v", c) >= 0:
-			s = s[1:]
+			rest = rest[1:]
 			continue
 		case c == '"':
-			t.kind = tokenName
-			if t.text, length, err = scanQuoted(s); err != nil {
+			token.kind = tokenName
+			if token.text, length, err = scanQuoted(rest); err != nil {
 				return nil, err
 			}
 		case strings.IndexByte(",()", c) >= 0:
-			t = nameToken{tokenSign, s[:1]}
+			token = nameToken{tokenSign, rest[:1]}
 		case c == '*':
-			t = nameToken{tokenName, "*"}
+			token = nameToken{tokenName, "*"}
 		case isDigit(c):
-			length = runLength(s, isDigit)
-			t = nameToken{tokenNumber, s[:length]}
+			length = runLength(rest, isDigit)
+			token = nameToken{tokenNumber, rest[:length]}
 		case isNameStart(c):
-			length = runLength(s, isNamePart)
-			t = keywordOrName(s[:length])
+			length = runLength(rest, isNamePart)
+			token = keywordOrName(rest[:length])
 		default:
 			return nil, fmt.Errorf("unexpected %q; a name with it needs double quotes", c)
 		}
-		tokens, s = append(tokens, t), s[length:]
+		tokens, rest = append(tokens, token), rest[length:]
 	}
 	return tokens, nil
 }
 
-// scanQuoted reads a quoted name, and the length it has with its quotes.
+// scanQuoted reads the quoted name with which s begins, and its length with the quotes. "a""b" is the name a"b.
 func scanQuoted(s string) (name string, length int, err error) {
 	var b strings.Builder
 	for i := 1; i < len(s); i++ {
@@ -123,7 +125,9 @@ func keywordOrName(s string) nameToken {
 
 func isDigit(c byte) bool { return c >= '0' && c <= '9' }
 func isNameStart(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
+	isLower, isUpper := c >= 'a' && c <= 'z', c >= 'A' && c <= 'Z'
+	isLetter := isLower || isUpper
+	return isLetter || c == '_' || c >= 0x80
 }
 func isNamePart(c byte) bool { return isNameStart(c) || isDigit(c) || c == '$' }
 
@@ -156,31 +160,36 @@ func (p *nameParser) peek(n int) nameToken {
 	return p.tokens[n]
 }
 
-func (p *nameParser) config() (s StandbyNames, err error) {
-	s = StandbyNames{Need: 1, Priority: true}
-	first := p.peek(0).kind
-	if first == tokenAny || first == tokenFirst {
+// config parses the whole setting: ANY 1 (n2, n3), FIRST 1 (n2, n3), 1 (n2, n3), or just n2, n3.
+func (p *nameParser) config() (parsed StandbyNames, err error) {
+	parsed = StandbyNames{Need: 1, Priority: true}
+	first, second := p.peek(0), p.peek(1)
+	hasKeyword := first.kind == tokenAny || first.kind == tokenFirst
+
+	// Digits are also a name. They are the number of standbys in 2 (n2, n3), and a standby's name in 2, n3.
+	beginsWithCount := first.kind == tokenNumber && second.kind == tokenSign && second.text == "("
+	if hasKeyword {
 		p.next()
-		s.Priority = first == tokenFirst
+		parsed.Priority = first.kind == tokenFirst
 	}
-	if first == tokenAny || first == tokenFirst || first == tokenNumber && p.peek(1).text == "(" && p.peek(1).kind == tokenSign {
-		if s.Need, err = p.number(); err != nil {
-			return s, err
+	if hasKeyword || beginsWithCount {
+		if parsed.Need, err = p.number(); err != nil {
+			return parsed, err
 		}
 		if err = p.sign("("); err != nil {
-			return s, err
+			return parsed, err
 		}
-		if s.Names, err = p.list(); err != nil {
-			return s, err
+		if parsed.Names, err = p.list(); err != nil {
+			return parsed, err
 		}
 		err = p.sign(")")
 	} else {
-		s.Names, err = p.list()
+		parsed.Names, err = p.list()
 	}
 	if rest := p.next(); err == nil && rest.kind != tokenEnd {
 		err = fmt.Errorf("expected the end, found %s", rest)
 	}
-	return s, err
+	return parsed, err
 }
 
 func (p *nameParser) number() (int, error) {
@@ -202,6 +211,7 @@ func (p *nameParser) sign(want string) error {
 	return nil
 }
 
+// list parses names that are separated by commas, as in n2, n3.
 func (p *nameParser) list() (names []string, err error) {
 	for {
 		t := p.next()

@@ -17,51 +17,60 @@ func ParseSyncSpec(text string) (SyncSpec, error) {
 }
 
 // IsSet reports whether the list differs from the zero value.
-func (w SyncSpec) IsSet() bool { return w.Need > 0 }
+func (spec SyncSpec) IsSet() bool { return spec.Need > 0 }
 
-// HasName reports whether the list has a node's name. The entry * is none.
-func (w SyncSpec) HasName(node string) bool { return containsName(w.Names, node) }
+// HasName reports whether the list has a node's name. The entry * is not a name.
+func (spec SyncSpec) HasName(node string) bool { return containsName(spec.Names, node) }
 
-// Eligible returns others without the excluded nodes. If too few are left, it returns all of others: to exclude a node must not
-// put a commit on fewer nodes.
-func (w SyncSpec) Eligible(others, excluded []string) []string {
-	if left := except(others, excluded...); len(left) >= max(w.Need, 1) {
+// Eligible returns others without the excluded nodes. If too few are left, it returns all of others: to exclude a node
+// must not put a commit on fewer nodes.
+//
+// Example: sync_standbys is ANY 2 (*), n1 is the primary, and n3 is excluded. Without n3, commits would wait for n2
+// only, and be gone if n1 and n2 were lost.
+func (spec SyncSpec) Eligible(others, excluded []string) []string {
+	if left := except(others, excluded...); len(left) >= max(spec.Need, 1) {
 		return left
 	}
 	return others
 }
 
 // index returns the index at which the list matches node, by name or by *. A node that does not match comes last.
-func (w SyncSpec) index(node string) int {
-	if at := slices.IndexFunc(w.Names, func(name string) bool { return isWildcard(name) || sameName(name, node) }); at >= 0 {
+func (spec SyncSpec) index(node string) int {
+	matches := func(name string) bool { return isWildcard(name) || sameName(name, node) }
+	if at := slices.IndexFunc(spec.Names, matches); at >= 0 {
 		return at
 	}
-	return len(w.Names)
+	return len(spec.Names)
 }
 
-// Rule returns the rule for a primary whose standbys are all available. If the list names too few of them, for example
-// because it names the primary itself, all standbys count: that must not put a commit on fewer nodes.
-func (w SyncSpec) Rule(primary string, others []string) Rule {
-	need := max(w.Need, 1)
-	named := slices.DeleteFunc(slices.Clone(others), func(node string) bool { return w.index(node) == len(w.Names) })
+// Rule returns the rule for a primary whose standbys are all available.
+func (spec SyncSpec) Rule(primary string, others []string) Rule {
+	need := max(spec.Need, 1)
+	isUnnamed := func(node string) bool { return spec.index(node) == len(spec.Names) }
+	named := slices.DeleteFunc(slices.Clone(others), isUnnamed)
+
+	// If the list names too few standbys, all standbys count. Example: sync_standbys is ANY 1 (n2), and n2 is promoted.
+	// The list now names no standby, but a failover must not put commits on fewer nodes. So n2 needs 1 of n1, n3.
 	if len(named) < need {
 		named = others
 	}
 	return Rule{Primary: primary, Need: min(need, len(named)), Of: named}
 }
 
-// Setting returns the value of synchronous_standby_names from which KeptRule derives r, with this list's method and order.
-func (w SyncSpec) Setting(r Rule) string {
-	if r.IsAlone() || r.Need == 0 {
+// Setting returns the value of synchronous_standby_names from which KeptRule derives rule, with this list's method and
+// order. With sync_standbys FIRST 1 (n3, *), the rule "n1 needs 1 of n2, n3" becomes FIRST 1 ("n3", "n2").
+func (spec SyncSpec) Setting(rule Rule) string {
+	if rule.IsAlone() || rule.Need == 0 {
 		return ""
 	}
-	names := slices.SortedStableFunc(slices.Values(r.Of), func(a, b string) int { return w.index(a) - w.index(b) })
+	inListOrder := func(a, b string) int { return spec.index(a) - spec.index(b) }
+	names := slices.SortedStableFunc(slices.Values(rule.Of), inListOrder)
 	for i, name := range names {
 		names[i] = `"` + strings.ReplaceAll(name, `"`, `""`) + `"`
 	}
 	method := "ANY"
-	if w.Priority {
+	if spec.Priority {
 		method = "FIRST"
 	}
-	return fmt.Sprintf("%s %d (%s)", method, r.Need, strings.Join(names, ", "))
+	return fmt.Sprintf("%s %d (%s)", method, rule.Need, strings.Join(names, ", "))
 }

@@ -6,14 +6,19 @@ import (
 )
 
 // A node that is absent from an election may have written records that no voter has seen, and may bring them back. The
-// winner's records must count as later than those. So serials are divided into terms, and such an election begins a new
-// term.
+// winner's records must count as later than the absent node's records. So serials are divided into terms, and an
+// election that may have missed a record begins a new term.
+//
+// Example: the record has serial 5. n2 is promoted twice, stores serial 9, and is lost without having acknowledged a
+// commit. The CIB loses these writes. n3 is promoted, writes serial 7, and acknowledges commits. When n2 returns, its
+// serial 9 would replace the record of n3, and n3 would shut down as a replaced primary. In term 1, n3 begins at serial
+// 1000000 instead.
 
 // serialsPerTerm is the size of a term: more promotions than a cluster ever has.
 const serialsPerTerm = 1_000_000
 
-// Term is a range of serials, numbered by the serial divided by serialsPerTerm. Any record of a later term is newer than
-// all records of an earlier one.
+// Term is a range of serials, numbered by the serial divided by serialsPerTerm. Any record of a later term is newer
+// than all records of an earlier one.
 type Term uint64
 
 // Term returns the term that this version belongs to.
@@ -23,32 +28,33 @@ func (v Version) Term() Term { return Term(v.Serial / serialsPerTerm) }
 type CandidateTerms map[string]Term
 
 // Nodes returns the candidates, sorted by name.
-func (b CandidateTerms) Nodes() []string { return slices.Sorted(maps.Keys(b)) }
+func (terms CandidateTerms) Nodes() []string { return slices.Sorted(maps.Keys(terms)) }
 
-// with returns the union of b and others, with the higher term for each node.
-func (b CandidateTerms) with(others CandidateTerms) CandidateTerms {
+// with returns the union of terms and others, with the higher term for each node.
+func (terms CandidateTerms) with(others CandidateTerms) CandidateTerms {
 	all := CandidateTerms{}
-	maps.Copy(all, b)
+	maps.Copy(all, terms)
 	for node, term := range others {
 		all[node] = max(all[node], term)
 	}
 	return all
 }
 
-// without returns b without the given nodes, or nil if none is left.
-func (b CandidateTerms) without(nodes ...string) (rest CandidateTerms) {
-	for _, node := range except(b.Nodes(), nodes...) {
-		rest = rest.with(CandidateTerms{node: b[node]})
+// without returns terms without the given nodes, or nil if none is left.
+func (terms CandidateTerms) without(nodes ...string) (rest CandidateTerms) {
+	for _, node := range except(terms.Nodes(), nodes...) {
+		rest = rest.with(CandidateTerms{node: terms[node]})
 	}
 	return rest
 }
 
-// highest returns the highest term in b, but at least t.
-func (b CandidateTerms) highest(t Term) Term {
-	for _, term := range b {
-		t = max(t, term)
+// highest returns the highest of the terms, and of atLeast.
+func (terms CandidateTerms) highest(atLeast Term) Term {
+	highest := atLeast
+	for _, term := range terms {
+		highest = max(highest, term)
 	}
-	return t
+	return highest
 }
 
 // candidates returns the nodes that any of the voters has stored a vote for.
@@ -66,7 +72,8 @@ func absentCandidates(votes []Vote) CandidateTerms {
 	return candidates(votes).without(NodesOf(votes)...)
 }
 
-// votedForAbsent reports whether a voter has stored a vote for a node that does not vote now, and that may have been promoted.
+// votedForAbsent reports whether a voter has stored a vote for a node that does not vote now, and that may have been
+// promoted.
 func votedForAbsent(votes []Vote) bool { return len(absentCandidates(votes)) > 0 }
 
 // NodesOf returns the nodes that gave these votes.
@@ -77,37 +84,73 @@ func NodesOf(votes []Vote) (nodes []string) {
 	return nodes
 }
 
-// termFor returns the highest term that every stored vote for candidate allows, or zero if there is no such vote.
-func termFor(candidate string, votes []Vote) (t Term) {
+// termFor returns the highest term that every stored vote for candidate allows, or zero if no voter has stored a vote
+// for it.
+//
+// The lowest of the votes' terms counts, because any one voter may be the only link to the next election. Example: n1
+// allows n2 term 1, and n2 allows itself term 2. n2 is promoted and lost. n1 takes n2 to be in term 1 at most, and
+// allows n3 term 2. Had n2 begun term 2, its record could replace the record of n3.
+func termFor(candidate string, votes []Vote) (lowest Term) {
 	for _, v := range votes {
-		if v.StoredSummary.HasVotedFor(candidate) && (t == 0 || v.StoredSummary.VotedFor[candidate] < t) {
-			t = v.StoredSummary.VotedFor[candidate]
+		if !v.StoredSummary.HasVotedFor(candidate) {
+			continue
+		}
+		if allowed := v.StoredSummary.VotedFor[candidate]; lowest == 0 || allowed < lowest {
+			lowest = allowed
 		}
 	}
-	return t
+	return lowest
 }
 
-// AllowsHigherTerm reports whether the stored votes of node, which are k, allow candidate a later term than any absent candidate may have begun,
-// by what that node or any of the voters has stored. A primary that hands over allows all candidates the same term. The voters' votes for
-// the node itself do not count, because k would show its promotion.
-func (k StoredSummary) AllowsHigherTerm(node, candidate string, voters []Vote) bool {
-	absent := k.VotedFor.with(candidates(voters).without(node)).without(append(NodesOf(voters), candidate)...)
-	return k.VotedFor[candidate] > absent.highest(0)
+// AllowsHigherTerm reports whether the old primary's stored vote lets candidate begin a higher term than any absent
+// candidate can have begun. The summary is what oldPrimary has published.
+//
+// Example: n1 hands over to n2 and n3, both with term 2. n3 is then lost, and may have begun term 2. So the vote of n1
+// does not count for n2. With that vote, Confirm would refuse n2 again and again. Without it, n1 is asked for a new
+// vote.
+func (summary StoredSummary) AllowsHigherTerm(oldPrimary, candidate string, voters []Vote) bool {
+	// The voters' votes show absent candidates, too. Their votes for the old primary do not count, because its own
+	// summary would show its promotion. Example: after a reload, Pacemaker promotes the running primary n1 again. n3 is
+	// lost just then, and keeps its vote for n1. That vote must not outrank a later handover of n1.
+	votedFor := summary.VotedFor.with(candidates(voters).without(oldPrimary))
+	absent := votedFor.without(append(NodesOf(voters), candidate)...)
+	return summary.VotedFor[candidate] > absent.highest(0)
 }
 
 // needsTerm reports whether an absent node may have written records that the voters have not seen.
 func (d doubt) needsTerm() bool {
-	begun := slices.ContainsFunc(d.record.Next, func(a Attempt) bool { return containsName(d.absent, a.Rule.Primary) })
-	return begun || len(absentCandidates(d.votes)) > 0 || len(d.absent) > 0 && !d.record.SettledBy(d.recordIsCurrent) && !d.electsItself()
+	// Example: the record shows that the promotion of n2 has begun, and n2 is absent. n2 may have stored the end of
+	// that promotion, under the next serial.
+	absentWasPromoting := slices.ContainsFunc(d.record.Next, func(a Attempt) bool {
+		return containsName(d.absent, a.Rule.Primary)
+	})
+
+	// Example: n1 has stored a vote for n2, and n2 is absent. n2 may have stored a promotion that the CIB has lost.
+	absentWasCandidate := votedForAbsent(d.votes)
+
+	// The voters whose record is current are too few to rule out a promotion that no voter knows of. Example: n1 needs
+	// 1 of n2. n2 is elected by its own vote while the other instances are stopped. n2 is lost, and the CIB loses its
+	// record. Then n1 and n3 are started.
+	mayHaveMissedRecord := len(d.absent) > 0 && !d.record.SettledBy(d.recordIsCurrent) && !d.electsItself()
+
+	return absentWasPromoting || absentWasCandidate || mayHaveMissedRecord
 }
 
-// electsItself reports whether the only vote is that of a primary which may have been alone. If a majority knows of that, no other node
-// has held an election. If not, the others can still hold one, and their record must be the later one.
+// electsItself reports whether the only vote is that of a primary which may have been alone. This election begins no
+// term for the records that it may have missed. If a majority knows that the primary was alone, no other node has held
+// an election, so no term is needed. If no majority knows, the other nodes can still hold an election, and their record
+// must be the later record.
+//
+// Example: n2 is promoted with an empty list, so its record says that it may be alone. No other node sees that record.
+// n2 is restarted several times, and each time its own vote elects it. Then n2 is lost, and n1 and n3 hold an election
+// by the record from before. If n2 had begun a term each time, its record would win when it returns, although n2 lacks
+// the commits of their new primary.
 func (d doubt) electsItself() bool {
 	return d.record.Majority > 0 && d.record.Alone() && len(d.votes) == 1
 }
 
-// InTerm returns the record for a promotion that begins term t; see Outcome.Term.
+// InTerm returns the record for a promotion that begins term t; see Outcome.Term. The serial jumps to the beginning of
+// the term, past every serial that an absent node can have reached in an earlier term. Term 0 changes nothing.
 func (r Record) InTerm(t Term) Record {
 	r.Serial = max(r.Serial, uint64(t)*serialsPerTerm)
 	return r

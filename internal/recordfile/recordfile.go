@@ -1,5 +1,5 @@
-// Package recordfile stores on a node's own disk what its elections rely on: the newest record that it has seen, the votes
-// that it has cast since, and how much WAL it has held. election.Stored has the rules.
+// Package recordfile stores on a node's own disk what its elections rely on: the newest record that it has seen, the
+// votes that it has cast since, and the LSN up to which it has flushed WAL. election.Stored has the rules.
 package recordfile
 
 import (
@@ -32,7 +32,8 @@ const minSize = 16 << 10
 type File struct {
 	Path string // on the disk
 
-	// Copy is the path of a copy below /run. It holds what is known to be flushed, and can be read without waiting for a disk.
+	// Copy is the path of a copy below /run. It holds what is known to be flushed, and can be read without waiting for
+	// a disk.
 	Copy string
 }
 
@@ -45,7 +46,7 @@ func Of(environ []string, resource string) File {
 	}
 }
 
-// content is the file's format.
+// content is the file's format. Other releases read the same file, so the keys never change.
 type content struct {
 	Record                string                  `json:"record,omitempty"`
 	System                string                  `json:"system,omitempty"`
@@ -56,50 +57,55 @@ type content struct {
 	InMajority            bool                    `json:"in_majority,omitempty"`
 }
 
-// Encode returns the text of the file, which is the same for the same content.
-func Encode(s election.Stored) string {
+// Encode returns the text of the file, which is the same for the same content. Replace relies on that.
+func Encode(stored election.Stored) string {
 	c := content{
-		System: s.System, FlushedLSN: s.FlushedLSN, LastSerial: s.LastSerial, VotedFor: s.VotedFor, FollowsForeignPrimary: s.FollowsForeignPrimary, InMajority: s.InMajority,
+		System: stored.System, FlushedLSN: stored.FlushedLSN, LastSerial: stored.LastSerial, VotedFor: stored.VotedFor,
+		FollowsForeignPrimary: stored.FollowsForeignPrimary, InMajority: stored.InMajority,
 	}
-	if s.Record != nil {
-		c.Record = s.Record.String()
+	if stored.Record != nil {
+		c.Record = stored.Record.String()
 	}
 	text, _ := json.Marshal(c) // strings and numbers have no error
 	return string(text)
 }
 
-// Decode parses the text of the file.
+// Decode parses the text of the file. Example:
+//
+//	{"record":"serial=3 timeline=1 node=n1 revision=2 sync=n1:1:n2","last_serial":3,"voted_for":{"n2":1}}
 func Decode(text []byte) (election.Stored, error) {
 	var c content
 	if err := json.Unmarshal(text, &c); err != nil {
 		return election.Stored{}, err
 	}
-	s := election.Stored{
-		System: c.System, FlushedLSN: c.FlushedLSN, LastSerial: c.LastSerial, VotedFor: c.VotedFor, FollowsForeignPrimary: c.FollowsForeignPrimary, InMajority: c.InMajority,
+	stored := election.Stored{
+		System: c.System, FlushedLSN: c.FlushedLSN, LastSerial: c.LastSerial, VotedFor: c.VotedFor,
+		FollowsForeignPrimary: c.FollowsForeignPrimary, InMajority: c.InMajority,
 	}
 	if c.Record != "" {
-		r, err := election.ParseRecord(c.Record)
+		record, err := election.ParseRecord(c.Record)
 		if err != nil {
 			return election.Stored{}, err
 		}
-		s.Record = &r
+		stored.Record = &record
 	}
-	return s, nil
+	return stored, nil
 }
 
 // Read returns what is stored. It is empty, without an error, on a node that has stored nothing yet.
 func (f File) Read() (election.Stored, error) {
-	if s, err := read(f.Copy); err == nil {
-		return s, nil
+	// The copy comes first, so that a hung disk does not block the action. After a reboot there is no copy.
+	if stored, err := read(f.Copy); err == nil {
+		return stored, nil
 	}
-	s, err := read(f.Path)
+	stored, err := read(f.Path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return s, nil
+		return stored, nil
 	case err != nil:
-		return s, fmt.Errorf("%s: %w", f.Path, err)
+		return stored, fmt.Errorf("%s: %w", f.Path, err)
 	}
-	return s, nil
+	return stored, nil
 }
 
 // IsCopied reports whether the copy exists, so that Read does not touch the disk.
@@ -124,13 +130,17 @@ func read(path string) (election.Stored, error) {
 // ErrChanged means that another process has written the file since it was read, or is writing it.
 var ErrChanged = errors.New("another process writes it")
 
-// Replace writes after if the file still holds before, both in Encode's format, and returns once that is flushed. It may block
-// uninterruptibly on a hung disk, so an action runs it in a separate process.
+// Replace writes after if the file still holds before, both in Encode's format, and returns once after is flushed. It
+// may block uninterruptibly on a hung disk, so an action runs it in a separate process.
 func (f File) Replace(before, after string) error {
 	_ = os.MkdirAll(filepath.Dir(f.Copy), 0o755) // without it the file on the disk is read
 	if err := os.MkdirAll(filepath.Dir(f.Path), 0o755); err != nil {
 		return err
 	}
+
+	// 1. Make sure that no other process has written since the caller has read. Example: two processes on n3 read the
+	// file. The first stores a vote for n2. The second then stores a higher flushed LSN, together with the votes that
+	// it has read. That would undo the vote, although n2 may be promoted by it.
 	lock, err := command.TryLock(f.Path + ".lock")
 	if command.IsLocked(err) {
 		return ErrChanged
@@ -142,11 +152,19 @@ func (f File) Replace(before, after string) error {
 	if present, _ := f.Read(); Encode(present) != before { // an unreadable file counts as empty and is replaced
 		return ErrChanged
 	}
+
+	// 2. Make sure that there is a copy, so that readers do not see the new text before it is flushed. Example: n3
+	// writes a vote for n2, and the flush fails. The next action would read the vote from the kernel's cache, and
+	// publish it as stored, although a power loss can still erase it.
 	f.keepCopy(before)
+
+	// 3. Write and flush. If no new file can be made, as on a full disk, overwrite the old file in place.
 	text := append([]byte(after), bytes.Repeat([]byte{' '}, max(0, minSize-len(after)))...)
 	if err := f.rename(text); err != nil && flush(f.Path, os.O_WRONLY, text) != nil {
 		return err
 	}
+
+	// 4. Only now let readers see the new text.
 	f.keepCopy(after)
 	return nil
 }
@@ -158,18 +176,21 @@ func (f File) keepCopy(text string) {
 	}
 }
 
-// rename replaces the file atomically, so that a power loss leaves the old or the new one.
+// rename replaces the file atomically, so that a power loss leaves the old file or the new file.
 func (f File) rename(text []byte) error {
-	_, unknown := os.Lstat(f.Path)
+	_, statErr := os.Lstat(f.Path)
 	next, dir := f.Path+".new", filepath.Dir(f.Path)
 	defer os.Remove(next)
+	// The content is flushed before the rename. Otherwise a power loss could leave an empty file under the real name.
 	if err := flush(next, os.O_WRONLY|os.O_CREATE, text); err != nil {
 		return err
 	}
 	if err := os.Rename(next, f.Path); err != nil {
 		return err
 	}
-	if unknown != nil { // the directory may be new, too
+	// The rename lasts only when the directory is flushed. Example: n3 stores a vote for n2, n2 is promoted, and all
+	// nodes lose power. If n3 came back with its previous file, the next election might not know of that promotion.
+	if statErr != nil { // the file is new, so the directory may be new, too
 		return errors.Join(flushDirectory(dir), flushDirectory(filepath.Dir(dir)))
 	}
 	return flushDirectory(dir)
