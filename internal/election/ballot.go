@@ -12,18 +12,22 @@ type Vote struct {
 	Node string
 
 	// Position is the end of the WAL on the node's disk: the received or the replayed position, whichever is further.
+	//
+	// Neither will do alone. A standby confirms a commit before it has replayed it, and after a restart it does not
+	// report what it had received before.
 	Position wal.Position
 
 	// History is the history of Position's timeline. It is zero in a vote from PAF's agent, which publishes only the
 	// position.
 	History wal.History
 
-	// Known is the furthest that the primary of this timeline is known to have written, or zero if unknown. It comes from
-	// pg_stat_wal_receiver.latest_end_lsn, the end of WAL that the sender names in each message (walreceiver.c).
+	// Known is the furthest that the primary of this timeline is known to have written, or zero if unknown. It comes
+	// from pg_stat_wal_receiver.latest_end_lsn, the end of WAL that the sender names in each message (walreceiver.c).
+	// It exposes a timeline that was begun by hand while the primary continued: see tally.extend.
 	Known wal.LSN
 
-	// Serial is the serial of the record that the voter read, or zero if there was none. A vote whose serial differs from
-	// the record's is left over from before the last promotion.
+	// Serial is the serial of the record that the voter read, or zero if there was none. A vote whose serial differs
+	// from the record's is left over from before the last promotion.
 	Serial uint64
 
 	// System is the system identifier of the node's data. It is empty in a vote from an older agent.
@@ -32,27 +36,29 @@ type Vote struct {
 	// LacksWAL marks a node whose data was replaced, or has less WAL than before. See Under.
 	LacksWAL bool
 
-	// Offline marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be promoted.
+	// Offline marks a node whose instance is down, but whose end of WAL is known. Its vote counts; it cannot be
+	// promoted.
 	Offline bool
 
-	// IsPrimary marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload it
-	// takes a primary for a standby.
+	// IsPrimary marks a node whose instance runs as a primary. Pacemaker may not know this: after an interrupted reload
+	// it takes a primary for a standby.
 	IsPrimary bool
 
 	// Replays marks a node whose server is still replaying its WAL. It can be promoted once the replay has finished.
 	Replays bool
 
-	// Inconsistent marks such a node whose replay cannot finish until a primary has sent it more WAL.
+	// Inconsistent marks a replaying node whose replay cannot finish until a primary has sent it more WAL.
 	Inconsistent bool
 
-	// Closed marks a consistent standby that accepts no connections. It can be promoted, but no node can fetch WAL from it.
+	// Closed marks a consistent standby that accepts no connections. It can be promoted, but no node can fetch WAL from
+	// it.
 	Closed bool
 
 	// Unreplayed marks a node that has fetched WAL, and must replay it before its promotion. It is not published.
 	Unreplayed bool
 
-	// StoredSummary describes what the node has stored on its disk. It is nil in a vote from an older agent, and where nothing
-	// depends on it.
+	// StoredSummary describes what the node has stored on its disk. It is nil in a vote from an older agent, and where
+	// no decision depends on it.
 	StoredSummary *StoredSummary
 }
 
@@ -70,7 +76,9 @@ func (v Vote) Ballot() string {
 	if v.LacksWAL {
 		b.WriteString(" lacks=yes")
 	}
-	if v.Offline || v.Replays { // an agent that does not know replays=yes does not promote the node either
+	// witness=yes is the label of an offline vote. A replaying node sets it, too, so that an older agent, which ignores
+	// replays=yes, does not let that node win either.
+	if v.Offline || v.Replays {
 		b.WriteString(" witness=yes")
 	}
 	if v.Replays {
@@ -91,32 +99,36 @@ func (v Vote) Ballot() string {
 	return b.String()
 }
 
-// ParseBallot parses the text that Ballot returns. It ignores unknown labels.
-func ParseBallot(node, s string) (Vote, error) {
-	l := readLabels(s)
-	v := Vote{Node: node, Serial: l.number("serial", true), History: l.history(), Known: l.lsn("known", false)}
-	v.Position = wal.Position{Timeline: v.History.Timeline, LSN: l.lsn("lsn", true)}
-	if witness, found := l.text("witness", false); found {
-		if v.Offline = witness == "yes"; !v.Offline {
-			l.fail("witness=%s: expected yes", clip(witness))
+// ParseBallot parses the text that Ballot returns. It ignores unknown labels, which may come from a newer agent.
+func ParseBallot(node, text string) (Vote, error) {
+	fields := readLabels(text)
+	vote := Vote{
+		Node: node, Serial: fields.number("serial", true), History: fields.history(), Known: fields.lsn("known", false),
+	}
+	vote.Position = wal.Position{Timeline: vote.History.Timeline, LSN: fields.lsn("lsn", true)}
+	if offline, found := fields.text("witness", false); found {
+		if vote.Offline = offline == "yes"; !vote.Offline {
+			fields.fail("witness=%s: expected yes", clip(offline))
 		}
 	}
-	if replays, _ := l.text("replays", false); replays == "yes" {
-		inconsistent, _ := l.text("inconsistent", false)
-		v.Replays, v.Offline, v.Inconsistent = true, false, inconsistent == "yes"
+	if replays, _ := fields.text("replays", false); replays == "yes" {
+		inconsistent, _ := fields.text("inconsistent", false)
+		// Here witness=yes was only meant for older agents: see Ballot.
+		vote.Replays, vote.Offline, vote.Inconsistent = true, false, inconsistent == "yes"
 	}
-	primary, _ := l.text("primary", false)
-	lacks, _ := l.text("lacks", false)
-	closed, _ := l.text("closed", false)
-	v.IsPrimary, v.LacksWAL, v.Closed, v.System = primary == "yes", lacks == "yes", closed == "yes", l.system()
-	if _, found := l.text("stored", false); found {
-		k := l.knowledge()
-		v.StoredSummary = &k
+	primary, _ := fields.text("primary", false)
+	lacks, _ := fields.text("lacks", false)
+	closed, _ := fields.text("closed", false)
+	vote.IsPrimary, vote.LacksWAL, vote.Closed = primary == "yes", lacks == "yes", closed == "yes"
+	vote.System = fields.system()
+	if _, found := fields.text("stored", false); found {
+		summary := fields.knowledge()
+		vote.StoredSummary = &summary
 	}
-	if l.err != nil {
-		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, clip(s), l.err)
+	if fields.err != nil {
+		return Vote{}, fmt.Errorf("the ballot of %s, %q: %w", node, clip(text), fields.err)
 	}
-	return v, nil
+	return vote, nil
 }
 
 // Verdict is the result of comparing a candidate's position with the old primary's position at shutdown.
@@ -132,10 +144,11 @@ const (
 )
 
 // Compare compares the candidate's position with the end of the old primary's WAL, including its shutdown checkpoint.
-// Every promotion begins a new timeline, so an end on a lower one than the candidate's was published before an earlier
-// switchover.
 func Compare(candidate, end wal.Position) Verdict {
 	switch {
+	// Every promotion begins a new timeline, so this end was published before an earlier switchover. Example: n1
+	// published an end on timeline 3, and has since become the primary again, on timeline 5. n2 is on timeline 5 and
+	// lags. Compared with the old end, n2 would seem to have all WAL of n1.
 	case end.Timeline < candidate.Timeline:
 		return Unknown
 	case candidate.Compare(end) < 0:

@@ -2,8 +2,16 @@ package election
 
 import "slices"
 
-// An election cannot assume that its record is the newest one. Unless the votes prove that, it assumes the worst of the
-// absent nodes: that they acknowledged commits under the loosest rule that a primary can have.
+// The CIB may lose any write, so an election cannot assume that its record is the newest one. Unless the votes prove
+// that, it assumes the worst of the absent nodes: that they acknowledged commits under the loosest rule that a primary
+// can have.
+//
+// Example with sync=strict: the record says that n1 waits for ANY 1 (n2). While n2 is stopped, n1 changes its list to
+// ANY 1 (n3), and n3 confirms commits. n1 and n3 are lost, and n2 starts with the old record. Its vote settles the
+// recorded rule, but n2 lacks the commits. n2 knows that it was stopped, so its election also waits for n1 or n3.
+//
+// The proof is that voters whose record is current settle the record by themselves. One of them would have heard of any
+// looser rule and of any promotion: see confirm.go.
 
 // SyncMode says how far a primary may change its list of synchronous standbys by itself (the parameter sync).
 type SyncMode int
@@ -32,35 +40,43 @@ func SyncModeOf(sync string) SyncMode {
 type Setup struct {
 	SyncMode SyncMode
 
-	// The configured nodes that may have data, and the number of the others. They are needed only if NeedsNodes says so.
+	// Nodes are the configured nodes that may have data, and WithoutData is the number of the other nodes. Both are
+	// needed only if NeedsNodes says so.
 	Nodes       []string
 	WithoutData int
 
 	Outsiders   []string // see outsiders.go
-	Unfetchable bool     // their WAL is not known to be in reach, so they do not count
+	Unfetchable bool     // the outsiders' WAL is not known to be in reach, so they do not count
 
-	// Neither makes a promotion less safe. NeverPrimary are nodes whose votes count, and that cannot win.
+	// NeverPrimary are nodes whose votes count, and that cannot win. Neither they nor the priorities make a promotion
+	// less safe.
 	NeverPrimary []string
 	Priority     map[string]int // of the nodes that have one other than zero
 }
 
-// NeedsNodes reports whether an election with these votes may need Setup.Nodes to tell which nodes are absent.
+// NeedsNodes reports whether an election with these votes may need Setup.Nodes to tell which nodes are absent. An
+// ordinary failover does not: its voters are on the record's timeline, and prove that the record is the newest one.
 func (r *Record) NeedsNodes(votes []Vote) bool {
 	if !r.Synchronous() {
 		return false
 	}
 	votes = slices.DeleteFunc(slices.Clone(votes), func(v Vote) bool { return v.Serial != r.Serial })
-	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays }) // the election may proceed without that node
-	elsewhere := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
-	proposed := slices.ContainsFunc(votes, r.onlyProposesAlone)
-	return replays || elsewhere || proposed || !r.SettledBy(recordIsCurrent(votes, false)) || len(absentCandidates(votes)) > 0
+
+	// The election may leave out the vote of a replaying node, and the remaining votes may prove less.
+	replays := slices.ContainsFunc(votes, func(v Vote) bool { return v.Replays })
+	onOtherTimeline := slices.ContainsFunc(votes, func(v Vote) bool { return !r.HasHistory(v.History) })
+	needsSecondVote := slices.ContainsFunc(votes, r.onlyProposesAlone)
+	mayBeOutdated := !r.SettledBy(recordIsCurrent(votes, false)) || len(absentCandidates(votes)) > 0
+	return replays || onOtherTimeline || needsSecondVote || mayBeOutdated
 }
 
-// unbroken returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent). An older agent does not
-// report this, and is included if trusting is set.
+// recordIsCurrent returns the voters that cannot have missed a newer record (see StoredSummary.RecordIsCurrent). An
+// older agent does not report this, and its node is included if trusting is set.
 func recordIsCurrent(votes []Vote, trusting bool) (nodes []string) {
 	for _, v := range votes {
-		if v.StoredSummary == nil && trusting || v.StoredSummary != nil && v.StoredSummary.RecordIsCurrent {
+		trusted := v.StoredSummary == nil && trusting
+		reported := v.StoredSummary != nil && v.StoredSummary.RecordIsCurrent
+		if trusted || reported {
 			nodes = append(nodes, v.Node)
 		}
 	}
@@ -71,39 +87,51 @@ func recordIsCurrent(votes []Vote, trusting bool) (nodes []string) {
 type doubt struct {
 	record          *Record
 	syncMode        SyncMode
-	votes           []Vote   // those with the record's serial
-	nodes           []string // all that may be a primary, or confirm its commits
-	absent          []string // those of nodes that have not voted
-	recordIsCurrent []string
+	votes           []Vote   // the votes that count
+	nodes           []string // all nodes that may be a primary, or confirm its commits
+	absent          []string // the nodes that have not voted
+	recordIsCurrent []string // the voters whose record is current
 
-	noneAlone bool // a voter would know of a primary that has gone on alone
+	noneAlone bool // a voter would know if a primary had continued alone
 
 	outsiders []string // among nodes, and never absent
 }
 
+// doubt returns the doubt of this election. With trusting, the record of a voter with an older agent counts as current.
 func (c *tally) doubt(trusting bool) doubt { return c.doubtAmong(c.voters, trusting) }
 
-// doubtAmong is the doubt of an election in which only these nodes vote.
+// doubtAmong returns the doubt of an election in which only the given voters vote.
 func (c *tally) doubtAmong(voters []voter, trusting bool) doubt {
 	d := doubt{record: c.q.Record, syncMode: c.q.Setup.SyncMode, outsiders: c.q.Setup.Outsiders}
 	for _, v := range voters {
 		d.votes = append(d.votes, v.Vote)
 	}
+
+	// A list that the agent manages may have named any node since the record was written. A fixed list names only the
+	// nodes that the record's rules name.
 	if d.syncMode != Fixed {
 		d.nodes = union(c.q.Setup.Nodes, d.outsiders)
 	}
 	for _, rule := range d.record.rules() {
 		d.nodes = union(d.nodes, []string{rule.Primary}, rule.Of)
 	}
-	d.absent, d.recordIsCurrent = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...), recordIsCurrent(d.votes, trusting)
+	d.absent = except(d.nodes, union(NodesOf(d.votes), d.outsiders)...)
+	d.recordIsCurrent = recordIsCurrent(d.votes, trusting)
+
+	// A primary continues alone only when every node whose record is current has stored that (Rule.MayChange). So one
+	// such voter is enough. Without one, a majority may still remember.
 	d.noneAlone = len(d.recordIsCurrent) > 0 || d.record.remembersNoneAlone(d.votes, c.q.Setup)
 	return d
 }
 
-// unrecordedRules returns the rules under which absent nodes may have acknowledged commits without the record showing it.
+// unrecordedRules returns the rules under which absent nodes may have acknowledged commits without the record showing
+// it.
 func (d doubt) unrecordedRules() (rules []Rule) {
 	for _, node := range d.suspects() {
 		if d.syncMode == Prefer && !d.noneAlone {
+			// Only the suspect's own vote will do. Example: n2 and n3 are stopped, and n1 empties its list and
+			// acknowledges commits alone. n1 is lost, and n2 and n3 start with the old record. Their votes settle the
+			// recorded rule, and neither has the commits.
 			rules = append(rules, AloneRule(node))
 		} else {
 			rules = append(rules, d.loosestRules(node)...)
@@ -114,10 +142,17 @@ func (d doubt) unrecordedRules() (rules []Rule) {
 
 // suspects returns the absent nodes that may have been a primary under a rule that the record lacks.
 func (d doubt) suspects() (found []string) {
+	// An absent node for which a voter has stored a vote may have been promoted. Example: n3 votes for n2, which is
+	// promoted and lost, and so is its write to the CIB. Only the stored vote of n3 still points to n2.
 	found = slices.DeleteFunc(absentCandidates(d.votes).Nodes(), d.wasBlocked)
+
+	// If voters whose record is current settle the record, one of them would have heard of anything else.
 	if d.record.SettledBy(d.recordIsCurrent) {
 		return found
 	}
+
+	// Otherwise any absent node that the record shows as promoted may have changed its rule since. And if the absent
+	// nodes were enough for an election of their own, any of them may have won it.
 	couldElect := d.absentCouldElect()
 	for _, node := range d.absent {
 		promoted := sameName(node, d.record.Node) ||
@@ -129,9 +164,9 @@ func (d doubt) suspects() (found []string) {
 	return union(found)
 }
 
-// Unnoticed returns the absent nodes that may have been promoted without any voter's knowledge. For example, commits wait
-// for ANY 1 (n2), so n2 is elected by its own vote. It is lost before n1 and n3 return. Their election allows for that
-// promotion, and proves that it has acknowledged no commit.
+// Unnoticed returns the absent nodes that may have been promoted without any voter's knowledge. For example, commits
+// wait for ANY 1 (n2), so n2 is elected by its own vote. It is lost before n1 and n3 return. Their election allows for
+// that promotion, and proves that it has acknowledged no commit.
 func (o Outcome) Unnoticed() []string {
 	d := o.doubt
 	if d.record == nil || !d.absentCouldElect() {
@@ -141,78 +176,112 @@ func (o Outcome) Unnoticed() []string {
 }
 
 // absentCouldElect reports whether the absent nodes were enough for an election of their own.
+//
+// They could count the outsiders, too. But they were not promoted if voters whose record is current settle the record:
+// these voters would have blocked the promotion.
 func (d doubt) absentCouldElect() bool {
 	return !d.record.SettledBy(d.recordIsCurrent) && d.record.SettledBy(union(d.absent, d.outsiders))
 }
 
-// wasBlocked reports whether the unbroken voters that have stored no vote for a candidate settle the record. It was not promoted then: see
-// Record.BlockingNodes. An election among those voters alone would not doubt it either.
+// wasBlocked reports whether an absent candidate cannot have been promoted, although a voter has stored a vote for it.
+// That is so if the record is settled by voters whose record is current, and that have stored no vote for it: see
+// Record.BlockingNodes. An election among these voters alone would not doubt the candidate either.
+//
+// Example: n2 was the primary earlier, and stored a vote for n3 when it handed over. Now n1 is to be promoted again,
+// and n3 is absent. n1 has run all along and never voted for n3. The old vote of n2 must not make n1 wait for n3.
 func (d doubt) wasBlocked(candidate string) bool {
-	others := slices.DeleteFunc(slices.Clone(d.votes), func(v Vote) bool { return v.StoredSummary.HasVotedFor(candidate) })
+	votedForCandidate := func(v Vote) bool { return v.StoredSummary.HasVotedFor(candidate) }
+	others := slices.DeleteFunc(slices.Clone(d.votes), votedForCandidate)
 	return d.record.SettledBy(recordIsCurrent(others, false))
 }
 
 // loosestRules returns the loosest rules that primary can have had while it waited for at least one standby.
 func (d doubt) loosestRules(primary string) (rules []Rule) {
+	// With a list that the agent manages, any single node may have confirmed a commit.
 	if d.syncMode != Fixed {
 		return []Rule{{Primary: primary, Need: 1, Of: except(d.nodes, primary)}}
 	}
+
+	// A fixed list is the same on all nodes, so only the roles change. If n1 needs 1 of n2 and n3, then n2 as the
+	// primary needs 1 of n1 and n3.
 	for _, r := range d.record.rules() {
 		if r.Need > 0 {
-			rules = append(rules, Rule{Primary: primary, Need: r.Need, Of: except(union(r.Of, []string{r.Primary}), primary)})
+			standbys := except(union(r.Of, []string{r.Primary}), primary)
+			rules = append(rules, Rule{Primary: primary, Need: r.Need, Of: standbys})
 		}
 	}
 	return rules
 }
 
-// awaitUnrecorded adds to o the votes that are needed to prove that the record is the newest one.
-func (c *tally) awaitUnrecorded(o *Outcome, counted []string) {
+// awaitUnrecorded adds to the outcome the votes that are needed because the record may be outdated. counted are the
+// nodes whose votes count for the guard.
+func (c *tally) awaitUnrecorded(outcome *Outcome, counted []string) {
+	// A voter may know that the record is outdated. Example: n1 loosens its rule, n3 stores that record, and the CIB
+	// loses it. The election waits until n3 has written the record back, and then counts by the right rule.
 	for _, v := range append([]Vote{c.q.Candidate}, c.q.Others...) {
 		if v.StoredSummary != nil && c.q.Record.Version().Before(v.StoredSummary.Version) {
-			o.Awaits = append(o.Awaits, Wait{Of: []string{v.Node}, Short: 1, Doubt: LaterRecord})
+			outcome.Awaits = append(outcome.Awaits, Wait{Of: []string{v.Node}, Short: 1, Doubt: LaterRecord})
 		}
 	}
+
+	// The votes must also settle the worst rule that each suspect may have had.
 	d := c.doubt(true)
-	o.doubt = d
-	for _, r := range d.unrecordedRules() {
-		if !r.settledBy(counted) {
-			o.Awaits = append(o.Awaits, Wait{Rule: r, Primary: c.absent(r.Primary), Of: r.missing(counted), Short: r.votesShort(counted), Doubt: LaterRule})
+	outcome.doubt = d
+	for _, rule := range d.unrecordedRules() {
+		if !rule.settledBy(counted) {
+			outcome.Awaits = append(outcome.Awaits, c.waitFor(rule, counted, LaterRule))
 		}
 	}
-	o.Unproved = slices.ContainsFunc(c.doubt(false).unrecordedRules(), func(r Rule) bool { return !r.settledBy(counted) })
-	c.awaitUnrecordedTimeline(o, d, counted)
+
+	// The waits above trust older agents. The outcome notes whether that trust was needed.
+	unsettled := func(rule Rule) bool { return !rule.settledBy(counted) }
+	outcome.Unproved = slices.ContainsFunc(c.doubt(false).unrecordedRules(), unsettled)
+	c.awaitUnrecordedTimeline(outcome, d, counted)
 }
 
 // awaitUnrecordedTimeline makes the election wait if a voter is on a timeline outside the lineage. That timeline may
-// belong to an absent node whose promotion the CIB has lost. The record's own primary is not awaited: it would have
-// continued along the lineage. The outsiders are, because they may have confirmed commits on that timeline.
-func (c *tally) awaitUnrecordedTimeline(o *Outcome, d doubt, counted []string) {
+// belong to an absent node whose promotion the CIB has lost.
+//
+// Example: n2 is promoted at LSN 100, and n3 follows it to timeline 6 and confirms commits there. n2 is lost, and so is
+// the record of its promotion. n1 returns with timeline 5 up to LSN 120. Timeline 6 lacks that WAL, so it looks as if
+// it was begun by hand, and n3 as if it had diverged. n1 would win, and the commits of n2 would be lost.
+func (c *tally) awaitUnrecordedTimeline(outcome *Outcome, d doubt, counted []string) {
 	if !slices.ContainsFunc(c.voters, c.isOutsideLineage) {
 		return
 	}
 	awaited := absentCandidates(d.votes).Nodes()
 	if !c.otherTimelinesAreOlder() {
+		// Any absent node may have begun the timeline, except the record's primary, which would have continued along
+		// the lineage.
 		awaited = union(except(d.absent, d.record.Node), awaited)
 	}
 	for _, node := range awaited {
-		o.Awaits = append(o.Awaits, Wait{Primary: node, Doubt: LaterTimeline})
+		outcome.Awaits = append(outcome.Awaits, Wait{Primary: node, Doubt: LaterTimeline})
 	}
+
+	// An outsider may have confirmed commits on that timeline, even if no node is absent.
 	for _, name := range except(d.outsiders, counted...) {
 		if containsName(d.nodes, name) && len(c.unrecordedTimelines()) > 0 {
-			o.Awaits = append(o.Awaits, Wait{Of: []string{name}, Short: 1, Doubt: LaterTimeline})
+			outcome.Awaits = append(outcome.Awaits, Wait{Of: []string{name}, Short: 1, Doubt: LaterTimeline})
 		}
 	}
 }
 
-// isOutsideLineage reports whether a voter is on a timeline that the record lacks.
+// isOutsideLineage reports whether a voter has diverged, and is on a timeline that the lineage lacks. An old primary
+// that has only written past the switch point is not: its timeline is an ancestor, and shows no unknown promotion. A
+// vote from an older agent is not considered.
 func (c *tally) isOutsideLineage(v voter) bool {
 	own, found := c.line.Until(v.Position.Timeline)
-	return v.StoredSummary != nil && v.forked && (!found || !own.Same(v.history))
+	timelineIsInLineage := found && own.Same(v.history)
+	return v.StoredSummary != nil && v.diverged && !timelineIsInLineage
 }
 
-// otherTimelinesAreOlder reports whether the timelines outside the lineage were abandoned before the record. Their numbers are
-// lower, and the other voters alone rule out a later promotion. The return of a node with such a timeline must not hold up an election
-// that would succeed without it: the absent node may be one whose repair needs a primary.
+// otherTimelinesAreOlder reports whether the timelines outside the lineage were abandoned before the record: their
+// numbers are lower than the record's, and the other voters alone rule out a later promotion.
+//
+// The return of a node with an abandoned timeline must not hold up an election that would succeed without that node.
+// Example: n1 is lost, and n2 and n3 have run all along. n4 returns with the abandoned timeline 2, and n5 is absent. n5
+// may be waiting for a repair, which needs a primary, so a wait for n5 might never end.
 func (c *tally) otherTimelinesAreOlder() bool {
 	var others []voter
 	for _, v := range c.voters {
@@ -241,9 +310,14 @@ const (
 )
 
 // followingForeignPrimary returns the voters that have received WAL from a primary which the cluster did not promote.
+//
+// Example: n2 and n3 have streamed from the primary of another site, and then lose their connection to it. That primary
+// may still run, and this cluster cannot fence it. If n2 were promoted, both sites would take writes.
 func (q Question) followingForeignPrimary() (nodes []string) {
 	for _, v := range append([]Vote{q.Candidate}, q.Others...) {
-		if q.Record != nil && v.Serial == q.Record.Serial && v.StoredSummary != nil && v.StoredSummary.FollowsForeignPrimary {
+		sameSerial := q.Record != nil && v.Serial == q.Record.Serial
+		follows := v.StoredSummary != nil && v.StoredSummary.FollowsForeignPrimary
+		if sameSerial && follows {
 			nodes = append(nodes, v.Node)
 		}
 	}

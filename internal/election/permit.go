@@ -8,8 +8,8 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// Permit is an administrator's permission to promote one node without the guard. Every promotion raises the record's serial before
-// PostgreSQL is told to promote, so a permit serves one election, even if it is never removed.
+// Permit is an administrator's permission to promote one node without the guard. Every promotion raises the record's
+// serial before PostgreSQL is told to promote, so a permit serves one election, even if it is never removed.
 type Permit struct {
 	Serial uint64  // of the record under which the election waits
 	LSN    wal.LSN // the node's end of WAL; if that moves, there has been a primary
@@ -42,27 +42,43 @@ func ParsePermit(s string) Permit {
 	return p
 }
 
-// Holds reports whether the permit is for the election under record r, has not expired, and no node has joined.
+// Holds reports whether the permit is for the election under record r, has not expired, and no node has joined. The
+// administrator has accepted a loss in one situation only, and each condition ends the permit when that has changed.
 func (p Permit) Holds(r *Record, members []string, now int64) bool {
-	return r != nil && r.Serial == p.Serial && now < p.Until && len(p.Joined(members)) == 0
+	// n2 is promoted by its permit, and later hands the role to n3. When n3 is lost, the old permit must not let n2 win
+	// without the guard again.
+	sameElection := r != nil && r.Serial == p.Serial
+
+	// The command that gave the permit was killed, and could not remove it. n2 must not be promoted hours later.
+	inTime := now < p.Until
+
+	// n1 returns with the commits just after the permit was given. They need not be lost any more.
+	noneJoined := len(p.Joined(members)) == 0
+	return sameElection && inTime && noneJoined
 }
 
-// Joined returns those of the members that were absent when the permit was given.
+// Joined returns the members that were absent when the permit was given.
 func (p Permit) Joined(members []string) []string {
 	return slices.DeleteFunc(slices.Clone(members), func(node string) bool { return containsName(p.Members, node) })
 }
 
-// Forced returns the outcome without the guard, if candidate has a permit. Its own vote then counts even if its data was replaced.
+// Forced returns the outcome without the guard, if candidate has a permit. Its own vote then counts even if its data
+// was replaced.
+//
+// The other rules still hold: a diverged candidate does not win, nor does a candidate with less WAL than another
+// promotable voter.
 func (v Vacancy) Forced(candidate Vote) Outcome {
 	others := slices.DeleteFunc(slices.Clone(v.Votes), func(o Vote) bool { return sameName(o.Node, candidate.Node) })
 	if candidate.LacksWAL {
-		candidate = candidate.Under(v.Record, 0, false)
+		candidate = candidate.Under(v.Record, 0, false) // gives the vote its serial back
 	}
 	return Decide(Question{Candidate: candidate, Others: others, Record: v.Record, Waiting: v.Waiting, Setup: v.Setup})
 }
 
 // LeadsByForce reports whether node was promoted by a permit, and no other node has been promoted since.
 func (r *Record) LeadsByForce(node string) bool {
+	// Past has the latest promotion first. Ordinary promotions of node itself are skipped: a recovery in place after
+	// the forced promotion changes nothing.
 	n := slices.IndexFunc(r.Past, func(p Promotion) bool { return p.Forced || p.To != node })
 	return n >= 0 && r.Past[n].To == node
 }

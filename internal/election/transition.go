@@ -9,10 +9,16 @@ type Lists struct {
 }
 
 // Completes reports whether other describes the same transition as l, and lacks at most some of its stops.
+//
+// In a transition with fencing, Pacemaker 2.1.5 tells the promote action of only one stopped node, while its
+// notifications list all. If the old primary is missing from the stops, its loss looks like a switchover, in which no
+// votes are counted. So the action takes the stops from a notification that completes its own lists.
 func (l Lists) Completes(other Lists) bool {
-	return slices.Equal(l.Active, other.Active) && slices.Equal(l.Promoted, other.Promoted) && slices.Equal(l.Start, other.Start) &&
-		slices.Equal(l.Promote, other.Promote) && slices.Equal(l.Demote, other.Demote) &&
-		!slices.ContainsFunc(other.Stop, func(node string) bool { return !slices.Contains(l.Stop, node) })
+	sameState := slices.Equal(l.Active, other.Active) && slices.Equal(l.Promoted, other.Promoted)
+	sameActions := slices.Equal(l.Start, other.Start) &&
+		slices.Equal(l.Promote, other.Promote) && slices.Equal(l.Demote, other.Demote)
+	hasAllStops := !slices.ContainsFunc(other.Stop, func(node string) bool { return !slices.Contains(l.Stop, node) })
+	return sameState && sameActions && hasAllStops
 }
 
 // Kind is the kind of transition that leads to a promotion.
@@ -35,6 +41,8 @@ func (k Kind) String() string {
 }
 
 // MayFork reports whether the old primary may have WAL beyond the point at which the new timeline begins.
+//
+// A handover is included because the lists do not tell a clean stop from fencing.
 func (k Kind) MayFork() bool { return k == Failover || k == Handover }
 
 // Transition is a promotion as the lists describe it.
@@ -53,8 +61,12 @@ func Classify(l Lists) Transition {
 	return t
 }
 
-// ByRecord corrects the recovery of a candidate that is still on another primary's timeline: that is a failover. Pacemaker can take a
-// standby that has failed for promoted, as after a refused promotion.
+// ByRecord turns a recovery into a failover if the candidate is still on the timeline of another primary. Pacemaker can
+// take a standby that has failed for promoted.
+//
+// Example: n1 is lost, and the first promotion of n2 is refused. Pacemaker now lists n2 as promoted and failed, and
+// recovers it. If that were recorded as a recovery of n2, no entry would show that n1 was replaced, and n1 would not be
+// repaired automatically.
 func (t Transition) ByRecord(r *Record, candidate Vote) Transition {
 	if t.Kind == Recovery && r.HasHistory(candidate.History) && !sameName(r.Node, candidate.Node) {
 		t.Kind, t.OldPrimary = Failover, r.Node
@@ -62,6 +74,7 @@ func (t Transition) ByRecord(r *Record, candidate Vote) Transition {
 	return t
 }
 
+// kind tells the kind of the transition by what it does to the old primary.
 func kind(l Lists, t Transition) Kind {
 	switch {
 	case t.OldPrimary == "":
@@ -79,8 +92,8 @@ func kind(l Lists, t Transition) Kind {
 	}
 }
 
-// running returns the nodes that run an instance after the stops and starts of the transition. A node that is stopped and
-// started again is among them.
+// running returns the nodes that run an instance after the stops and starts of the transition. A node that is stopped
+// and started again is among them.
 func (l Lists) running() []string {
 	var nodes []string
 	add := func(names []string, except []string) {
@@ -98,8 +111,12 @@ func (l Lists) running() []string {
 	return nodes
 }
 
-// Candidates returns the nodes that a primary votes for when it hands over: the one that is to be promoted, and those that run before
-// and after the transition. A node that is only to be started may be unable to. It would then never vote, and elections would wait for it.
+// Candidates returns the nodes that a primary votes for when it hands over: the node that is to be promoted, and the
+// nodes that run before and after the transition.
+//
+// A node that is only to be started is left out. Example: n1 hands over to n2, and the start of n3 in the same
+// transition fails. If n1 had stored a vote for n3, elections would suspect n3 of a promotion, and wait for a vote that
+// n3 cannot give.
 func (l Lists) Candidates() []string {
 	known := slices.Concat(l.Promote, l.Active, l.Promoted, l.Unpromoted)
 	return slices.DeleteFunc(l.running(), func(node string) bool { return !slices.Contains(known, node) })

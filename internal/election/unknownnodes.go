@@ -11,7 +11,10 @@ func (r *Record) Names(node string) bool {
 }
 
 // UnknownNodes returns the names in the record that are not cluster nodes, if the guard cannot be met without them. An
-// election would then wait even though all nodes vote. This happens after nodes were renamed or removed.
+// election would then wait even if all nodes vote.
+//
+// Example: the cluster is stopped, and n1, n2 and n3 are renamed. The record still says that n1 needs 1 of n2 and n3,
+// and no vote will ever come under these names.
 func (r *Record) UnknownNodes(nodes []string) (names []string) {
 	for _, rule := range r.rules() {
 		if !rule.settledBy(nodes) {
