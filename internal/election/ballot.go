@@ -122,7 +122,7 @@ func ParseBallot(node, text string) (Vote, error) {
 	vote.IsPrimary, vote.LacksWAL, vote.Closed = primary == "yes", lacks == "yes", closed == "yes"
 	vote.System = fields.system()
 	if _, found := fields.text("stored", false); found {
-		summary := fields.knowledge()
+		summary := fields.storedSummary()
 		vote.StoredSummary = &summary
 	}
 	if fields.err != nil {

@@ -239,16 +239,16 @@ func (summary StoredSummary) String() string {
 // ParseStoredSummary parses the text that String returns. It ignores unknown labels.
 func ParseStoredSummary(text string) (StoredSummary, error) {
 	fields := readLabels(text)
-	summary := fields.knowledge()
+	summary := fields.storedSummary()
 	if fields.err != nil {
 		return StoredSummary{}, fmt.Errorf("what a node has stored, %q: %w", clip(text), fields.err)
 	}
 	return summary, nil
 }
 
-// knowledge parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has stored
+// storedSummary parses the labels of a stored summary, which a ballot has, too. In stored=17.3 for=n2:1 the node has stored
 // serial 17 with revision 3, and a vote that lets n2 begin term 1.
-func (l *labels) knowledge() (summary StoredSummary) {
+func (l *labels) storedSummary() (summary StoredSummary) {
 	version, _ := l.text("stored", true)
 	serial, revision, _ := strings.Cut(version, ".")
 	var serialErr, revisionErr error

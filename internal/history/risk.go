@@ -60,18 +60,18 @@ func (s Sources) riskByRecord(node string, d past.Divergence) (risk Risk, proved
 	if p, found := abandonedWithoutProof(r, node, d.Left.Timeline); found {
 		return unprovedRisk(p), false
 	}
-	recordIsCurrent := sinceLastAbandoned(r)
-	if gaveUpWithProof(recordIsCurrent, node, d) {
+	continuous := sinceLastAbandoned(r)
+	if gaveUpWithProof(continuous, node, d) {
 		return "", true
 	}
 	if d.Left.Timeline == r.History.Timeline && len(r.Next) == 0 { // a promotion that is under way may still explain it
 		return unexplainedRisk(d), false
 	}
-	return riskByPromotion(r, node, d, recordIsCurrent)
+	return riskByPromotion(r, node, d, continuous)
 }
 
-// riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of unbroken can give a proof.
-func riskByPromotion(r election.Record, node string, d past.Divergence, recordIsCurrent []election.Promotion) (risk Risk, proved bool) {
+// riskByPromotion goes by the promotion with which the lineage has left the node's timeline. Only one of continuous can give a proof.
+func riskByPromotion(r election.Record, node string, d past.Divergence, continuous []election.Promotion) (risk Risk, proved bool) {
 	p, fork, found := promotionFrom(r, d.Left.Timeline)
 	switch {
 	case !found:
@@ -84,7 +84,7 @@ func riskByPromotion(r election.Record, node string, d past.Divergence, recordIs
 	case p.From != "" && p.From == p.To: // a primary sends only what it has flushed
 		return Risk(fmt.Sprintf("the primary %s was promoted again without that WAL, which it may have lost", p.To)), false
 	}
-	return "", p.Lost.Settled && slices.ContainsFunc(recordIsCurrent, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
+	return "", p.Lost.Settled && slices.ContainsFunc(continuous, func(q election.Promotion) bool { return q.Timeline == p.Timeline })
 }
 
 // mayHaveLost reports whether a promotion may have given up commits that were meant to be safe. After a forced one, the administrator may
