@@ -13,7 +13,7 @@ import (
 )
 
 // otherStatus reports a status that no other condition is for. It makes the sentence and the remedy from the agent's code, if it knows that.
-func (d *Diagnosis) otherStatus(v *Node) []Case {
+func otherStatus(d *Diagnosis, v *Node) []Case {
 	found := v.statusOf(election.StatusOther, "", "")
 	if len(found) == 0 {
 		return nil
@@ -63,26 +63,26 @@ func naming(node, todo string) string {
 const notRunning = "PostgreSQL does not run there"
 
 // stopped reports an instance that should run.
-func (d *Diagnosis) stopped(v *Node) []Case {
+func stopped(d *Diagnosis, v *Node) []Case {
 	failure, failed := d.tellingFailure(v.Name)
 	switch {
 	case !v.withoutStatus() || v.State != StateStopped || d.MeantToStop(v) || d.InMaintenanceMode() && !failed:
 		return nil
 	case failed:
-		return d.failedToRun(failure)
+		return failedToRun(d, failure)
 	case v.member.Shutdown:
 		return Report(notRunning+": the node is shutting down", "", "wait for its reboot; if it stays away: "+startNodes(v.Name))
 	case !d.Live():
-		return Report(notRunning, "", d.pacemakerToDo())
+		return Report(notRunning, "", pacemakerToDo(d))
 	}
 	return Report(notRunning, "", "crm_resource --why -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
 }
 
 const standbyCrashed Code = "standby-crashed"
 
-// standbyCrashed reports the error with which a standby has ended, and that it will meet again after each start. The reason of a failed
+// crashedStandby reports the error with which a standby has ended, and that it will meet again after each start. The reason of a failed
 // start has that error already, or is about something else.
-func (d *Diagnosis) standbyCrashed(v *Node) []Case {
+func crashedStandby(d *Diagnosis, v *Node) []Case {
 	fatal := d.SelfTestOf(v.Name).Fatal
 	failure, _ := d.tellingFailure(v.Name)
 	if fatal == "" || !v.withoutStatus() || v.serves() || v.Role == RolePrimary || d.MeantToStop(v) || failure.Task == metadata.Start {
@@ -92,7 +92,7 @@ func (d *Diagnosis) standbyCrashed(v *Node) []Case {
 }
 
 // oldData reports a node whose data pgsqlms adopt has given up.
-func (d *Diagnosis) oldData(v *Node) []Case {
+func oldData(d *Diagnosis, v *Node) []Case {
 	join := "pgsqlms join --discard-data, on " + v.Name
 	if d.CIB.AwaitsRebuild(d.Resource.Clone, v.Name) {
 		return Report("it lacks the data that the cluster has adopted", "", "wait for its automatic rebuild, which deletes its old data; if that is refused: "+join)
@@ -102,7 +102,7 @@ func (d *Diagnosis) oldData(v *Node) []Case {
 }
 
 // failedToRun reports an instance that is down after a failed action, and how to have it started again.
-func (d *Diagnosis) failedToRun(f crm.Failure) []Case {
+func failedToRun(d *Diagnosis, f crm.Failure) []Case {
 	why, todo := d.ExitReason(f)
 	if !strings.Contains(todo, "crm_resource --cleanup") {
 		todo = cmp.Or(todo, "repair the cause") + "; then " + Cleanup(d.Resource.Name, f.Node)

@@ -100,7 +100,7 @@ func ofAnotherNode(_ *Diagnosis, result, cause Case) bool { return result.About 
 func isAwaited(_ *Diagnosis, result, cause Case) bool {
 	return slices.Contains(cause.awaits, result.About)
 }
-func isBeingRestored(d *Diagnosis, result, _ Case) bool { return d.isRestoredOn(result.About) }
+func isBeingRestored(d *Diagnosis, result, _ Case) bool { return findRestore(d).isOn(result.About) }
 
 func isBeingReplaced(d *Diagnosis, result, cause Case) bool {
 	return sameNode(d, result, cause) && slices.Contains(d.BeingReplaced, cause.About)

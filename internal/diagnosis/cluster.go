@@ -33,7 +33,7 @@ var clusterConditions = []Condition{
 			if d.FromDisk {
 				found += "; shown is this node's copy of the configuration, which may be old"
 			}
-			return ReportOn(d.Node, ReportIf(!d.Live(), found, "an answer on this node", d.pacemakerToDo()))
+			return ReportOn(d.Node, ReportIf(!d.Live(), found, "an answer on this node", pacemakerToDo(d)))
 		}},
 	{Code: "no-coordinator", Check: "quorum", Level: LevelError, Shown: InStatus | InCheck,
 		Blocks: BlocksSwitchover | BlocksRejoin | BlocksFailover,
@@ -69,10 +69,10 @@ var clusterConditions = []Condition{
 				"on", "configure a fence device, then: "+fencingOn(d.CIB))
 		}},
 	{Code: NoFenceDevice, Check: FenceDevicesCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
-		Find: (*Diagnosis).workingFencing},
+		Find: workingFencing},
 	{Code: "fence-device-down", Check: FenceDevicesCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			_, down := d.fenceDevices()
+			_, down := fenceDevices(d)
 			if len(down) == 0 || !d.CIB.Fencing() {
 				return nil
 			}
@@ -98,12 +98,13 @@ var clusterConditions = []Condition{
 			if !d.InMaintenanceMode() {
 				return AsExpected("maintenance mode off")
 			}
-			return Report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off", d.maintenanceToDo())
+			return Report("maintenance mode is on: Pacemaker watches nothing and recovers nothing", "off",
+				maintenanceToDo(d))
 		}},
 	{Code: "transition", Check: "transition", Level: LevelWarning, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case { return d.underWay(d.State.UnderWay("")) }},
+		Find: func(d *Diagnosis) []Case { return underWay(d, d.State.UnderWay("")) }},
 	{Code: "transition-of-resource", Check: "transition", Level: LevelWarning, Blocks: BlocksRejoin,
-		Find: func(d *Diagnosis) []Case { return d.underWay(awaitedByRejoin(d)) }},
+		Find: func(d *Diagnosis) []Case { return underWay(d, awaitedByRejoin(d)) }},
 }
 
 // awaitedByRejoin returns the resource's pending actions, except the stop that follows a failed start on this node. That changes no data
@@ -118,7 +119,7 @@ func awaitedByRejoin(d *Diagnosis) []crm.Instance {
 }
 
 // underWay reports the pending actions of instances.
-func (d *Diagnosis) underWay(instances []crm.Instance) []Case {
+func underWay(d *Diagnosis, instances []crm.Instance) []Case {
 	busy := crm.Actions(instances)
 	if !d.Live() {
 		return nil
@@ -131,7 +132,7 @@ func (d *Diagnosis) underWay(instances []crm.Instance) []Case {
 
 // fenceDevices returns the running fence devices, each with its node, and those that do not run. The watchdog is
 // not among them: it works without a resource, and its resource fences nothing without stonith-watchdog-timeout.
-func (d *Diagnosis) fenceDevices() (up, down []string) {
+func fenceDevices(d *Diagnosis) (up, down []string) {
 	for _, i := range d.State.Instances {
 		switch {
 		case !strings.HasPrefix(i.Agent, "stonith:"), i.Agent == "stonith:"+crm.WatchdogAgent:
@@ -157,11 +158,12 @@ var primaryConditions = []Condition{
 	{Code: TwoPrimaries, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
 			return ReportIf(len(d.primaries) > 1, console.And(d.primaries)+" run primaries: whatever commits on one is not on the other",
-				"one primary", d.twoPrimariesToDo())
+				"one primary", twoPrimariesToDo(d))
 		}},
 	{Code: NoPrimary, Check: "primary", Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return inBrief("no client can write", ReportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(), d.whyNobodyWrites(), "one promoted node", d.noPrimaryToDo()))
+			return inBrief("no client can write", ReportIf(d.Live() && d.Primary == "" && !d.IsStandbySite(),
+				whyNobodyWrites(d), "one promoted node", noPrimaryToDo(d)))
 		}},
 	{Code: "primary-unplaced", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -181,30 +183,33 @@ var primaryConditions = []Condition{
 	{Code: "target-role", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			role := d.TargetRole()
-			return ReportIf(d.unpromoted() && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
-				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "", d.enableToDo(d.Resource.UnsetCommand("target-role")))
+			return ReportIf(unpromoted(d) && (role == crm.RoleStopped || role == crm.RoleUnpromoted),
+				"the resource may not be promoted: its target-role is "+d.Resource.Meta["target-role"], "",
+				enableToDo(d, d.Resource.UnsetCommand("target-role")))
 		}},
 	{Code: "all-stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(d.unpromoted() && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]), "the cluster is told to stop all resources (stop-all-resources)",
+			return ReportIf(unpromoted(d) && ocf.IsTrue(d.CIB.Properties["stop-all-resources"]),
+				"the cluster is told to stop all resources (stop-all-resources)",
 				"", SetProperty("stop-all-resources", "false"))
 		}},
 	{Code: "resource-unmanaged", Level: LevelError, Shown: InStatus, Blocks: BlocksFailover,
 		Find: func(d *Diagnosis) []Case {
 			managed, set := d.Resource.Meta["is-managed"]
-			return ReportIf(d.unpromoted() && set && !ocf.IsTrue(managed), "the resource is unmanaged (is-managed="+managed+"): Pacemaker does nothing with it",
+			return ReportIf(unpromoted(d) && set && !ocf.IsTrue(managed),
+				"the resource is unmanaged (is-managed="+managed+"): Pacemaker does nothing with it",
 				"", manageInstances(d.Resource))
 		}},
 	{Code: CommitsHang, Level: LevelError, Shown: InStatus,
-		Find: func(d *Diagnosis) []Case { return ReportOn(d.Primary, d.hangingCommits()) }},
+		Find: func(d *Diagnosis) []Case { return ReportOn(d.Primary, hangingCommits(d)) }},
 }
 
 // unpromoted reports whether Pacemaker answers and has promoted no node.
-func (d *Diagnosis) unpromoted() bool { return d.Live() && d.PromotedNode() == "" }
+func unpromoted(d *Diagnosis) bool { return d.Live() && d.PromotedNode() == "" }
 
 // whyNobodyWrites explains a cluster without a primary: no node is promoted, or the promoted one is lost or failed in its
 // promotion.
-func (d *Diagnosis) whyNobodyWrites() string {
+func whyNobodyWrites(d *Diagnosis) string {
 	text := "no node is promoted: no client can write"
 	for _, name := range d.State.Promoted(d.Resource.Name) {
 		if node, _ := d.State.Node(name); node.Unclean {
@@ -219,7 +224,7 @@ func (d *Diagnosis) whyNobodyWrites() string {
 
 // twoPrimariesToDo returns the remedy for several primaries. A person must decide whose commits count, unless Pacemaker and the
 // cluster's record name the same node.
-func (d *Diagnosis) twoPrimariesToDo() string {
+func twoPrimariesToDo(d *Diagnosis) string {
 	promoted := d.State.Promoted(d.Resource.Name)
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	if d.InMaintenanceMode() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {
@@ -230,20 +235,20 @@ func (d *Diagnosis) twoPrimariesToDo() string {
 }
 
 // hangingCommits reports commits that wait for standbys which are not connected, still catch up, or acknowledge nothing.
-func (d *Diagnosis) hangingCommits() []Case {
+func hangingCommits(d *Diagnosis) []Case {
 	if d.NoInstance {
-		return d.hangingByRecord()
+		return hangingByRecord(d)
 	}
 	if d.upstream == nil || d.upstream.UnprivilegedRole != "" || d.Primary == "" {
 		return nil
 	}
-	connected, gone, catchUp := d.listedStandbys()
+	connected, gone, catchUp := listedStandbys(d)
 	rule, err := election.RuleFor(d.upstream.SynchronousStandbyNames, d.Primary, d.NodeNames(), connected)
 	if err != nil {
 		return nil
 	}
 	if len(connected) >= rule.Need {
-		return d.stalledCommits(connected, rule.Need)
+		return stalledCommits(d, connected, rule.Need)
 	}
 	text := fmt.Sprintf("commits hang: they wait for %d of %s, and %d of these are connected", rule.Need, strings.Join(rule.Of, ", "), len(connected)+len(catchUp))
 	todo := "bring standbys back"
@@ -256,12 +261,12 @@ func (d *Diagnosis) hangingCommits() []Case {
 	if len(gone) > 0 {
 		text += "; the connections of " + strings.Join(gone, ", ") + " are dead, and end after wal_sender_timeout"
 	}
-	return Report(text, "", d.hangingRemedy(todo))
+	return Report(text, "", hangingRemedy(d, todo))
 }
 
 // stalledCommits reports the commits that PostgreSQL shows as waiting, although enough standbys are connected. A connection whose packets
 // are dropped stays in pg_stat_replication until wal_sender_timeout.
-func (d *Diagnosis) stalledCommits(connected []string, need int) []Case {
+func stalledCommits(d *Diagnosis, connected []string, need int) []Case {
 	stall, err := d.Stall.Get()
 	silent := slices.DeleteFunc(slices.Clone(connected), func(name string) bool { return !slices.Contains(stall.Standbys, name) })
 	if err != nil || len(connected)-len(silent) >= need {
@@ -270,12 +275,12 @@ func (d *Diagnosis) stalledCommits(connected []string, need int) []Case {
 	names := strings.Join(silent, ", ")
 	return Report(fmt.Sprintf("commits hang: PostgreSQL shows %s as waiting, and gets no acknowledgement over the connections of %s",
 		console.Plural(stall.Commits, "commit"), names), "",
-		d.hangingRemedy("check the network and the firewall between "+d.Primary+" and "+names+", and the disks there"))
+		hangingRemedy(d, "check the network and the firewall between "+d.Primary+" and "+names+", and the disks there"))
 }
 
 // listedStandbys sorts the primary's connections from standbys that commits may wait for: those that can acknowledge, those of nodes
 // that are gone, and those that still catch up.
-func (d *Diagnosis) listedStandbys() (connected, gone, catchUp []string) {
+func listedStandbys(d *Diagnosis) (connected, gone, catchUp []string) {
 	for _, row := range d.upstream.Standbys {
 		switch {
 		case row.SyncState == "potential" && row.State == "catchup" && !d.IsGone(row.ApplicationName):
@@ -296,7 +301,7 @@ func waitFor(standbys []string) string {
 }
 
 // aloneRemedy says what ends the time of the record's primary without a synchronous standby.
-func (d *Diagnosis) aloneRemedy(record election.Record) string {
+func aloneRemedy(d *Diagnosis, record election.Record) string {
 	if d.Primary == "" {
 		return "bring " + record.Node + " back: a promotion without it would lose those commits"
 	}
@@ -310,7 +315,7 @@ func (d *Diagnosis) aloneRemedy(record election.Record) string {
 }
 
 // hangingRemedy says how to end the wait of commits for standbys. first is the way that keeps them synchronous.
-func (d *Diagnosis) hangingRemedy(first string) string {
+func hangingRemedy(d *Diagnosis, first string) string {
 	todo := first + ", or let the primary wait for fewer (synchronous_standby_names, then reload)"
 	switch survey.Parameters(d.Resource).Sync {
 	case metadata.SyncStrict:
@@ -392,7 +397,7 @@ var pastConditions = []Condition{
 				text += " since " + console.Time(time.Unix(int64(record.AloneSince), 0))
 			}
 			return ReportOn(record.Node, Report(text+": until a standby has caught up, no other node can be promoted", "a standby that acknowledges commits",
-				d.aloneRemedy(record)))
+				aloneRemedy(d, record)))
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {
@@ -415,9 +420,9 @@ func (d *Diagnosis) isEndedWait(f crm.Failure) bool {
 // constraintConditions concern the administrator's constraints, and safeguards that were switched off.
 var constraintConditions = []Condition{
 	{Code: "constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus | InCheck,
-		Find: func(d *Diagnosis) []Case { return d.constraints(true) }},
+		Find: func(d *Diagnosis) []Case { return constraints(d, true) }},
 	{Code: "mild-constraint", Check: "constraints", Level: LevelWarning, Shown: InStatus,
-		Find: func(d *Diagnosis) []Case { return d.constraints(false) }},
+		Find: func(d *Diagnosis) []Case { return constraints(d, false) }},
 	{Code: DrawsPrimary, Level: LevelWarning, // the role's own constraints are shown with the last role change
 		Find: func(d *Diagnosis) (found []Case) {
 			for _, l := range d.FollowerConstraints() {
@@ -446,9 +451,10 @@ const DrawsPrimary Code = "draws-primary"
 // constraints reports the constraints that keep the resource, or one colocated with it, off a node, and those that
 // crm_resource --move and --ban have left. With strong it reports the latter and those that no score outweighs; without
 // it, the rest.
-func (d *Diagnosis) constraints(strong bool) (found []Case) {
+func constraints(d *Diagnosis, strong bool) (found []Case) {
 	for _, l := range d.AllConstraints() {
-		if !IsBanOrMove(l) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) || d.isDescribed(l) {
+		if !IsBanOrMove(l) || strong != (crm.IsMove(l.ID) || l.Score <= -crm.Infinity && (!l.Rule || d.Live())) ||
+			isDescribed(d, l) {
 			continue
 		}
 		name, of := NameOf(&d.Survey, l)
@@ -461,7 +467,7 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 			one.ToDo = cmp.Or(undoRemoval(d, l.Node), oldDataBanToDo(d, l.Node), one.ToDo)
 		}
 		if of.Name == d.Resource.Name {
-			one.Blocks = d.blockedBy(l)
+			one.Blocks = blockedBy(d, l)
 		}
 		one.virtualIP = d.ifVirtualIP(of.Name)
 		found = append(found, one)
@@ -476,7 +482,7 @@ func (d *Diagnosis) constraints(strong bool) (found []Case) {
 func IsBanOrMove(l crm.Location) bool { return l.Score < 0 || crm.IsMove(l.ID) }
 
 // blockedBy returns what a constraint on the resource itself blocks.
-func (d *Diagnosis) blockedBy(l crm.Location) (b Blocks) {
+func blockedBy(d *Diagnosis, l crm.Location) (b Blocks) {
 	score, _ := d.CIB.Score(l.Node, d.Resource.Name)
 	if crm.IsMove(l.ID) { // a new move would replace it
 		b |= BlocksSwitchover

@@ -200,8 +200,8 @@ func (d *Diagnosis) add(place int, c Condition, about string, found []Case) {
 		if one.Level != LevelOK {
 			one.Node = cmp.Or(one.Node, one.About)
 		}
-		if one.ToDo != "" && slices.Contains(ofRestore, one.Code) && d.isRestoredOn(one.About) {
-			one.ToDo = d.finishRestore()
+		if one.ToDo != "" && slices.Contains(ofRestore, one.Code) && findRestore(d).isOn(one.About) {
+			one.ToDo = findRestore(d).toDo()
 		}
 		d.Found = append(d.Found, one)
 	}

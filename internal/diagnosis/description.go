@@ -88,7 +88,7 @@ func (d *Diagnosis) WhyNoSuccessor(primary string) string {
 
 // isDescribed reports whether a constraint says for good what a node is for, and so is no cause for a warning. The ban of
 // crm_resource is not meant to stay, and a rule that names no node may hold because something has failed.
-func (d *Diagnosis) isDescribed(l crm.Location) bool {
+func isDescribed(d *Diagnosis, l crm.Location) bool {
 	if l.ID == d.CIB.VoterConstraint(d.Resource, l.Node) {
 		return true
 	}

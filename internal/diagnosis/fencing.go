@@ -32,9 +32,9 @@ func Fencing(f survey.Survey) []Case {
 const FenceDevicesCheck = "fence devices"
 
 // workingFencing checks that a fence device runs, or that the nodes fence themselves by their watchdogs.
-func (d *Diagnosis) workingFencing() []Case {
+func workingFencing(d *Diagnosis) []Case {
 	const result = ": a node that is lost is not fenced, and no other node is promoted"
-	up, _ := d.fenceDevices()
+	up, _ := fenceDevices(d)
 	running := "running: " + console.OrNone(up)
 	switch {
 	case !d.Live():
@@ -46,7 +46,7 @@ func (d *Diagnosis) workingFencing() []Case {
 	case !d.CIB.Fencing():
 		return nil
 	case d.NeedsQdevice():
-		return d.watchdogsOfTwoNodes()
+		return watchdogsOfTwoNodes(d)
 	case d.CIB.HasWatchdog():
 		todo := FencingPage
 		if property, _ := d.CIB.WatchdogWait(); d.WatchdogWait > 0 {
@@ -60,7 +60,7 @@ func (d *Diagnosis) workingFencing() []Case {
 
 // watchdogsOfTwoNodes reports two nodes that have only their watchdogs, and no qdevice that is known. Neither node can tell
 // a dead peer from a broken network, so sbd resets the remaining node too.
-func (d *Diagnosis) watchdogsOfTwoNodes() []Case {
+func watchdogsOfTwoNodes(d *Diagnosis) []Case {
 	if _, err := d.Qdevice.Get(); err != nil {
 		found := Report("whether the two nodes have the qdevice that fencing by watchdog needs: "+console.FirstLine(err), "", "corosync-quorumtool -s")
 		found[0].Level = LevelUnknown

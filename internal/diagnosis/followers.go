@@ -26,7 +26,7 @@ var followerConditions = []Condition{
 	{Code: "follower-not-installed", Check: "nodes", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			for _, name := range d.CIB.MandatoryFollowers(d.Resource) {
-				if d.CIB.IsNotInstalled(v.Name, name) && len(d.neverPrimary(v)) == 0 {
+				if d.CIB.IsNotInstalled(v.Name, name) && len(neverPrimary(d, v)) == 0 {
 					found = append(found, Report(name+" cannot follow a primary to this node: Pacemaker has found "+d.CIB.TypeOf(name)+" not installed",
 						"that agent on every node that may be the primary", "install or upgrade its package, then "+shell.Line("crm_resource", "--cleanup", "-r", name, "-N", v.Name))...)
 				}
@@ -44,13 +44,13 @@ var followerConditions = []Condition{
 			if len(f.Nodes) == 0 {
 				where = "nowhere"
 			}
-			return ReportOn(d.PromotedNode(), ReportIf(d.misplaced(f) && (f.bound || len(f.Nodes) == 0),
+			return ReportOn(d.PromotedNode(), ReportIf(misplaced(d, f) && (f.bound || len(f.Nodes) == 0),
 				f.Name+" runs "+where+", and is to run here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
 	{Code: "follower-apart", Level: LevelWarning, Shown: InStatus,
 		Find: ofFollowers(func(d *Diagnosis, f Follower) []Case {
-			return ReportOn(d.PromotedNode(), ReportIf(d.misplaced(f) && !f.bound && len(f.Nodes) > 0,
+			return ReportOn(d.PromotedNode(), ReportIf(misplaced(d, f) && !f.bound && len(f.Nodes) > 0,
 				f.Name+" runs on "+console.And(f.Nodes)+", and would better be here, with the primary", "", "crm_resource --why -r "+shell.Word(f.Name)))
 		}),
 	},
@@ -132,7 +132,7 @@ func (d *Diagnosis) FollowersOfPrimary() []Follower {
 
 // misplaced reports whether a follower does not run on the primary's node. It is false for one that has failed, or has a
 // pending action.
-func (d *Diagnosis) misplaced(f Follower) bool {
+func misplaced(d *Diagnosis, f Follower) bool {
 	promoted := d.PromotedNode()
 	return !f.Failed && f.pending == "" && promoted != "" && !slices.Equal(f.Nodes, []string{promoted})
 }

@@ -22,10 +22,10 @@ import (
 // instanceConditions concern the instance on a node. The status that its agent publishes takes precedence over what can be
 // observed.
 var instanceConditions = []Condition{
-	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).diverged},
-	{Code: CommitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: (*Diagnosis).commitsAtRisk},
+	{Code: Diverged, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: diverged},
+	{Code: CommitsAtRisk, Level: LevelError, Shown: InStatus, OfNode: commitsAtRisk},
 	{Code: ElectionWaits, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
-		OfNode: (*Diagnosis).electionWaits},
+		OfNode: electionWaits},
 	{Code: NoneWithinLimit, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion | BlocksFailover,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusNoneWithinLimit, "", "bring the old primary back, with the data it had")
@@ -42,7 +42,7 @@ var instanceConditions = []Condition{
 	{Code: "not-joined", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if d.CIB.HasOldData(d.Resource.Clone, v.Name) {
-				return d.oldData(v)
+				return oldData(d, v)
 			}
 			awaits := d.HasNotJoined(v.Name) || d.CIB.HasJoinBan(d.Resource.Clone, v.Name)
 			return ReportIf(awaits, "it has not joined, and runs no PostgreSQL of this cluster", "", "pgsqlms join, on "+v.Name+"; or, if it is only there for the quorum: "+keepOff(d.Resource, v.Name))
@@ -57,9 +57,9 @@ var instanceConditions = []Condition{
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return v.statusOf(election.StatusInconsistent, "the standby ", "wait; it streams that WAL as soon as there is a primary")
 		}},
-	{Code: standbyCrashed, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).standbyCrashed},
-	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).otherStatus},
-	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: (*Diagnosis).stopped},
+	{Code: standbyCrashed, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: crashedStandby},
+	{Code: AgentStatus, Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: otherStatus},
+	{Code: "stopped", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion, OfNode: stopped},
 	{Code: "stopped-in-maintenance", Level: LevelWarning, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.withoutStatus() && v.State == StateStopped && !d.MeantToStop(v) && d.InMaintenanceMode() && !d.hasFailed(v.Name),
@@ -72,24 +72,27 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "crashed", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			found := ReportIf(v.withoutStatus() && v.State == StateCrashed, fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "", d.recoveryToDo(v))
+			found := ReportIf(v.withoutStatus() && v.State == StateCrashed,
+				fmt.Sprintf("PostgreSQL does not run and was not shut down: pg_control says %q", d.Control.State), "",
+				recoveryToDo(d, v))
 			if f, _ := d.tellingFailure(v.Name); len(found) > 0 && f.Task == metadata.Start {
-				return d.failedToRun(f)
+				return failedToRun(d, f)
 			}
 			return found
 		}},
 	{Code: "just-started", Level: LevelWarning, Shown: InStatus | InTitle,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			age, young := d.startedAgo(v)
+			age, young := startedAgo(d, v)
 			return ReportIf(v.withoutStatus() && v.State == StateNotStreaming && young && !v.AwaitsDelay, fmt.Sprintf("the standby was started %.0f s ago, and does not stream yet", age.Seconds()), "", "")
 		}},
 	{Code: "nobody-to-stream-from", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(d.doesNotStream(v) && d.lacksPrimary(), "the standby does not stream: there is no primary", "", "")
+			return ReportIf(doesNotStream(d, v) && lacksPrimary(d), "the standby does not stream: there is no primary",
+				"", "")
 		}},
 	{Code: "receiver-hangs", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			if !d.doesNotStream(v) || d.lacksPrimary() || v.report == nil || !receiverHangs(v.report) {
+			if !doesNotStream(d, v) || lacksPrimary(d) || v.report == nil || !receiverHangs(v.report) {
 				return nil
 			}
 			return Report(fmt.Sprintf("the standby does not stream: its WAL receiver got nothing from %s for %s, so it hangs or its connection is dead",
@@ -99,7 +102,7 @@ var instanceConditions = []Condition{
 	{Code: "not-streaming", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			switch {
-			case !d.doesNotStream(v) || d.lacksPrimary() || v.report != nil && receiverHangs(v.report):
+			case !doesNotStream(d, v) || lacksPrimary(d) || v.report != nil && receiverHangs(v.report):
 				return nil
 			case v.report != nil && d.streamsUnseen(v):
 				return Report("the standby has a connection to "+v.report.Receiver.Host+", which "+d.Primary+" does not show: it is left from an earlier primary, very new, or under another name", "",
@@ -134,7 +137,7 @@ var instanceConditions = []Condition{
 			return ReportIf(v.present && v.State == StateStarting && !election.StatusCodeOf(v.status).IsClosed(), "its instance is starting", "", "wait: crm_resource --wait")
 		}},
 	{Code: "instance-unknown", Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksPromotion,
-		OfNode: (*Diagnosis).unopened},
+		OfNode: unopened},
 	{Code: "silent-here", Level: LevelError, Shown: InStatus | InTitle,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || !v.Here || probe.Failure(d.Local.Err) == nil || d.isUnopened() || v.State == StateStopped || v.State == stateDiverged {
@@ -143,7 +146,7 @@ var instanceConditions = []Condition{
 			if query.IsStartingUp(d.Local.Err) && election.StatusCodeOf(v.status).IsClosed() {
 				return nil
 			}
-			found := Report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", d.recoveryToDo(v))
+			found := Report("PostgreSQL: "+console.FirstLine(d.Local.Err), "", recoveryToDo(d, v))
 			switch {
 			case v.State == StateSilent:
 				found[0].Blocks = BlocksPromotion
@@ -154,12 +157,14 @@ var instanceConditions = []Condition{
 		}},
 	{Code: "not-known-yet", Level: LevelWarning, Shown: InStatus | InTitle, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(d.canBeCompared(v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
+			return ReportIf(canBeCompared(d, v) && !v.runs && !d.CIB.HasHistory(d.Resource.Name, v.Name),
 				"Pacemaker probes the instance again, as after a cleanup or a refresh, and does not know it yet", "", "")
 		}},
 	{Code: "primary-reloaded", Level: LevelWarning, Shown: InStatus | InTitle,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(d.isReloaded(v), "Pacemaker has reloaded the primary's parameters, and shows it as unpromoted until its next monitor", "", "")
+			return ReportIf(isReloaded(d, v),
+				"Pacemaker has reloaded the primary's parameters, and shows it as unpromoted until its next monitor",
+				"", "")
 		}},
 	{Code: "primary-by-hand", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -167,19 +172,22 @@ var instanceConditions = []Condition{
 			if v.runs {
 				role = v.instance.Role
 			}
-			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && !v.report.InRecovery && role != crm.RolePromoted && !d.isReloaded(v),
+			return ReportIf(canBeCompared(d, v) && wasProbed(d, v) && !v.report.InRecovery &&
+				role != crm.RolePromoted && !isReloaded(d, v),
 				fmt.Sprintf("PostgreSQL is a primary there, and Pacemaker has not promoted it (it says %q): it was promoted by hand, or a transition is under way", role),
-				"", d.ifMonitored(v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
+				"", ifMonitored(d, v, "wait for the transition; one promoted by hand is stopped at its next monitor"))
 		}},
 	{Code: "standby-by-hand", Level: LevelError, Shown: InStatus, Blocks: BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(d.canBeCompared(v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
+			return ReportIf(canBeCompared(d, v) && v.report.InRecovery && v.runs && v.instance.Role == crm.RolePromoted,
 				"PostgreSQL is a standby there, and Pacemaker says that it is promoted: a transition is under way, or the role was changed by hand",
-				"", d.ifMonitored(v, "wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
+				"", ifMonitored(d, v,
+					"wait for the transition, or for the next monitor, at which Pacemaker recovers it"))
 		}},
 	{Code: "unknown-to-pacemaker", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return ReportIf(d.canBeCompared(v) && d.wasProbed(v) && v.report.InRecovery && !v.runs, "PostgreSQL runs there, and Pacemaker does not know",
+			return ReportIf(canBeCompared(d, v) && wasProbed(d, v) && v.report.InRecovery && !v.runs,
+				"PostgreSQL runs there, and Pacemaker does not know",
 				"", "crm_resource --refresh -r "+shell.Word(d.Resource.Name)+" --node "+shell.Word(v.Name))
 		}},
 	{Code: InstanceBlocked, Check: "managed", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
@@ -214,9 +222,9 @@ var instanceConditions = []Condition{
 			return ReportIf(v.present && v.instance.UnderWay(), v.instance.Pending+": Pacemaker is at work there", "nothing under way", "wait: crm_resource --wait")
 		}},
 	{Code: "failed-too-often", Level: LevelError, Blocks: BlocksPromotion,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return d.failedTooOften(v) }},
+		OfNode: func(d *Diagnosis, v *Node) []Case { return failedTooOften(d, v) }},
 	{Code: "restarted-after-crash", Level: LevelWarning, Shown: InStatus,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return d.restartedAfterCrash(v) }},
+		OfNode: func(d *Diagnosis, v *Node) []Case { return restartedAfterCrash(d, v) }},
 	{Code: "not-asked", Level: LevelUnknown, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !v.present || v.report != nil || v.Here || d.NoInstance || v.State == StateSilent || v.Role == RoleNone && v.State != StateUnknown {
@@ -258,7 +266,7 @@ var instanceConditions = []Condition{
 			case !v.report.ReplayPaused:
 				return AsExpected("paused: no")
 			}
-			why, todo := d.pausedReplay(v)
+			why, todo := pausedReplay(d, v)
 			return Report(why+": it receives WAL and does not apply it", "no pause", todo)
 		}},
 	{Code: "much-to-replay", Level: LevelWarning, Shown: InStatus,
@@ -316,27 +324,27 @@ func (v *Node) withoutStatus() bool { return v.present && v.status == "" }
 func (v *Node) hasAnswered() bool { return v.present && v.report != nil }
 
 // doesNotStream reports whether the instance is a standby that does not stream, and was not just started.
-func (d *Diagnosis) doesNotStream(v *Node) bool {
-	_, young := d.startedAgo(v)
+func doesNotStream(d *Diagnosis, v *Node) bool {
+	_, young := startedAgo(d, v)
 	return v.withoutStatus() && v.State == StateNotStreaming && !young && !v.AwaitsDelay
 }
 
 // canBeCompared reports whether Pacemaker's view of an instance can be compared with PostgreSQL's: both have answered, and
 // no action is pending.
-func (d *Diagnosis) canBeCompared(v *Node) bool {
+func canBeCompared(d *Diagnosis, v *Node) bool {
 	return d.Live() && v.hasAnswered() && !v.instance.UnderWay()
 }
 
 // isReloaded reports whether Pacemaker shows the cluster's own primary as unpromoted. A promotion by hand begins a timeline that the
 // record does not have.
-func (d *Diagnosis) isReloaded(v *Node) bool {
+func isReloaded(d *Diagnosis, v *Node) bool {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	return err == nil && d.PrimaryAwaitingMonitor() == v.Name && v.instance.Role != crm.RolePromoted &&
 		record.Node == v.Name && record.History.Timeline == v.report.End.Timeline
 }
 
 // wasProbed reports whether Pacemaker has probed the instance since the last cleanup.
-func (d *Diagnosis) wasProbed(v *Node) bool {
+func wasProbed(d *Diagnosis, v *Node) bool {
 	return v.runs || d.CIB.HasHistory(d.Resource.Name, v.Name)
 }
 
@@ -345,7 +353,7 @@ func (d *Diagnosis) wasProbed(v *Node) bool {
 const startTime = 10 * time.Second
 
 // startedAgo returns how long ago an instance was started, and whether that is so recent that it may not stream yet.
-func (d *Diagnosis) startedAgo(v *Node) (age time.Duration, young bool) {
+func startedAgo(d *Diagnosis, v *Node) (age time.Duration, young bool) {
 	if v.report == nil || v.report.Started.IsZero() {
 		return 0, false
 	}
@@ -359,7 +367,7 @@ func (d *Diagnosis) MeantToStop(v *Node) bool {
 }
 
 // recoveryToDo returns the remedy for an instance that does not answer.
-func (d *Diagnosis) recoveryToDo(v *Node) string {
+func recoveryToDo(d *Diagnosis, v *Node) string {
 	switch {
 	case v.State == StateStarting:
 		return "wait until it has replayed its WAL; a standby may also need a primary in order to open"
@@ -368,12 +376,12 @@ func (d *Diagnosis) recoveryToDo(v *Node) string {
 	case v.State != StateCrashed:
 		return "read PostgreSQL's log"
 	}
-	return d.ifMonitored(v, "read PostgreSQL's log; Pacemaker recovers it at its next monitor")
+	return ifMonitored(d, v, "read PostgreSQL's log; Pacemaker recovers it at its next monitor")
 }
 
 // ifMonitored returns comes, which says what Pacemaker will do, if Pacemaker monitors the instance. Otherwise it returns a
 // text saying that nothing will happen.
-func (d *Diagnosis) ifMonitored(v *Node, comes string) string {
+func ifMonitored(d *Diagnosis, v *Node, comes string) string {
 	if d.Live() && !d.InMaintenanceMode() && !v.member.Maintenance && v.runs && v.instance.Managed && !v.instance.Blocked {
 		return comes
 	}
@@ -391,7 +399,7 @@ func (d *Diagnosis) failuresOf(node string) (found []crm.Failure) {
 }
 
 // failedTooOften reports a fail count that keeps Pacemaker from starting the instance on a node.
-func (d *Diagnosis) failedTooOften(v *Node) []Case {
+func failedTooOften(d *Diagnosis, v *Node) []Case {
 	count, threshold := d.CIB.FailCount(v.Name, d.Resource.Name), d.CIB.MigrationThreshold(d.Resource)
 	if !v.present || v.instance.Blocked || count < crm.Infinity && (threshold == 0 || count < threshold) {
 		return nil
@@ -410,9 +418,9 @@ func (d *Diagnosis) failedTooOften(v *Node) []Case {
 
 // restartedAfterCrash reports a crash that the agent has recovered by itself: Pacemaker has a fail count for it, but no
 // failed action.
-func (d *Diagnosis) restartedAfterCrash(v *Node) []Case {
+func restartedAfterCrash(d *Diagnosis, v *Node) []Case {
 	count := d.CIB.FailCount(v.Name, d.Resource.Name)
-	return ReportIf(count > 0 && len(d.failuresOf(v.Name)) == 0 && len(d.failedTooOften(v)) == 0,
+	return ReportIf(count > 0 && len(d.failuresOf(v.Name)) == 0 && len(failedTooOften(d, v)) == 0,
 		"PostgreSQL has crashed ("+console.Plural(count, "time")+") and was started again", "", "find the cause in PostgreSQL's log and in the kernel's; then "+Cleanup(d.Resource.Name, v.Name))
 }
 
@@ -444,12 +452,13 @@ var scoreConditions = []Condition{
 		"the primary did not find it streaming", "wait for the primary's next monitor; if it stays, read PostgreSQL's log on the node"),
 	{Code: "streams-from-standby", Level: LevelError, Shown: InStatus,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			return v.explainScore(v.unseenByPrimary() && v.State == StateStreaming && d.followsStandby(v),
+			return v.explainScore(v.unseenByPrimary() && v.State == StateStreaming && followsStandby(d, v),
 				"it streams from "+v.Upstream+", and "+d.Primary+" is the primary: no commit waits for it, and it cannot be promoted",
 				"host in primary_conninfo, on "+v.Name+": an address that goes with the primary, or all other nodes with target_session_attrs=primary (read-write before PostgreSQL 14)")
 		}},
 	ofScore(ScoreOutdated, LevelWarning, func(d *Diagnosis, v *Node) bool {
-		return v.unseenByPrimary() && v.State == StateStreaming && !d.followsStandby(v) || v.ScoreOrNegative() == election.ScoreNotReady && v.hasCaughtUp()
+		return v.unseenByPrimary() && v.State == StateStreaming && !followsStandby(d, v) ||
+			v.ScoreOrNegative() == election.ScoreNotReady && v.hasCaughtUp()
 	}, "it did not stream, or had not caught up, at the primary's last monitor; the next monitor checks again", ""),
 	{Code: "score", Level: LevelWarning, Blocks: BlocksPromotion, // status shows the cause instead
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
@@ -511,7 +520,7 @@ func (v *Node) scoreText() string {
 	return ScoreText(*v.Score)
 }
 
-func (d *Diagnosis) followsStandby(v *Node) bool {
+func followsStandby(d *Diagnosis, v *Node) bool {
 	return d.Primary != "" && v.Upstream != d.Primary && slices.Contains(d.NodeNames(), v.Upstream)
 }
 
@@ -579,7 +588,7 @@ func (d *Diagnosis) RemedyOnPrimary(todo string) string {
 
 // pausedReplay returns why a standby's replay is paused, and the remedy. PostgreSQL pauses replay by itself if a setting
 // is lower than the primary's. Resuming then shuts the standby down, and it cannot start until the setting is raised.
-func (d *Diagnosis) pausedReplay(v *Node) (found, todo string) {
+func pausedReplay(d *Diagnosis, v *Node) (found, todo string) {
 	found, resume := "replay is paused", Psql(d.Resource, v.Name, "select pg_wal_replay_resume()")
 	standby, primary := v.report, d.upstream
 	switch {

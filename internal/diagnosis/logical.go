@@ -22,7 +22,7 @@ const (
 
 // logicalConditions concern the logical slots that a change of the primary has lost, or would lose.
 var logicalConditions = []Condition{
-	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: (*Diagnosis).slotsLeftBehind},
+	{Code: SlotLeftBehind, Check: LogicalCheck, Level: LevelWarning, Shown: InStatus, OfNode: slotsLeftBehind},
 	{Code: "logical-failover-unused", Check: LogicalCheck, Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
 			why, todo := d.whyNoLogicalFailover()
@@ -146,13 +146,14 @@ const standbyDecodingMajor = 16
 
 // slotsLeftBehind reports the logical slots that a standby still has from its time as the primary. Without a primary it
 // reports none, because this node may be promoted again.
-func (d *Diagnosis) slotsLeftBehind(v *Node) (found []Case) {
+func slotsLeftBehind(d *Diagnosis, v *Node) (found []Case) {
 	if !v.hasAnswered() || !v.report.InRecovery || d.Primary == "" || d.Primary == v.Name {
 		return nil
 	}
 	for _, slot := range v.report.Slots {
-		if d.isLeftBehind(v, slot) {
-			found = append(found, Report("logical slot "+slot.Name+" is left from when this node was the primary: "+d.costOf(slot, v.report.SlotLimit),
+		if isLeftBehind(d, v, slot) {
+			found = append(found, Report("logical slot "+slot.Name+" is left from when this node was the primary: "+
+				costOf(d, slot, v.report.SlotLimit),
 				"no slot without a consumer", DropSlot(d.Resource, v.Name, slot.Name))...)
 		}
 	}
@@ -161,7 +162,7 @@ func (d *Diagnosis) slotsLeftBehind(v *Node) (found []Case) {
 
 // isLeftBehind tells such a slot from a synchronized copy, and from one that was made on the standby. The latter cannot have
 // failover=true (ReplicationSlotCreate in slot.c), and is past the place where the node gave up the role.
-func (d *Diagnosis) isLeftBehind(v *Node, slot query.Slot) bool {
+func isLeftBehind(d *Diagnosis, v *Node, slot query.Slot) bool {
 	switch {
 	case !slot.Logical || slot.Synced || slot.Active || slot.Temporary:
 		return false
@@ -174,7 +175,7 @@ func (d *Diagnosis) isLeftBehind(v *Node, slot query.Slot) bool {
 }
 
 // costOf describes the harm of a slot that was left behind. limit is the node's max_slot_wal_keep_size.
-func (d *Diagnosis) costOf(slot query.Slot, limit string) string {
+func costOf(d *Diagnosis, slot query.Slot, limit string) string {
 	cost := "it keeps " + console.Bytes(slot.Retained) + " of WAL, and more until the disk is full"
 	switch {
 	case slot.Lost():

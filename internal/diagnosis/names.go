@@ -10,7 +10,7 @@ const longestName = 63
 
 // nameUnfit reports a node name that PostgreSQL would alter as an application_name. The primary would then never see that
 // node streaming.
-func (d *Diagnosis) nameUnfit(v *Node) []Case {
+func nameUnfit(d *Diagnosis, v *Node) []Case {
 	const result = ": the primary does not recognize this node's standby, so the node is not promoted, and no list of synchronous standbys can name it"
 	const todo = "give the node another name in the nodelist of corosync.conf, whatever its host name is, and the same application_name in its primary_conninfo"
 	switch {

@@ -8,7 +8,7 @@ import (
 
 // startRefused reports what would keep this node's running instance from being started again or demoted. All nodes share
 // the parameters, and usually the configuration files, so no node is restarted then.
-func (d *Diagnosis) startRefused() []Case {
+func startRefused(d *Diagnosis) []Case {
 	const result = "PostgreSQL runs, but could not be started again: "
 	trial, err := d.Start.Get()
 	switch {
@@ -24,7 +24,7 @@ func (d *Diagnosis) startRefused() []Case {
 }
 
 // startUntried reports a trial start that did not finish.
-func (d *Diagnosis) startUntried() []Case {
+func startUntried(d *Diagnosis) []Case {
 	if !d.Local.OK() || d.Has(WrongParameter) { // a wrong bindir or start_opts is the cause then
 		return nil
 	}

@@ -20,14 +20,14 @@ var machineConditions = []Condition{
 			if !v.member.Unclean {
 				return nil
 			}
-			return inBrief("the node is lost", d.lostNode(v.Name))
+			return inBrief("the node is lost", lostNode(d, v.Name))
 		}},
 	{Code: "node-offline", Check: "node", Level: LevelError, Shown: InStatus, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			if !d.Live() || v.member.Unclean || v.State != StateOffline {
 				return nil
 			}
-			return d.offlineNode(v.Name)
+			return offlineNode(d, v.Name)
 		}},
 	{Code: "pacemaker-down", Check: "node", Level: LevelWarning, Blocks: blocksUse | BlocksPromotion,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -68,7 +68,7 @@ const rebootTime = 5 * time.Minute
 const ReplacePage = "docs/nodes.md#replace-a-node"
 
 // offlineNode reports a node that is not in the cluster.
-func (d *Diagnosis) offlineNode(node string) []Case {
+func offlineNode(d *Diagnosis, node string) []Case {
 	if slices.Contains(d.BeingReplaced, node) {
 		return Report("its replacement is not finished: this node's corosync.conf lacks it, so do not reload or restart Corosync", "online",
 			"run the commands that pgsqlms remove --replace "+shell.Word(node)+" prints; it may be run again for that")
@@ -96,7 +96,7 @@ func (d *Diagnosis) AwaitsFencing() bool {
 
 // lostNode reports the progress of a lost node's fencing. Nothing that ran there is recovered elsewhere until that
 // succeeds.
-func (d *Diagnosis) lostNode(node string) []Case {
+func lostNode(d *Diagnosis, node string) []Case {
 	if !d.CIB.Fencing() {
 		return Report("the node is lost, and fencing is off: Pacemaker cannot know whether it still writes", "online", "configure a fence device, then: "+fencingOn(d.CIB))
 	}

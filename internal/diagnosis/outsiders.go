@@ -39,10 +39,11 @@ const (
 
 var outsiderConditions = []Condition{
 	{Code: ArchivingStuck, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, false) }},
+		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, false) }},
 	{Code: ArchivingFails, Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
-		OfNode: func(d *Diagnosis, v *Node) []Case { return d.archiving(v, true) }},
-	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo, OfNode: (*Diagnosis).unarchivedNotKept},
+		OfNode: func(d *Diagnosis, v *Node) []Case { return archiving(d, v, true) }},
+	{Code: UnarchivedNotKept, Check: "archiving", Level: LevelWarning, Shown: InCheck, Blocks: BlocksMoveTo,
+		OfNode: unarchivedNotKept},
 	{Code: "archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			gaps, err := d.ArchiveGaps.Get()
@@ -52,9 +53,9 @@ var outsiderConditions = []Condition{
 				"take a new backup; after one from a standby also: attrd_updater -p -D -n "+shell.Word(crm.ArchiveGapAttribute(d.Resource.Name))+" -N "+shell.Word(v.Name))
 		}},
 	{Code: "streamed-archive-gap", Check: "archiving", Level: LevelWarning, Shown: InStatus | InCheck,
-		Find: func(d *Diagnosis) []Case { return d.streamedArchive(true) }},
+		Find: func(d *Diagnosis) []Case { return streamedArchive(d, true) }},
 	{Code: "streamed-archive-only", Check: "archiving", Level: LevelWarning, Shown: InCheck,
-		Find: func(d *Diagnosis) []Case { return d.streamedArchive(false) }},
+		Find: func(d *Diagnosis) []Case { return streamedArchive(d, false) }},
 	{Code: "receiver-silent", Check: "receivers", Level: LevelWarning, Shown: InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
 			waits, err := d.Waits[v.Name].Get()
@@ -95,7 +96,7 @@ var outsiderConditions = []Condition{
 
 // archiving reports WAL that the primary has not archived yet. fails selects a failing archiver, which a shutdown
 // abandons, or a hanging one, for which a shutdown waits.
-func (d *Diagnosis) archiving(v *Node, fails bool) []Case {
+func archiving(d *Diagnosis, v *Node, fails bool) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
 	}
@@ -125,7 +126,7 @@ var walArchivers = []string{"barman_receive_wal", "pg_receivewal"}
 // streamedArchive reports an archive that gets its WAL only by streaming. pg_receivewal fetches the history files of the timelines that
 // it streams, so those of skipped numbers reach its archive only by archive_command. hasSkipped selects a cluster that has skipped a
 // number, or one that has not yet.
-func (d *Diagnosis) streamedArchive(hasSkipped bool) (found []Case) {
+func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 	if d.upstream == nil {
 		return nil
 	}
@@ -151,7 +152,7 @@ func (d *Diagnosis) streamedArchive(hasSkipped bool) (found []Case) {
 // unarchivedNotKept reports a standby whose promotion would leave a gap in the archive: it cannot archive WAL that it
 // lacks, and the old primary removes that WAL once it is a standby. An archiver that keeps up finishes its files during
 // the shutdown.
-func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
+func unarchivedNotKept(d *Diagnosis, v *Node) []Case {
 	if v.Role != RoleStandby || d.upstream == nil {
 		return nil
 	}
@@ -162,14 +163,14 @@ func (d *Diagnosis) unarchivedNotKept(v *Node) []Case {
 	found := fmt.Sprintf("%s has not archived WAL from %s on, and ", d.Primary, b.Oldest)
 	expected := "all WAL that is not archived also on " + v.Name + ": otherwise its promotion leaves a gap in the archive"
 	todo := "repair archiving on " + d.Primary + " (PostgreSQL's log there says what fails), and wait until the archive has caught up"
-	from, err := d.keepsFrom(v.Name)
+	from, err := keepsFrom(d, v.Name)
 	if err != nil {
 		return Report(found+"whether "+v.Name+" has that WAL is not known: "+console.FirstLine(err), expected, todo)
 	}
 	return ReportIf(query.LacksSegment(from, b.Oldest), found+v.Name+" has WAL only from "+from+" on", expected, todo)
 }
 
-func (d *Diagnosis) keepsFrom(node string) (string, error) {
+func keepsFrom(d *Diagnosis, node string) (string, error) {
 	waits, err := d.Waits[node].Get()
 	if err != nil {
 		return "", err

@@ -24,18 +24,22 @@ const ParametersCheck = "parameters"
 // parameterConditions concern mistakes in the resource's configuration.
 var parameterConditions = []Condition{
 	{Code: WrongParameter, Check: ParametersCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
-		Find: func(d *Diagnosis) []Case { return append(d.onEachNode(wrongValues), d.wrongBinDir()...) }},
+		Find: func(d *Diagnosis) []Case { return append(onEachNode(d, wrongValues), wrongBinDir(d)...) }},
 	{Code: "unknown-parameter", Check: ParametersCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
-		Find: func(d *Diagnosis) []Case { return d.onEachNode(unknownNames) }},
-	{Code: "wrong-meta-attribute", Check: ParametersCheck, Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover, Find: (*Diagnosis).wrongMeta},
-	{Code: "start-refused", Check: "next start", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover, Find: (*Diagnosis).startRefused},
-	{Code: "start-untried", Check: "next start", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover, Find: (*Diagnosis).startUntried},
-	{Code: "node-name", Check: "application_name", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksPromotion, OfNode: (*Diagnosis).nameUnfit},
+		Find: func(d *Diagnosis) []Case { return onEachNode(d, unknownNames) }},
+	{Code: "wrong-meta-attribute", Check: ParametersCheck, Level: LevelError, Shown: InStatus, Blocks: BlocksSwitchover,
+		Find: wrongMeta},
+	{Code: "start-refused", Check: "next start", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksSwitchover,
+		Find: startRefused},
+	{Code: "start-untried", Check: "next start", Level: LevelUnknown, Shown: InStatus | InCheck,
+		Blocks: BlocksSwitchover, Find: startUntried},
+	{Code: "node-name", Check: "application_name", Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksPromotion, OfNode: nameUnfit},
 }
 
 // onEachNode applies look to the resource as each node sees it, since a rule can give a node other parameters. A finding
 // that all nodes share is reported once.
-func (d *Diagnosis) onEachNode(look func(crm.Resource) []Case) []Case {
+func onEachNode(d *Diagnosis, look func(crm.Resource) []Case) []Case {
 	found := look(d.Resource)
 	for _, node := range d.NodeNames() {
 		if !d.Resource.ByRule || node == d.Node || d.KeptOffBy(node) != "" {
@@ -72,7 +76,7 @@ func wrongValues(r crm.Resource) (found []Case) {
 }
 
 // wrongBinDir reports a bindir without PostgreSQL's programs, as after a typo. The running instance does not need them.
-func (d *Diagnosis) wrongBinDir() []Case {
+func wrongBinDir(d *Diagnosis) []Case {
 	const expected = "the directory of postgres and pg_ctl"
 	if !errors.Is(d.BinariesErr, datadir.ErrBinary) {
 		return nil
@@ -99,7 +103,7 @@ func unknownNames(r crm.Resource) (found []Case) {
 
 // wrongMeta reports the clone's meta attributes for which the agent refuses to start. Pacemaker then stops all instances.
 // check lists them one by one, and the condition not-promotable covers a resource that is not a promotable clone.
-func (d *Diagnosis) wrongMeta() (found []Case) {
+func wrongMeta(d *Diagnosis) (found []Case) {
 	if !d.Resource.Promotable() {
 		return nil
 	}

@@ -41,7 +41,7 @@ func TooFewForQuorum(f *survey.Survey, servers []string, setting string) []Case 
 		console.Plural(spec.Need, "standby")), fmt.Sprintf("%d standbys, because %d of the %d nodes can be lost", need, lost, nodes), todo)
 }
 
-func (d *Diagnosis) tooFewForQuorum() []Case {
+func tooFewForQuorum(d *Diagnosis) []Case {
 	setting := ""
 	if d.upstream != nil && d.Primary != "" {
 		setting = d.upstream.SynchronousStandbyNames

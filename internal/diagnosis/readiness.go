@@ -21,13 +21,17 @@ const (
 
 // readinessConditions concern what shows only after the next promotion or restart, because a standby that streams needs none of it.
 var readinessConditions = []Condition{
-	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, Find: (*Diagnosis).refusedLogins},
-	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLocales},
-	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService, OfNode: (*Diagnosis).missingLibraries},
-	{Code: "libraries-differ", Check: readinessCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).differentLibraries},
+	{Code: loginRefused, Check: "replication", Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
+		Find: refusedLogins},
+	{Code: "locale-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: BlocksService,
+		OfNode: missingLocales},
+	{Code: "library-missing", Check: readinessCheck, Level: LevelError, Shown: InStatus | InCheck,
+		Blocks: BlocksService, OfNode: missingLibraries},
+	{Code: "libraries-differ", Check: readinessCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Blocks: WarnsSwitchover, OfNode: differentLibraries},
 	{Code: "nodes-differ-in-sort-order", Check: NodesCheck, Level: LevelWarning, Shown: InStatus | InCheck | InAlerts, Blocks: WarnsSwitchover,
 		Find: func(d *Diagnosis) []Case {
-			return append(d.sortOrders(readiness.Libc, "the C library"), d.sortOrders(readiness.ICU, "ICU")...)
+			return append(sortOrders(d, readiness.Libc, "the C library"), sortOrders(d, readiness.ICU, "ICU")...)
 		}},
 	{Code: "not-self-tested", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
@@ -51,7 +55,8 @@ var readinessConditions = []Condition{
 			return Unanswered("whether a database uses a library that it lacks ("+strings.Join(lacking, ", ")+")", d.Readiness.Needs.Failure(),
 				"install the same packages on "+v.Name+" as on "+d.PromotedNode()+"; or "+askLonger)
 		}},
-	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).unansweredLogins},
+	{Code: "login-unanswered", Check: readinessCheck, Level: LevelWarning, Shown: InStatus, Blocks: WarnsSwitchover,
+		OfNode: unansweredLogins},
 	{Code: "locales-unknown", Check: readinessCheck, Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksService,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return Unanswered("whether it has the locales of the databases", d.Readiness.Locales[v.Name].Failure(), askLonger)
@@ -73,8 +78,8 @@ type RefusedLogin struct {
 }
 
 // refusedLogins reports the nodes that could not log in as a standby again. One that does not stream now is reported as that.
-func (d *Diagnosis) refusedLogins() (found []Case) {
-	for _, r := range d.groupedRefusals() {
+func refusedLogins(d *Diagnosis) (found []Case) {
+	for _, r := range groupedRefusals(d) {
 		where := "there as a standby"
 		if r.at == "" {
 			where = "as a standby after a switchover, a failover or a restart"
@@ -89,10 +94,10 @@ func (d *Diagnosis) refusedLogins() (found []Case) {
 }
 
 // groupedRefusals returns the refusals, one for each cause and node that refuses.
-func (d *Diagnosis) groupedRefusals() (all []RefusedLogin) {
+func groupedRefusals(d *Diagnosis) (all []RefusedLogin) {
 	for _, from := range d.Nodes {
 		for _, at := range d.Nodes {
-			r := RefusedLogin{LoginRefusal: d.refusalOf(&from, &at), From: []string{from.Name}}
+			r := RefusedLogin{LoginRefusal: refusalOf(d, &from, &at), From: []string{from.Name}}
 			if !r.Cause.OfAllNodes() {
 				r.at = at.Name
 			}
@@ -112,17 +117,17 @@ func (d *Diagnosis) groupedRefusals() (all []RefusedLogin) {
 const testedWithin = time.Minute
 
 // unansweredLogins reports the nodes that got no answer from an instance, although that was up.
-func (d *Diagnosis) unansweredLogins(at *Node) (found []Case) {
-	age, _ := d.startedAgo(at)
+func unansweredLogins(d *Diagnosis, at *Node) (found []Case) {
+	age, _ := startedAgo(d, at)
 	for _, from := range d.Nodes {
-		found = append(found, ReportIf(age > testedWithin && d.refusalOf(&from, at).Cause == remote.LoginUnanswered,
+		found = append(found, ReportIf(age > testedWithin && refusalOf(d, &from, at).Cause == remote.LoginUnanswered,
 			"it has not answered the last login of "+from.Name+" as a standby, or had no free WAL sender", "an answer", "pgsqlms check, on "+from.Name)...)
 	}
 	return found
 }
 
 // refusalOf returns why one node could not follow another, if it may have to.
-func (d *Diagnosis) refusalOf(from, at *Node) remote.LoginRefusal {
+func refusalOf(d *Diagnosis, from, at *Node) remote.LoginRefusal {
 	toldByCheck := from.Here && d.Details.Replication[at.Name].Err != nil
 	if d.IsStandbySite() || toldByCheck || from.isDisconnected() || !at.runs || !at.Description.MayBePrimary {
 		return remote.LoginRefusal{}
@@ -148,7 +153,7 @@ func (d *Diagnosis) LoginToDo(r RefusedLogin) string {
 	return "correct pg_hba.conf on " + r.at + "; then " + Psql(d.Resource, r.at, "select pg_reload_conf()")
 }
 
-func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
+func missingLocales(d *Diagnosis, v *Node) (found []Case) {
 	l := d.SelfTestOf(v.Name).Locales
 	for _, locale := range slices.Sorted(maps.Keys(l.Missing)) {
 		found = append(found, Report(fmt.Sprintf("the locale %q is missing, so clients cannot open %s there", locale, databasesText(l.Missing[locale])),
@@ -157,7 +162,7 @@ func (d *Diagnosis) missingLocales(v *Node) (found []Case) {
 	return found
 }
 
-func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
+func missingLibraries(d *Diagnosis, v *Node) (found []Case) {
 	needs, err := d.Readiness.Needs.Get()
 	if err != nil { // see libraries-unknown
 		return nil
@@ -172,7 +177,7 @@ func (d *Diagnosis) missingLibraries(v *Node) (found []Case) {
 }
 
 // differentLibraries reports the libraries that a node lacks, and that only a database which was not searched could use.
-func (d *Diagnosis) differentLibraries(v *Node) []Case {
+func differentLibraries(d *Diagnosis, v *Node) []Case {
 	needs, err := d.Readiness.Needs.Get()
 	lacking := slices.DeleteFunc(d.LibrariesLacking(v.Name), func(library string) bool { return len(needs.Libraries[library]) > 0 })
 	return ReportIf(err == nil && needs.Unsearched > 0 && len(lacking) > 0,
@@ -193,7 +198,7 @@ func databasesText(names []string) string {
 }
 
 // sortOrders reports nodes with different versions of collations that are in use. For a check that is an error.
-func (d *Diagnosis) sortOrders(provider readiness.Provider, name string) []Case {
+func sortOrders(d *Diagnosis, provider readiness.Provider, name string) []Case {
 	versions := d.CollationVersions(provider)
 	needs, err := d.Readiness.Needs.Get()
 	unseen := err == nil && !slices.Contains(needs.Providers, provider)

@@ -240,7 +240,7 @@ const (
 )
 
 // pacemakerToDo returns the remedy for a Pacemaker that is down, or for one that hangs.
-func (d *Diagnosis) pacemakerToDo() string {
+func pacemakerToDo(d *Diagnosis) string {
 	var tool *crm.ToolError
 	switch {
 	case !errors.As(d.StateErr, &tool):
@@ -253,7 +253,7 @@ func (d *Diagnosis) pacemakerToDo() string {
 
 // maintenanceToDo returns how to end maintenance mode. A node on which Pacemaker was stopped meanwhile may still run PostgreSQL, and
 // Pacemaker would promote another one.
-func (d *Diagnosis) maintenanceToDo() string {
+func maintenanceToDo(d *Diagnosis) string {
 	first := "finish your work"
 	switch {
 	case !d.Live():

@@ -12,14 +12,14 @@ import (
 const RecordOfOtherNodes Code = "record-of-other-nodes"
 
 var renamedConditions = []Condition{
-	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: (*Diagnosis).recordOfOtherNodes},
+	{Code: RecordOfOtherNodes, Level: LevelError, Shown: InStatus, Blocks: BlocksFailover, Find: recordOfOtherNodes},
 }
 
 // unknownRecordNodes returns the nodes that the record makes an election wait for, but that the cluster does not have. There are
 // none while a primary runs, because it rewrites the record.
-func (d *Diagnosis) unknownRecordNodes() []string {
+func unknownRecordNodes(d *Diagnosis) []string {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	if _, off := d.GuardOff(); err != nil || off || !d.unpromoted() {
+	if _, off := d.GuardOff(); err != nil || off || !unpromoted(d) {
 		return nil
 	}
 	return record.UnknownNodes(append(d.Outsiders(), d.CIB.NodeNames...))
@@ -27,20 +27,20 @@ func (d *Diagnosis) unknownRecordNodes() []string {
 
 // recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes
 // still decide.
-func (d *Diagnosis) recordOfOtherNodes() []Case {
-	names := d.unknownRecordNodes()
+func recordOfOtherNodes(d *Diagnosis) []Case {
+	names := unknownRecordNodes(d)
 	return ReportIf(len(names) > 0, "the election "+election.AwaitsUnknownNodes(names), "",
 		"start PostgreSQL on all nodes, because what only an absent one holds is lost; then pgsqlms failover; or, "+d.DeclareOutsiders(names))
 }
 
 // electionWaits reports an agent's status that an election waits. It advises starting an awaited node, unless the cluster
 // has no such node.
-func (d *Diagnosis) electionWaits(v *Node) []Case {
+func electionWaits(d *Diagnosis, v *Node) []Case {
 	if election.IsCatchUpFailure(v.status) {
 		return v.statusOf(election.StatusWaits, "the election ", "let this node connect to the other standbys by their names, as the user of "+
 			"its primary_conninfo; the agent tries again automatically")
 	}
-	if len(d.unknownRecordNodes()) > 0 {
+	if len(unknownRecordNodes(d)) > 0 {
 		return v.statusOf(election.StatusWaits, "the election ", "pgsqlms explain")
 	}
 	awaits := d.StatusOf(v.Name).Nodes

@@ -11,9 +11,13 @@ import (
 var ofRestore = append([]Code{"silent-here", "unknown-to-pacemaker", "primary-by-hand", "replay-paused", "nobody-to-stream-from", "setting-not-applied"},
 	instanceDown...)
 
-// restoringNodes returns the nodes on which an administrator is seen to work on the data of a disabled resource, as in a restore or an
-// upgrade. The signs are a server that Pacemaker has not started, and on this node a backup that awaits its recovery.
-func (d *Diagnosis) restoringNodes() (nodes []string) {
+// restore lists the nodes on which an administrator is seen to work on the data of a disabled resource, as in a restore
+// or an upgrade.
+type restore []string
+
+// findRestore looks for a server that Pacemaker has not started, and on this node for a backup that awaits its
+// recovery.
+func findRestore(d *Diagnosis) (nodes restore) {
 	if !d.Live() || !d.ToldToStop() {
 		return nil
 	}
@@ -26,22 +30,22 @@ func (d *Diagnosis) restoringNodes() (nodes []string) {
 	return nodes
 }
 
-func (d *Diagnosis) isRestoredOn(node string) bool { return slices.Contains(d.restoringNodes(), node) }
+func (r restore) isOn(node string) bool { return slices.Contains(r, node) }
 
 const adoptDeletes = "pgsqlms adopt on the node with the right data, which deletes the data of all others unless --keep names them"
 
-// finishRestore is the remedy while data is being worked on. A server may also have been started only to read old rows.
-func (d *Diagnosis) finishRestore() string {
-	return "finish your work on " + console.And(d.restoringNodes()) + "; after a restore or an upgrade, run " + adoptDeletes +
+// toDo is the remedy while data is being worked on. A server may also have been started only to read old rows.
+func (r restore) toDo() string {
+	return "finish your work on " + console.And(r) + "; after a restore or an upgrade, run " + adoptDeletes +
 		"; if you have started a server only to read from it, stop it, and ask again"
 }
 
 // enableToDo returns the remedy for a disabled resource. enable is the command that ends that. During a restore, Pacemaker would
 // promote a node with the old data, or replay past the recovery target.
-func (d *Diagnosis) enableToDo(enable string) string {
-	switch {
-	case len(d.restoringNodes()) > 0:
-		return d.finishRestore()
+func enableToDo(d *Diagnosis, enable string) string {
+	switch r := findRestore(d); {
+	case len(r) > 0:
+		return r.toDo()
 	case d.ToldToStop():
 		return "after a restore or an upgrade, run " + adoptDeletes + "; if no node's data is being replaced, then: " + enable
 	}

@@ -21,7 +21,7 @@ func SaveFirst(node string) string {
 }
 
 // riskOf returns the node's risk, which is empty if it has not diverged.
-func (d *Diagnosis) riskOf(v *Node) history.Risk {
+func riskOf(d *Diagnosis, v *Node) history.Risk {
 	if election.StatusCodeOf(v.status) != election.StatusDiverged {
 		return ""
 	}
@@ -33,22 +33,23 @@ func (d *Diagnosis) riskOf(v *Node) history.Risk {
 
 // diverged reports a diverged node. It advises a rejoin only if no acknowledged commits may be lost by it. A rejoin needs a
 // primary, so an election that waits for the node comes first.
-func (d *Diagnosis) diverged(v *Node) []Case {
+func diverged(d *Diagnosis, v *Node) []Case {
 	todo := "pgsqlms rejoin, on " + v.Name
 	switch {
-	case d.riskOf(v) != "":
+	case riskOf(d, v) != "":
 		todo = "keep its data until its rows are saved"
 	case d.DivergedErr != nil:
 		todo = "pgsqlms rejoin --dry-run, on " + v.Name + ": it is not known here whether the node may hold acknowledged commits"
 	}
-	if d.unpromoted() && slices.ContainsFunc(d.Nodes, func(n Node) bool { return election.StatusCodeOf(n.status) == election.StatusWaits }) {
+	if unpromoted(d) && slices.ContainsFunc(d.Nodes,
+		func(n Node) bool { return election.StatusCodeOf(n.status) == election.StatusWaits }) {
 		todo = "if the election waits for " + v.Name + ", have it started to vote: " + Cleanup(d.Resource.Name, v.Name) +
 			"; when there is a primary: " + todo
 	}
 	return v.statusOf(election.StatusDiverged, "", todo)
 }
 
-func (d *Diagnosis) commitsAtRisk(v *Node) []Case {
-	risk := d.riskOf(v)
+func commitsAtRisk(d *Diagnosis, v *Node) []Case {
+	risk := riskOf(d, v)
 	return ReportIf(risk != "", RiskText(risk), "", SaveFirst(v.Name))
 }

@@ -20,7 +20,7 @@ var settingConditions = []Condition{
 		}},
 	{Code: "setting-refused", Check: ConfigCheck, Level: LevelError, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) (found []Case) {
-			refused, _ := d.missingSettings(v)
+			refused, _ := missingSettings(d, v)
 			if why, is := refused[settings.Access]; is {
 				found = Report("the cluster's rules for pg_hba.conf are not applied: "+why, "the same rules on all nodes", RulesRefusedToDo(v.Name))
 			}
@@ -32,7 +32,7 @@ var settingConditions = []Condition{
 		}},
 	{Code: "setting-not-applied", Check: ConfigCheck, Level: LevelWarning, Shown: InStatus | InCheck, Blocks: WarnsSwitchover,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
-			_, waiting := d.missingSettings(v)
+			_, waiting := missingSettings(d, v)
 			return ReportIf(len(waiting) > 0, "the cluster's change of "+settings.Described(waiting...)+" is not applied", "within seconds of the change",
 				NotAppliedToDo(v.Name))
 		}},
@@ -50,7 +50,7 @@ func NotAppliedToDo(node string) string {
 
 // missingSettings returns the changes of the cluster's settings that a running instance has refused, and those that it lacks
 // otherwise.
-func (d *Diagnosis) missingSettings(v *Node) (refused settings.List, waiting []string) {
+func missingSettings(d *Diagnosis, v *Node) (refused settings.List, waiting []string) {
 	wanted, err := d.Wanted()
 	if err != nil || v.report == nil || d.FromDisk { // a copy on disk may be older than what the nodes have
 		return nil, nil

@@ -50,7 +50,8 @@ var siteConditions = []Condition{
 			return ReportIf(d.Site.Host != "" && d.Site.OK(), "the server at "+d.Site.Host+" is a standby, so the lag is not known", "the other site's primary",
 				"pgsqlms site promote, at the site that is to be the active one")
 		})},
-	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck, Find: OfStandbySite((*Diagnosis).siteUnreachable)},
+	{Code: SiteUnreachable, Check: "site", Level: LevelError, Shown: InStatus | InCheck,
+		Find: OfStandbySite(siteUnreachable)},
 	{Code: "site-not-followed", Check: "site", Level: LevelError, Shown: InStatus | InCheck,
 		OfNode: func(d *Diagnosis, v *Node) []Case {
 			return ReportIf(v.hasAnswered() && v.State == StateStreaming && d.isUnknownToSite(v.Name),
@@ -104,12 +105,12 @@ func (d *Diagnosis) isUnknownToSite(node string) bool {
 }
 
 // siteUnreachable reports another site that has not answered. While WAL still arrives, only the lag is unknown.
-func (d *Diagnosis) siteUnreachable(address string) []Case {
+func siteUnreachable(d *Diagnosis, address string) []Case {
 	if d.Site.Host != "" && d.Site.OK() || d.Site.IsAstray() {
 		return nil
 	}
 	why := console.FirstLine(cmp.Or(d.Site.Err, survey.ErrNotAsked))
-	if !d.anyNodeAnswered() {
+	if !anyNodeAnswered(d) {
 		found := Report("the lag behind the other site's primary at "+address+" cannot be determined from here: "+why, "", "pgsqlms status, on a node where PostgreSQL runs")
 		found[0].Level, found[0].NotAsked = LevelUnknown, true
 		return found
@@ -124,7 +125,7 @@ func (d *Diagnosis) siteUnreachable(address string) []Case {
 	return found
 }
 
-func (d *Diagnosis) anyNodeAnswered() bool {
+func anyNodeAnswered(d *Diagnosis) bool {
 	return slices.ContainsFunc(d.Nodes, func(v Node) bool { return v.report != nil })
 }
 
@@ -139,10 +140,10 @@ func (d *Diagnosis) StreamingFromOutside() (nodes []string) {
 }
 
 // lacksPrimary reports whether the standbys are known to have no primary to stream from, here or at another site.
-func (d *Diagnosis) lacksPrimary() bool { return d.Live() && d.Primary == "" && !d.Site.IsPrimary() }
+func lacksPrimary(d *Diagnosis) bool { return d.Live() && d.Primary == "" && !d.Site.IsPrimary() }
 
 // noPrimaryToDo returns the remedy for a cluster without a primary, which may follow another site without being declared so.
-func (d *Diagnosis) noPrimaryToDo() string {
+func noPrimaryToDo(d *Diagnosis) string {
 	if len(d.State.Promoted(d.Resource.Name)) == 0 && d.ByAddress.OK() && !d.ByAddress.Report.InRecovery {
 		return "a primary answers where primary_conninfo leads; if it is another site's: pgsqlms site follow HOST"
 	}

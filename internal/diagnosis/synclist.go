@@ -37,14 +37,15 @@ var listConditions = []Condition{
 			}
 			return nil
 		}},
-	{Code: "too-few-for-quorum", Check: "synchronous", Level: LevelWarning, Shown: InCheck, Find: (*Diagnosis).tooFewForQuorum},
-	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).syncStandbysProblem},
+	{Code: "too-few-for-quorum", Check: "synchronous", Level: LevelWarning, Shown: InCheck, Find: tooFewForQuorum},
+	{Code: BadSyncStandbys, Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: syncStandbysProblem},
 }
 
 // BadSyncStandbys is the code of a parameter sync_standbys that is invalid or has no effect.
 const BadSyncStandbys Code = "sync-standbys"
 
-func (d *Diagnosis) syncStandbysProblem() []Case {
+func syncStandbysProblem(d *Diagnosis) []Case {
 	text, nodes := d.Resource.Params[metadata.SyncStandbys], append(d.NodeNames(), d.Outsiders()...)
 	found, todo := metadata.SyncStandbys+"='"+text+"'", SetParameter(d.Resource, metadata.SyncStandbys, "ANY 1 (*)")+", or your own list"
 	spec, err := election.ParseSyncSpec(text)

@@ -19,11 +19,12 @@ var syncOutsiderConditions = []Condition{
 			return ReportIf(len(nodes) > 0, metadata.SyncOutsiders+" names "+strings.Join(nodes, ", ")+", which has no effect for a node",
 				"only standbys outside the cluster", SetParameter(d.Resource, metadata.SyncOutsiders, strings.Join(d.Outsiders(), ",")))
 		}},
-	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).unreadyOutsiders},
+	{Code: "outsider-unready", Check: OutsiderCheck, Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: unreadyOutsiders},
 }
 
 // unreadyOutsiders reports the outsiders that could not confirm commits in place of a standby.
-func (d *Diagnosis) unreadyOutsiders() (found []Case) {
+func unreadyOutsiders(d *Diagnosis) (found []Case) {
 	if primary := d.ReportOf(d.PromotedNode()); primary == nil || primary.UnprivilegedRole != "" {
 		return nil
 	}

@@ -21,7 +21,7 @@ const NoSuccessor Code = "no-successor"
 
 // topologyConditions concern nodes that are not equal.
 var topologyConditions = []Condition{
-	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: (*Diagnosis).neverPrimary},
+	{Code: "never-primary", Check: "target", Level: LevelWarning, Blocks: BlocksPromotion, OfNode: neverPrimary},
 	{Code: "awaits-delay", Level: LevelWarning, Shown: InStatus,
 		OfNode: func(_ *Diagnosis, v *Node) []Case {
 			return ReportIf(v.AwaitsDelay, "the delayed standby streams when it has replayed the WAL that it holds, within "+console.Duration(v.Description.Delay()), "", "")
@@ -42,9 +42,11 @@ var topologyConditions = []Condition{
 			return found
 		}},
 	{Code: "unknown-node-attribute", Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, OfNode: unknownAttributes},
-	{Code: NoSuccessor, Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).noSuccessor},
-	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck, Find: (*Diagnosis).tooFewMayConfirm},
-	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck, OfNode: (*Diagnosis).unfitStandbyListed},
+	{Code: NoSuccessor, Check: topologyCheck, Level: LevelWarning, Shown: InStatus | InCheck, Find: noSuccessor},
+	{Code: "too-few-may-confirm", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
+		Find: tooFewMayConfirm},
+	{Code: "unfit-standby-listed", Check: "synchronous", Level: LevelWarning, Shown: InCheck,
+		OfNode: unfitStandbyListed},
 }
 
 // unknownAttributes reports the node attributes that are probably misspelled.
@@ -68,13 +70,13 @@ func unknownAttributes(d *Diagnosis, v *Node) (found []Case) {
 }
 
 // neverPrimary reports a node that the topology keeps from being promoted. A ban that may pass has the condition constraint.
-func (d *Diagnosis) neverPrimary(v *Node) []Case {
+func neverPrimary(d *Diagnosis, v *Node) []Case {
 	n, todo := v.Description, "choose another node"
 	switch {
 	case n.OnlyVotes:
 	case n.DelaySeconds > 0:
 		todo += "; or set recovery_min_apply_delay = 0 on " + v.Name + ", then reload"
-	case n.BannedBy != "" && d.isDescribed(crm.Location{ID: n.BannedBy, Node: v.Name}):
+	case n.BannedBy != "" && isDescribed(d, crm.Location{ID: n.BannedBy, Node: v.Name}):
 		todo += "; or " + Deletion(n.BannedBy)
 	default:
 		return nil
@@ -83,7 +85,7 @@ func (d *Diagnosis) neverPrimary(v *Node) []Case {
 }
 
 // noSuccessor reports a cluster without any failover. A node that has yet to join has a notice of its own.
-func (d *Diagnosis) noSuccessor() []Case {
+func noSuccessor(d *Diagnosis) []Case {
 	if len(d.Nodes) < 2 || len(d.Topology.Successors(d.Primary)) > 0 || slices.ContainsFunc(d.NodeNames(), d.HasNotJoined) {
 		return nil
 	}
@@ -98,7 +100,7 @@ func (d *Diagnosis) noSuccessor() []Case {
 func (d *Diagnosis) NoneMayBePrimary() bool { return d.Primary == "" && d.Has(NoSuccessor) }
 
 // tooFewMayConfirm reports that nosync or a delay leaves the managed list fewer standbys than it needs, see election.StandbySet.
-func (d *Diagnosis) tooFewMayConfirm() []Case {
+func tooFewMayConfirm(d *Diagnosis) []Case {
 	mode := survey.Parameters(d.Resource).Sync
 	spec, err := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys])
 	if mode == "" || err != nil {
@@ -124,12 +126,12 @@ func (d *Diagnosis) tooFewMayConfirm() []Case {
 
 // unfitStandbyListed reports a nosync or delayed node in a list that the administrator has written. The agent itself leaves a nosync
 // node out of sync_standbys, and does not let * match a delayed one there.
-func (d *Diagnosis) unfitStandbyListed(v *Node) []Case {
+func unfitStandbyListed(d *Diagnosis, v *Node) []Case {
 	n := v.Description
 	if !n.NoSync && n.DelaySeconds == 0 {
 		return nil
 	}
-	where, listed := d.listedIn(v.Name, n.NoSync)
+	where, listed := listedIn(d, v.Name, n.NoSync)
 	why := "it is nosync"
 	if !n.NoSync {
 		why = "it is delayed: after a restart or a change of the primary it acknowledges nothing for up to " + console.Duration(n.Delay())
@@ -138,7 +140,7 @@ func (d *Diagnosis) unfitStandbyListed(v *Node) []Case {
 }
 
 // listedIn returns the list that the administrator has written, and whether commits may wait for a node by it.
-func (d *Diagnosis) listedIn(node string, noSync bool) (where string, listed bool) {
+func listedIn(d *Diagnosis, node string, noSync bool) (where string, listed bool) {
 	const setting = "synchronous_standby_names"
 	if survey.Parameters(d.Resource).Sync != "" {
 		spec, _ := election.ParseSyncSpec(d.Resource.Params[metadata.SyncStandbys]) // another condition reports an error

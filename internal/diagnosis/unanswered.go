@@ -19,11 +19,12 @@ const BacklogUnknown Code = "backlog-unknown"
 var unansweredConditions = []Condition{
 	{Code: "node-name-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
-			return d.unansweredByPacemaker("this node's name in the cluster", d.NodeErr, "crm_node -n")
+			return unansweredByPacemaker(d, "this node's name in the cluster", d.NodeErr, "crm_node -n")
 		}},
 	{Code: "cib-unknown", Check: "pacemaker", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksSwitchover | BlocksRejoin,
 		Find: func(d *Diagnosis) []Case {
-			return d.unansweredByPacemaker("the promotion scores, what the agents say, and whether this node's copy of the configuration is up to date", d.LiveCIBErr, "cibadmin --query")
+			return unansweredByPacemaker(d,
+				"the promotion scores, what the agents say, and whether this node's copy of the configuration is up to date", d.LiveCIBErr, "cibadmin --query")
 		}},
 	{Code: "corosync-unknown", Check: "quorum", Level: LevelUnknown, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
@@ -64,8 +65,10 @@ var unansweredConditions = []Condition{
 			}
 			return ReportOn(d.Node, Unanswered("whether bindir has PostgreSQL's binaries", d.BinariesErr, "check for storage that hangs, in the kernel's log"))
 		}},
-	{Code: BacklogUnknown, Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom, OfNode: (*Diagnosis).backlogUnknown},
-	{Code: "waits-unknown", Check: "waits", Level: LevelUnknown, Shown: InCheck, Blocks: WarnsSwitchover, OfNode: (*Diagnosis).waitsUnknown},
+	{Code: BacklogUnknown, Check: "archiving", Level: LevelUnknown, Shown: InStatus | InCheck, Blocks: BlocksMoveFrom,
+		OfNode: backlogUnknown},
+	{Code: "waits-unknown", Check: "waits", Level: LevelUnknown, Shown: InCheck, Blocks: WarnsSwitchover,
+		OfNode: waitsUnknown},
 }
 
 const LookAtAttributes = "run the command again; if it stays, read Pacemaker's log for pacemaker-attrd"
@@ -80,7 +83,7 @@ func Unanswered(what string, err error, todo string) []Case {
 
 // unansweredByPacemaker is like unanswered, but reports nothing if Pacemaker does not answer at all, which is reported
 // already.
-func (d *Diagnosis) unansweredByPacemaker(what string, err error, todo string) []Case {
+func unansweredByPacemaker(d *Diagnosis, what string, err error, todo string) []Case {
 	if !d.Live() {
 		return nil
 	}
@@ -89,7 +92,7 @@ func (d *Diagnosis) unansweredByPacemaker(what string, err error, todo string) [
 
 // backlogUnknown reports that the archive backlog is unknown. That is an error if archive_command fails and counting timed
 // out, as it does with very many files.
-func (d *Diagnosis) backlogUnknown(v *Node) []Case {
+func backlogUnknown(d *Diagnosis, v *Node) []Case {
 	if v.Name != d.Primary || v.report == nil {
 		return nil
 	}
@@ -105,7 +108,7 @@ func (d *Diagnosis) backlogUnknown(v *Node) []Case {
 	return found
 }
 
-func (d *Diagnosis) waitsUnknown(v *Node) []Case {
+func waitsUnknown(d *Diagnosis, v *Node) []Case {
 	waits, err := d.Waits[v.Name].Get()
 	todo := "pgsqlms check, on " + v.Name
 	return append(Unanswered("what a shutdown or a promotion there would wait for", cmp.Or(err, waits.SlowRestore.Failure()), todo),

@@ -14,7 +14,7 @@ import (
 func (d *Diagnosis) isUnopened() bool { return errors.As(d.Local.Err, &survey.OpenError{}) }
 
 // unopened reports the parameter because of which nothing is known about this node's instance.
-func (d *Diagnosis) unopened(v *Node) []Case {
+func unopened(d *Diagnosis, v *Node) []Case {
 	var why survey.OpenError
 	if !v.Here || d.NoInstance || !errors.As(d.Local.Err, &why) {
 		return nil

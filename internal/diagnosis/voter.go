@@ -48,7 +48,7 @@ func (d *Diagnosis) stateByScore(v *Node) State {
 }
 
 // hangingByRecord is hangingCommits by the record's newest rule. A listed standby outside the cluster is taken to be connected.
-func (d *Diagnosis) hangingByRecord() []Case {
+func hangingByRecord(d *Diagnosis) []Case {
 	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
 	if err != nil || record.Node != d.Primary || len(record.Sync) == 0 || record.Sync[0].IsAlone() {
 		return nil
