@@ -226,8 +226,8 @@ func whyNobodyWrites(d *Diagnosis) string {
 // cluster's record name the same node.
 func twoPrimariesToDo(d *Diagnosis) string {
 	promoted := d.State.Promoted(d.Resource.Name)
-	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	if d.InMaintenanceMode() || err != nil || len(promoted) != 1 || record.Node != promoted[0] || !slices.Contains(d.primaries, promoted[0]) {
+	if d.InMaintenanceMode() || d.RecordErr != nil || len(promoted) != 1 || d.Record.Node != promoted[0] ||
+		!slices.Contains(d.primaries, promoted[0]) {
 		return "keep clients away; compare pgsqlms history on these nodes; stop none of them before you know which commits to keep"
 	}
 	others := console.And(slices.DeleteFunc(slices.Clone(d.primaries), func(name string) bool { return name == promoted[0] }))
@@ -374,22 +374,20 @@ var pastConditions = []Condition{
 		}},
 	{Code: "no-record", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			return ReportIf(d.CIB.Record(d.Resource.Name) == "" && d.Primary != "",
+			return ReportIf(!d.HasRecord() && d.Primary != "",
 				"the cluster has no promotion record yet: the first monitor of a primary writes it", "", "")
 		}},
 	{Code: "record-unreadable", Level: LevelError, Shown: InStatus,
 		Find: func(d *Diagnosis) []Case {
-			if text := d.CIB.Record(d.Resource.Name); text != "" {
-				if _, err := election.ParseRecord(text); err != nil {
-					return Report(err.Error(), "", "pgsqlms history, which tells what this node knows itself")
-				}
+			if d.HasRecord() && d.RecordErr != nil {
+				return Report(d.RecordErr.Error(), "", "pgsqlms history, which tells what this node knows itself")
 			}
 			return nil
 		}},
 	{Code: "primary-alone", Check: "synchronous", Level: LevelWarning, Shown: InStatus | InCheck,
 		Find: func(d *Diagnosis) []Case {
-			record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-			if err != nil || !record.Alone() {
+			record := d.Record
+			if d.RecordErr != nil || !record.Alone() {
 				return nil
 			}
 			text := "it has acknowledged commits without a synchronous standby"
@@ -401,11 +399,7 @@ var pastConditions = []Condition{
 		}},
 	{Code: "promotion-unfinished", Level: LevelWarning, Shown: InStatus,
 		Find: func(d *Diagnosis) (found []Case) {
-			record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-			if err != nil {
-				return nil
-			}
-			for _, next := range record.Next {
+			for _, next := range d.Record.Next {
 				found = append(found, ReportOn(next.Rule.Primary, Report(fmt.Sprintf("its promotion at %s has begun, and the promotion record does not say yet how it ended", next.At.LSN), "", ""))...)
 			}
 			return found

@@ -6,6 +6,8 @@ import (
 	"maps"
 	"slices"
 
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/history"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/survey"
 	"pgsqlms/internal/topology"
@@ -139,6 +141,9 @@ type Diagnosis struct {
 
 	Topology topology.Topology // what each node is for
 
+	Record    election.Record // the promotion record in the CIB; zero if RecordErr is set
+	RecordErr error           // the record is missing, or cannot be parsed
+
 	Nodes []Node
 	Found []Case
 }
@@ -161,6 +166,7 @@ func Of(f survey.Survey) *Diagnosis {
 // New determines the primary and the state of each node. There are no findings until Evaluate is called.
 func New(f survey.Survey) *Diagnosis {
 	d := &Diagnosis{Survey: f}
+	d.Record, d.RecordErr = history.Sources{CIB: f.CIB, Resource: f.Resource}.Record()
 	d.findPrimary()
 	d.lookAtNodes()
 	return d

@@ -338,9 +338,8 @@ func canBeCompared(d *Diagnosis, v *Node) bool {
 // isReloaded reports whether Pacemaker shows the cluster's own primary as unpromoted. A promotion by hand begins a timeline that the
 // record does not have.
 func isReloaded(d *Diagnosis, v *Node) bool {
-	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	return err == nil && d.PrimaryAwaitingMonitor() == v.Name && v.instance.Role != crm.RolePromoted &&
-		record.Node == v.Name && record.History.Timeline == v.report.End.Timeline
+	return d.RecordErr == nil && d.PrimaryAwaitingMonitor() == v.Name && v.instance.Role != crm.RolePromoted &&
+		d.Record.Node == v.Name && d.Record.History.Timeline == v.report.End.Timeline
 }
 
 // wasProbed reports whether Pacemaker has probed the instance since the last cleanup.

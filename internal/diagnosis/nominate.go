@@ -25,7 +25,7 @@ func Vacancy(d *Diagnosis) election.Vacancy {
 			v.Votes = append(v.Votes, vote)
 		}
 	}
-	if r, err := election.ParseRecord(d.CIB.Record(d.Resource.Name)); err == nil {
+	if r := d.Record; d.RecordErr == nil {
 		v.Record = &r
 	}
 	return v

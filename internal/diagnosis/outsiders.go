@@ -9,7 +9,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
@@ -130,8 +129,7 @@ func streamedArchive(d *Diagnosis, hasSkipped bool) (found []Case) {
 	if d.upstream == nil {
 		return nil
 	}
-	record, _ := election.ParseRecord(d.CIB.Record(d.Resource.Name)) // other conditions report an unreadable one
-	skipped := record.History.Skipped()
+	skipped := d.Record.History.Skipped() // other conditions report an unreadable record
 	if b, err := d.upstream.Backlog.Get(); err != nil || !b.Off || hasSkipped != (len(skipped) > 0) {
 		return nil
 	}

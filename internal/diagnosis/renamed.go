@@ -18,11 +18,10 @@ var renamedConditions = []Condition{
 // unknownRecordNodes returns the nodes that the record makes an election wait for, but that the cluster does not have. There are
 // none while a primary runs, because it rewrites the record.
 func unknownRecordNodes(d *Diagnosis) []string {
-	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	if _, off := d.GuardOff(); err != nil || off || !unpromoted(d) {
+	if _, off := d.GuardOff(); d.RecordErr != nil || off || !unpromoted(d) {
 		return nil
 	}
-	return record.UnknownNodes(append(d.Outsiders(), d.CIB.NodeNames...))
+	return d.Record.UnknownNodes(append(d.Outsiders(), d.CIB.NodeNames...))
 }
 
 // recordOfOtherNodes reports such a record. It does not advise deleting it: without the guard, its timeline and the votes

@@ -49,11 +49,10 @@ func (d *Diagnosis) stateByScore(v *Node) State {
 
 // hangingByRecord is hangingCommits by the record's newest rule. A listed standby outside the cluster is taken to be connected.
 func hangingByRecord(d *Diagnosis) []Case {
-	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
-	if err != nil || record.Node != d.Primary || len(record.Sync) == 0 || record.Sync[0].IsAlone() {
+	if d.RecordErr != nil || d.Record.Node != d.Primary || len(d.Record.Sync) == 0 || d.Record.Sync[0].IsAlone() {
 		return nil
 	}
-	rule := record.Sync[0]
+	rule := d.Record.Sync[0]
 	left := slices.DeleteFunc(slices.Clone(rule.Of), func(name string) bool {
 		return slices.ContainsFunc(d.Nodes, func(v Node) bool {
 			return v.Name == name && (v.Role != RoleStandby || v.State == StateNotStreaming || v.State == StateUnknown && v.status != "")

@@ -62,6 +62,6 @@ func failedText(task, node string) string {
 
 // KeepsFailingBack is election.Record.KeepsFailingBack for the record in the CIB.
 func (s Sources) KeepsFailingBack(node string) bool {
-	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
+	r, err := s.Record()
 	return err == nil && r.KeepsFailingBack(node)
 }

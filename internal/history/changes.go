@@ -174,7 +174,7 @@ func (c roleChangeLog) unfinished(after time.Time, primary string) (Change, bool
 	if last < 0 || !c.all[last].From.After(after) {
 		return Change{}, false
 	}
-	if r, err := election.ParseRecord(c.CIB.Record(c.Resource.Name)); err == nil && primary == "" {
+	if r, err := c.Record(); err == nil && primary == "" {
 		primary = r.Node // a fencing erases the node's operation history
 	}
 	steps := c.between(last, after, primary)

@@ -33,7 +33,7 @@ func (s Sources) lineage() lineage {
 			files = append(files, f.History)
 		}
 	}
-	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
+	r, err := s.Record()
 	if err != nil {
 		if len(files) == 0 {
 			return lineage{open: true}

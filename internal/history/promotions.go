@@ -25,6 +25,11 @@ type Sources struct {
 	Servers  []string                   // the nodes that run PostgreSQL
 }
 
+// Record parses the promotion record in the CIB. A missing record is an error, too.
+func (s Sources) Record() (election.Record, error) {
+	return election.ParseRecord(s.CIB.Record(s.Resource.Name))
+}
+
 // Promotion is a promotion of the resource, that is, the beginning of a timeline.
 type Promotion struct {
 	Timeline wal.Timeline

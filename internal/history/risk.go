@@ -53,7 +53,7 @@ func (s Sources) IsProvedHarmless(node string, d past.Divergence) bool {
 // riskByRecord returns a risk unless the record has a promotion that explains the divergence and was proved to lose no
 // acknowledged commit. It returns neither a risk nor a proof if the record cannot tell.
 func (s Sources) riskByRecord(node string, d past.Divergence) (risk Risk, proved bool) {
-	r, err := election.ParseRecord(s.CIB.Record(s.Resource.Name))
+	r, err := s.Record()
 	if err != nil {
 		return "", false
 	}

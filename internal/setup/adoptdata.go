@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
@@ -109,7 +108,7 @@ func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (va
 }
 
 func (p *adoptPlanner) warnOfArchive(s values) {
-	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	record, _ := p.promotionRecord()
 	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
 	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {
 		p.Warn("archive", "the data has another system identifier than before, and uses a WAL archive", "an archive without the other system's WAL",

@@ -19,7 +19,7 @@ import (
 
 // warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system identifier out of the record.
 func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
-	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	record, _ := p.promotionRecord()
 	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()
 	known, found := cmp.Or(record.System, stored.System), p.data.control.SystemIdentifier
 	if known == "" || known == found {

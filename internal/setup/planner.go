@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/election"
 	"pgsqlms/internal/parameters"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
@@ -52,6 +53,11 @@ func (p *planner) hba() hba.Editor {
 // host returns the editor of the operating system, with what is known by now.
 func (p *planner) host() host.Editor {
 	return host.Editor{Builder: &p.Builder, DB: p.db, Postmaster: p.data.postmaster, HasData: !p.data.isVacant()}
+}
+
+// promotionRecord parses the record in the CIB. A missing record is an error, too.
+func (p *planner) promotionRecord() (election.Record, error) {
+	return election.ParseRecord(p.cib.Record(p.Resource))
 }
 
 // markDown makes the steps from this one on part of the downtime.

@@ -135,7 +135,7 @@ func (p *joinPlanner) checkStillOrdered(ctx context.Context) error {
 
 // rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance without user data.
 func (p *joinPlanner) rebuild(ctx context.Context) error {
-	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	record, _ := p.promotionRecord()
 	switch {
 	case !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
 		p.Refuse(checkData, "pgsqlms adopt has not given up this node's data", "its constraint", "pgsqlms status")

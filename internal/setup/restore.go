@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/libpq"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
@@ -50,7 +49,7 @@ func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string,
 // promotion record does not tell, the timeline does: Pacemaker has promoted the cluster's data at least once.
 func (p *planner) hasClustersData(ctx context.Context) bool {
 	control, err := p.db.Control(ctx)
-	record, _ := election.ParseRecord(p.cib.Record(p.Resource))
+	record, _ := p.promotionRecord()
 	if record.System == "" {
 		return err == nil && control.LatestTimeline() > 1
 	}

@@ -34,7 +34,7 @@ func (p *planner) lineage(ctx context.Context, c datadir.ControlData) (wal.Histo
 
 // recordOfData returns the promotion record, if there is one that can be read and is about this node's database.
 func (p *planner) recordOfData() (election.Record, bool) {
-	record, err := election.ParseRecord(p.cib.Record(p.Resource))
+	record, err := p.promotionRecord()
 	return record, err == nil && !record.IsOfOtherSystem(p.data.control.SystemIdentifier)
 }
 

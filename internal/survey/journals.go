@@ -22,6 +22,9 @@ func (s *Survey) ClusterSources() history.Sources {
 	}
 }
 
+// HasRecord reports whether the CIB has a promotion record, even one that cannot be parsed.
+func (s *Survey) HasRecord() bool { return s.CIB.Record(s.Resource.Name) != "" }
+
 // Journals are the directories of the stored journals, and of the entries that are not stored yet.
 type Journals struct{ Dir, Recent string }
 

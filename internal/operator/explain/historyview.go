@@ -7,7 +7,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/history"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/past"
@@ -112,10 +111,8 @@ func (v *HistoryView) addNotes(f Facts) {
 			add("%s cannot be read: %v", one.History.Timeline.HistoryFile(), one.Err)
 		}
 	}
-	if text := f.CIB.Record(f.Resource.Name); text != "" {
-		if _, err := election.ParseRecord(text); err != nil {
-			add("%v", err)
-		}
+	if _, err := f.ClusterSources().Record(); err != nil && f.HasRecord() {
+		add("%v", err)
 	}
 	if f.FromDisk {
 		add("Pacemaker does not answer on this node: the promotion record is from this node's copy of the CIB in %s, which may be old", crm.CIBFile)

@@ -205,7 +205,7 @@ func remarks(found []diagnosis.Case) []cli.Remark {
 
 // votesToDo returns the remedy for votes that have no winner.
 func (e *explainer) votesToDo(n election.Nomination) string {
-	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.CIB.Record(e.Resource.Name) != "" {
+	if awaited := election.AwaitedNodes(n.Awaits); len(awaited) > 0 && e.HasRecord() {
 		return e.BringBack(awaited)
 	}
 	return "bring back the node that is named; without a record of a primary, give the node with the right data a score: attrd_updater -n " +
@@ -223,8 +223,7 @@ func (e *explainer) voteOf(node string) (election.Vote, bool) {
 	if err != nil {
 		return vote, false
 	}
-	r, err := election.ParseRecord(e.CIB.Record(e.Resource.Name))
-	return vote, err != nil || r.Serial == vote.Serial
+	return vote, e.RecordErr != nil || e.Record.Serial == vote.Serial
 }
 
 // verdict returns the verdict on one node.

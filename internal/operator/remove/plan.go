@@ -189,7 +189,7 @@ var errUnrecorded = errors.New("the promotion record does not show the promotion
 
 // rules returns the primary's rule, and the record, which has those of earlier commits.
 func (r removal) rules() (election.Rule, election.Record, error) {
-	record, err := election.ParseRecord(r.CIB.Record(r.Resource.Name))
+	record, err := r.Record, r.RecordErr
 	switch {
 	case r.Primary == "":
 		err = errors.New("no node is promoted")

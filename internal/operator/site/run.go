@@ -280,7 +280,7 @@ func (r *siteChanger) announceTakeover(ctx context.Context) error {
 // awaitPrimary waits until a node is promoted and has written the record. Until then its loss would leave no node to promote.
 func (r *siteChanger) awaitPrimary(ctx context.Context) error {
 	err := r.AwaitCluster(ctx, r.s, procedure.SwitchoverBound(r.found.Resource), "no node was promoted", func(_ context.Context, d *diagnosis.Diagnosis) (missing, fatal error) {
-		if d.PromotedNode() != "" && d.CIB.Record(d.Resource.Name) != "" {
+		if d.PromotedNode() != "" && d.HasRecord() {
 			r.v.Primary = d.PromotedNode()
 			return nil, nil
 		}

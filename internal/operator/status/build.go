@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/diagnosis"
-	"pgsqlms/internal/election"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/survey"
 )
@@ -65,11 +64,10 @@ func pacemakerOf(d *diagnosis.Diagnosis) pacemakerView {
 }
 
 func recordOf(d *diagnosis.Diagnosis) *recordView {
-	text := d.CIB.Record(d.Resource.Name)
-	r, err := election.ParseRecord(text)
-	if err != nil {
+	if d.RecordErr != nil {
 		return nil
 	}
+	r, text := d.Record, d.CIB.Record(d.Resource.Name)
 	v := recordView{Text: text, Serial: r.Serial, Node: r.Node, Timeline: r.History.Timeline, Sync: []string{}, Promoting: []string{}}
 	if parent := r.History.Parent(); parent.Timeline != 0 {
 		v.Begun = parent.End.String()

@@ -40,10 +40,10 @@ func hasPromotableStandby(d *diagnosis.Diagnosis) bool {
 // votesSuffice reports whether an election among these nodes would have a winner. It would not if the record cannot be
 // parsed.
 func votesSuffice(d *diagnosis.Diagnosis, voters []string) bool {
-	text := d.CIB.Record(d.Resource.Name)
-	record, err := election.ParseRecord(text)
-	_, unguarded := d.GuardOff()
-	return text == "" || unguarded || err == nil && record.Forecast(true, voters, d.Outsiders()) != election.WouldWait
+	if _, unguarded := d.GuardOff(); unguarded || !d.HasRecord() {
+		return true
+	}
+	return d.RecordErr == nil && d.Record.Forecast(true, voters, d.Outsiders()) != election.WouldWait
 }
 
 // failoverReadyIfKnown returns failoverReady, and whether that is certain. True is not certain without the promotion scores,

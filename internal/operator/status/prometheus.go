@@ -90,7 +90,7 @@ func samplesOf(d *diagnosis.Diagnosis, v View, version string) map[string][]samp
 	for _, node := range election.AwaitedNodes(waits.Awaits) {
 		add("pgsqlms_election_awaited", 1, "node", node)
 	}
-	record, err := election.ParseRecord(d.CIB.Record(d.Resource.Name))
+	record, err := d.Record, d.RecordErr
 	if err == nil {
 		add("pgsqlms_timeline", float64(record.History.Timeline))
 	}

@@ -148,9 +148,10 @@ func (j *checker) source() {
 		return
 	}
 	s := j.Upstream
-	if text := j.CIB.Record(j.Resource.Name); text != "" {
-		record, err := election.ParseRecord(text)
-		j.must("source-off-record", "record", err == nil && record.HasHistory(s.History), fmt.Sprintf("%s writes timeline %d; the cluster's record is of timeline %d", j.Source, s.End.Timeline, record.History.Timeline),
+	if record := j.Record; j.HasRecord() {
+		j.must("source-off-record", "record", j.RecordErr == nil && record.HasHistory(s.History),
+			fmt.Sprintf("%s writes timeline %d; the cluster's record is of timeline %d", j.Source, s.End.Timeline,
+				record.History.Timeline),
 			"the primary that the cluster promoted: no data are discarded for one that was promoted by hand", "pgsqlms status; pgsqlms history")
 	}
 	j.must("version-differs", "version", j.ProgramsErr == nil && j.Programs == s.Major && (j.DataErr != nil || j.Data == s.Major), versionsText(j.Facts),
@@ -192,7 +193,7 @@ func (j *checker) commits() {
 	}
 	if !there.OK() || row == nil || row.State == "" { // the state is hidden without the privilege to see it
 		level := diagnosis.LevelWarning
-		if record, err := election.ParseRecord(j.CIB.Record(j.Resource.Name)); err == nil && record.WaitsFor(j.Node) {
+		if j.RecordErr == nil && j.Record.WaitsFor(j.Node) {
 			level = diagnosis.LevelError
 		}
 		j.Add("commits-unknown", check, "", false, level, j.Source+" does not say whether commits wait for this node", "enough other standbys to wait for: without them, commits hang until this node streams again",
