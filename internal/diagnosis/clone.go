@@ -16,17 +16,31 @@ import (
 // CheckClone checks the clone's meta attributes, under their old and new names.
 func (j *Collector) CheckClone() {
 	r := j.Resource
-	j.Add("clone-not-promotable", "promotable", "", r.Promotable(), LevelError, "promotable="+console.OrUnset(r.Meta["promotable"]), "a promotable clone", ManualSetup)
+	j.Verify("clone-not-promotable", r.Promotable(), Finding{
+		Check: "promotable", Level: LevelError,
+		Found:    "promotable=" + console.OrUnset(r.Meta["promotable"]),
+		Expected: "a promotable clone",
+		ToDo:     ManualSetup,
+	})
 	meta := func(name string) string {
 		return fmt.Sprintf("crm_resource --meta -r %s -p %s -v ", shell.Word(r.TopLevelName()), shell.Word(name))
 	}
 	notify := strings.ToLower(r.Meta["notify"])
-	j.Add("notify-off", "notify", "", ocf.IsTrue(notify), LevelError, "notify="+console.OrUnset(notify),
-		"true: without it there is no vote before a promotion", meta("notify")+"true")
+	j.Verify("notify-off", ocf.IsTrue(notify), Finding{
+		Check: "notify", Level: LevelError,
+		Found:    "notify=" + console.OrUnset(notify),
+		Expected: "true: without it there is no vote before a promotion",
+		ToDo:     meta("notify") + "true",
+	})
 	for _, names := range [][]string{{"promoted-max", "master-max"}, {"promoted-node-max", "master-node-max"}, {"clone-node-max"}} {
 		for _, name := range names {
 			if value := r.Meta[name]; value != "" || name == names[0] {
-				j.Add(Code(names[0]), names[0], "", value == "" || value == "1", LevelError, name+"="+console.OrUnset(value), "1", meta(name)+"1")
+				j.Verify(Code(names[0]), value == "" || value == "1", Finding{
+					Check: names[0], Level: LevelError,
+					Found:    name + "=" + console.OrUnset(value),
+					Expected: "1",
+					ToDo:     meta(name) + "1",
+				})
 			}
 		}
 	}

@@ -8,29 +8,32 @@ type Collector struct {
 	Cases []Case
 }
 
-// Add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
-func (j *Collector) Add(c Code, check, node string, ok bool, bad Level, found, expected, todo string) {
+// Add appends a finding with its code.
+func (j *Collector) Add(c Code, f Finding) { j.Cases = append(j.Cases, Case{Code: c, Finding: f}) }
+
+// Verify appends problem unless ok is true. If ok is true, the check passes with the text of problem.Found.
+func (j *Collector) Verify(c Code, ok bool, problem Finding) {
 	if ok {
-		j.Pass(check, node, found)
+		j.Pass(problem.Check, problem.Node, problem.Found)
 		return
 	}
-	j.Cases = append(j.Cases, Case{Code: c, Finding: Finding{check, bad, node, found, expected, todo}})
+	j.Add(c, problem)
 }
 
 func (j *Collector) Fail(c Code, check, node, found, expected, todo string) {
-	j.Add(c, check, node, false, LevelError, found, expected, todo)
+	j.Add(c, Finding{check, LevelError, node, found, expected, todo})
 }
 
 func (j *Collector) Warn(c Code, check, node, found, expected, todo string) {
-	j.Add(c, check, node, false, LevelWarning, found, expected, todo)
+	j.Add(c, Finding{check, LevelWarning, node, found, expected, todo})
 }
 
 func (j *Collector) Pass(check, node, found string) {
-	j.Cases = append(j.Cases, Case{Finding: Finding{Check: check, Level: LevelOK, Node: node, Found: found}})
+	j.Add("", Finding{Check: check, Level: LevelOK, Node: node, Found: found})
 }
 
 func (j *Collector) Unknown(c Code, check, node, found, todo string) {
-	j.Add(c, check, node, false, LevelUnknown, found, "", todo)
+	j.Add(c, Finding{check, LevelUnknown, node, found, "", todo})
 }
 
 // DatabaseNodes returns the nodes that may run an instance. It leaves out those with a permanent ban, such as a third node that

@@ -31,14 +31,23 @@ func (f Finding) Sentence() string { return strings.TrimPrefix(f.Node+": "+f.Fou
 // Findings is a list of check results.
 type Findings []Finding
 
-// Add appends a finding: at LevelOK if ok is true, and at level bad otherwise.
-func (f *Findings) Add(check, node string, ok bool, bad Level, found, expected, todo string) {
-	if ok {
-		*f = append(*f, Finding{check, LevelOK, node, found, "", ""})
-		return
-	}
-	*f = append(*f, Finding{check, bad, node, found, expected, todo})
+// Pass appends a finding at LevelOK. As in Warn and Fail, node is empty unless the finding names one node.
+func (f *Findings) Pass(check, node, found string) {
+	*f = append(*f, Finding{Check: check, Level: LevelOK, Node: node, Found: found})
 }
+
+// Warn appends a finding at LevelWarning.
+func (f *Findings) Warn(check, node, found, expected, todo string) {
+	*f = append(*f, Finding{check, LevelWarning, node, found, expected, todo})
+}
+
+// Fail appends a finding at LevelError, which refuses a plan.
+func (f *Findings) Fail(check, node, found, expected, todo string) {
+	*f = append(*f, Finding{check, LevelError, node, found, expected, todo})
+}
+
+// HasError reports whether a check has failed.
+func (f Findings) HasError() bool { return f.Count(LevelError) > 0 }
 
 func (f Findings) Count(l Level) (n int) {
 	for _, one := range f {

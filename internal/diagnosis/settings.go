@@ -70,7 +70,10 @@ func (d *Diagnosis) OfSettings() (all Findings) {
 			all = append(all, one.Finding)
 		}
 		if v.report == nil && v.Role != RoleNone {
-			all.Add(ConfigCheck, v.Name, false, LevelUnknown, "PostgreSQL has not answered", "an answer", "pgsqlms config show, on "+v.Name)
+			all = append(all, Finding{
+				Check: ConfigCheck, Level: LevelUnknown, Node: v.Name,
+				Found: "PostgreSQL has not answered", Expected: "an answer", ToDo: "pgsqlms config show, on " + v.Name,
+			})
 		}
 	}
 	return all

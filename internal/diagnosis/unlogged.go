@@ -69,12 +69,12 @@ func (u *Unlogged) Findings(empties string) (found Findings) {
 	}
 	const expected = "none whose rows are needed: they are in no WAL, so no standby has them"
 	if u.Count > 0 {
-		found.Add(UnloggedCheck, "", false, LevelWarning,
+		found.Warn(UnloggedCheck, "",
 			fmt.Sprintf("%s %s: %s", empties, console.Plural(u.Count, "unlogged relation"), relationNames(u.Relations, u.Count)),
 			expected, "to keep the rows of a table, first run ALTER TABLE ... SET LOGGED on the primary")
 	}
 	if u.Unknown != "" {
-		found.Add(UnloggedCheck, "", false, LevelWarning, empties+" unlogged tables, and not all of them are known: "+u.Unknown,
+		found.Warn(UnloggedCheck, "", empties+" unlogged tables, and not all of them are known: "+u.Unknown,
 			expected, "run the command on the primary's node; or ask in each database: select relname from pg_class where relpersistence = 'u'")
 	}
 	return found

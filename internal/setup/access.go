@@ -95,7 +95,8 @@ func (p *planner) chooseLogin(given string, keep bool) {
 		p.login, err = p.derivedLogin()
 	}
 	if err != nil {
-		p.Refuse("password", "none can be derived: "+console.FirstLine(err), "Corosync's key", "add --password-file FILE, with the same password on every node")
+		p.Checks.Fail("password", "", "none can be derived: "+console.FirstLine(err), "Corosync's key",
+			"add --password-file FILE, with the same password on every node")
 	}
 }
 
@@ -144,7 +145,8 @@ func (p *planner) passwordEdit() plan.Edit {
 func (p *planner) checkPassFile() {
 	_ = p.AsUser(func() error {
 		if info, err := os.Stat(p.passFile()); err == nil && info.Mode().Perm()&0o077 != 0 {
-			p.Refuse("password", fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
+			p.Checks.Fail("password", "",
+				fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
 				shell.As(p.Layout.User.Name, "chmod", "0600", p.passFile()))
 		}
 		return nil

@@ -62,7 +62,7 @@ func (p *adoptPlanner) chooseWay(ctx context.Context) error {
 	case disabled:
 		p.RefuseForNow("resource", p.resource.Clone+" has not stopped yet", "PostgreSQL to be stopped on all nodes", "crm_resource --wait")
 	default:
-		p.Refuse("resource", p.resource.Clone+" is enabled", "PostgreSQL to be stopped on all nodes",
+		p.Checks.Fail("resource", "", p.resource.Clone+" is enabled", "PostgreSQL to be stopped on all nodes",
 			shell.Line("pcs", "resource", "disable", p.resource.Clone)+"; crm_resource --wait")
 	}
 	return nil
@@ -105,7 +105,8 @@ func (p *adoptPlanner) checkVersions(ctx context.Context) error {
 	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
 	for _, node := range p.standbys() {
 		if own, theirs := versions[p.Node], versions[node]; own != "" && theirs != "" && theirs != own {
-			p.Warn("versions", node+" has run pgsqlms "+theirs, own+", as on this node: an older agent does not rebuild its node", "install the same version on all nodes")
+			p.Checks.Warn("versions", "", node+" has run pgsqlms "+theirs, own+
+				", as on this node: an older agent does not rebuild its node", "install the same version on all nodes")
 		}
 	}
 	return err
@@ -124,22 +125,27 @@ func (p *adoptPlanner) isOnlyAdmitted() bool {
 func (p *adoptPlanner) checkNodes(context.Context) error {
 	for _, n := range p.state.Nodes {
 		if !n.IsKnown() || n.Maintenance {
-			p.Refuse("nodes", "PostgreSQL may run on "+n.Name+", which is unclean, pending or in maintenance", "each node to be managed or fenced", "pgsqlms status")
+			p.Checks.Fail("nodes", "", "PostgreSQL may run on "+n.Name+", which is unclean, pending or in maintenance",
+				"each node to be managed or fenced", "pgsqlms status")
 		}
 	}
 	for _, node := range p.o.Keep {
 		if !slices.Contains(p.standbys(), node) {
-			p.Refuse("nodes", fmt.Sprintf("--keep names %q", node), "some of "+strings.Join(p.standbys(), ", "), "correct the name")
+			p.Checks.Fail("nodes", "", fmt.Sprintf("--keep names %q", node),
+				"some of "+strings.Join(p.standbys(), ", "), "correct the name")
 		}
 	}
 	if site := p.cib.FollowedSite(p.resource); site != "" {
-		p.Refuse("resource", "this cluster is the standby of the site at "+site, "the active site", "run the command there")
+		p.Checks.Fail("resource", "", "this cluster is the standby of the site at "+site, "the active site",
+			"run the command there")
 	}
 	if p.cib.IsLeftOut(p.resource, p.Node) {
-		p.Refuse("nodes", p.Node+" has not joined", "a node that may be the primary", "use a node that has joined")
+		p.Checks.Fail("nodes", "", p.Node+" has not joined", "a node that may be the primary",
+			"use a node that has joined")
 	}
 	if id := p.otherBan(p.Node, crm.RolePromoted); id != "" {
-		p.Refuse("nodes", "constraint "+id+" bans "+p.Node, "a node that may be the primary", diagnosis.Deletion(id))
+		p.Checks.Fail("nodes", "", "constraint "+id+" bans "+p.Node, "a node that may be the primary",
+			diagnosis.Deletion(id))
 	}
 	return nil
 }
@@ -271,7 +277,8 @@ func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt [
 		}
 	}
 	if len(rebuilt) > 0 {
-		p.Warn("standbys", "on "+console.And(rebuilt)+", any data in "+p.Layout.DataDir+" is deleted, with all commits that "+p.Node+" lacks",
+		p.Checks.Warn("standbys", "", "on "+console.And(rebuilt)+", any data in "+p.Layout.DataDir+
+			" is deleted, with all commits that "+p.Node+" lacks",
 			"that you do not need that data", "to keep a node's data, add --keep NODE")
 	}
 	return rebuilt

@@ -28,7 +28,8 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 	}
 	if p.o.DataDir != "" {
 		if !local.Exists(old.User, filepath.Join(p.o.DataDir, "PG_VERSION")) {
-			p.Refuse(checkData, p.o.DataDir+" has no PG_VERSION", "a data directory", "correct --pgdata, or run the command on the node with the new data")
+			p.Checks.Fail(checkData, "", p.o.DataDir+" has no PG_VERSION", "a data directory",
+				"correct --pgdata, or run the command on the node with the new data")
 			return nil
 		}
 		p.chooseInstance(ctx, old.User, p.o.DataDir, p.o.BinDir)
@@ -42,7 +43,8 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 	}
 	maps.DeleteFunc(p.changed, func(name, value string) bool { return p.resource.Params[name] == value })
 	if len(p.changed) > 0 && p.resource.ByRule {
-		p.Refuse("resource", "a rule sets parameters of "+p.Resource, "the same on all nodes", "change the paths yourself, and leave out --pgdata and --bindir")
+		p.Checks.Fail("resource", "", "a rule sets parameters of "+p.Resource, "the same on all nodes",
+			"change the paths yourself, and leave out --pgdata and --bindir")
 	}
 	return nil
 }
@@ -68,23 +70,27 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	dir := p.Layout.DataDir
 	switch d := p.data; {
 	case d.isVacant() || d.contents == foreign:
-		p.Refuse(checkData, dir+" has no usable data: "+cmp.Or(d.why, "it is empty, or an unfinished copy"), expected, todo)
+		p.Checks.Fail(checkData, "", dir+" has no usable data: "+cmp.Or(d.why, "it is empty, or an unfinished copy"),
+			expected, todo)
 	case d.contents == unused:
-		p.Refuse(checkData, dir+" has an instance without user data", expected, todo)
+		p.Checks.Fail(checkData, "", dir+" has an instance without user data", expected, todo)
 	case d.standby:
-		p.Warn(checkData, dir+" has a standby, which may lack commits, and replays all WAL that it finds", expected, "make sure that this is the right node")
+		p.Checks.Warn(checkData, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
+			expected, "make sure that this is the right node")
 	default:
-		p.Pass(checkData, dir+" becomes the primary's data")
+		p.Checks.Pass(checkData, "", dir+" becomes the primary's data")
 	}
 	if p.Refused() || !p.readPlaces(ctx) {
 		return nil
 	}
 	s, err := p.settingsAtStart(ctx, "port", "archive_command", "restore_command", "recovery_min_apply_delay")
 	if err == nil && s["port"] != p.Layout.PortText() {
-		p.Refuse("port", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has", "correct it in "+p.Layout.ConfigFile)
+		p.Checks.Fail("port", "", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has",
+			"correct it in "+p.Layout.ConfigFile)
 	}
 	if s.number("recovery_min_apply_delay") > 0 {
-		p.Refuse(checkData, "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted", "remove that setting; the instance then replays all its WAL")
+		p.Checks.Fail(checkData, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
+			"remove that setting; the instance then replays all its WAL")
 	}
 	if err == nil {
 		p.warnOfArchive(s)
@@ -111,11 +117,13 @@ func (p *adoptPlanner) warnOfArchive(s values) {
 	record, _ := p.promotionRecord()
 	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
 	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {
-		p.Warn("archive", "the data has another system identifier than before, and uses a WAL archive", "an archive without the other system's WAL",
+		p.Checks.Warn("archive", "", "the data has another system identifier than before, and uses a WAL archive",
+			"an archive without the other system's WAL",
 			"check archive_command and restore_command first")
 	}
 	if s["archive_command"] == "false" {
-		p.Warn("archive", "archive_command is \"false\", as Barman leaves it", "your own command", "set it again first: the standbys get this configuration")
+		p.Checks.Warn("archive", "", "archive_command is \"false\", as Barman leaves it", "your own command",
+			"set it again first: the standbys get this configuration")
 	}
 }
 

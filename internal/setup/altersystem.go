@@ -19,19 +19,20 @@ func (p *planner) checkAlterSystem(ctx context.Context) error {
 	}
 	s, err := p.db.Settings(ctx, alterSystemSetting)
 	if s[alterSystemSetting] == "off" {
-		report := p.Refuse
+		report := p.Checks.Fail
 		if p.resource.Name != "" && p.isAdmitted() {
-			report = p.Warn
+			report = p.Checks.Warn
 		}
 		p.reportAlterSystem(report, p.Node)
 	}
 	return err
 }
 
-func (p *planner) reportAlterSystem(report func(check, found, expected, todo string), node string) {
+func (p *planner) reportAlterSystem(report func(check, node, found, expected, todo string), node string) {
 	todo := "remove that setting from the files of " + node + ", and reload PostgreSQL"
 	if p.resource.Name != "" {
 		todo = "if it is set for all nodes: pgsqlms config unset allow_alter_system; otherwise " + todo
 	}
-	report(checkConfiguration, alterSystemSetting+" is off on "+node, "on: otherwise "+settings.WithoutAlterSystem, todo)
+	report(checkConfiguration, "", alterSystemSetting+" is off on "+node, "on: otherwise "+settings.WithoutAlterSystem,
+		todo)
 }

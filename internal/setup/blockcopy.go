@@ -33,7 +33,8 @@ func (p *planner) lastBlocks() (c blockCopy) {
 		err = json.Unmarshal([]byte(text), &c)
 	}
 	if err != nil {
-		p.Warn("files", file.Path+" cannot be read, and is replaced: "+console.FirstLine(err), "a copy of the blocks that init and join have written", "")
+		p.Checks.Warn("files", "", file.Path+" cannot be read, and is replaced: "+console.FirstLine(err),
+			"a copy of the blocks that init and join have written", "")
 	}
 	if err != nil || c.DataDir != p.Layout.DataDir {
 		return blockCopy{}

@@ -34,9 +34,9 @@ func (p *initPlanner) streamByName(ctx context.Context, followers []string) erro
 	asked, reloads := p.resource.Meta[crm.ReplacedHost] == address, p.Layout.Major >= pg.ReloadsConninfoMajor
 	switch {
 	case asked && !reloads:
-		p.Warn(conninfoSetting, found, "the nodes' names", restartForHosts)
+		p.Checks.Warn(conninfoSetting, "", found, "the nodes' names", restartForHosts)
 	case asked, slices.Contains(nodes, p.Node) && !slices.Equal(hostlist.In(p.blockConninfo()), []string{address}):
-		p.Warn(conninfoSetting, found, "the nodes' names", whyNotByName)
+		p.Checks.Warn(conninfoSetting, "", found, "the nodes' names", whyNotByName)
 	case reloads:
 		p.addReplacement(address)
 		return p.addWaitForNames(ctx, own, address, nodes)
@@ -60,7 +60,9 @@ func (p *initPlanner) addWaitForNames(ctx context.Context, own pg.Conninfo, addr
 	differs := func(node string) bool { return versions[node] != versions[p.Node] }
 	for _, node := range nodes {
 		if differs(node) {
-			p.Warn("versions", node+" has last run another version of pgsqlms, which may keep the virtual IP in "+conninfoSetting, "the same as here",
+			p.Checks.Warn("versions", "",
+				node+" has last run another version of pgsqlms, which may keep the virtual IP in "+conninfoSetting,
+				"the same as here",
 				"install this version there, unless that is done by now")
 		}
 	}

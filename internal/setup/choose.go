@@ -28,7 +28,8 @@ func (p *planner) systemUser(ctx context.Context, name string) (command.User, bo
 		err = fmt.Errorf("%q is root", name)
 	}
 	if err != nil {
-		p.Refuse(checkInstance, "no owner for the data: "+console.FirstLine(err), "the system user "+name, "install PostgreSQL's server package")
+		p.Checks.Fail(checkInstance, "", "no owner for the data: "+console.FirstLine(err), "the system user "+name,
+			"install PostgreSQL's server package")
 	}
 	return user, err == nil
 }
@@ -52,7 +53,8 @@ func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir
 		for _, l := range matching {
 			dirs = append(dirs, l.DataDir)
 		}
-		p.Refuse(checkInstance, "this node has instances in "+console.And(dirs), "one of them to be named", "add --pgdata DIRECTORY")
+		p.Checks.Fail(checkInstance, "", "this node has instances in "+console.And(dirs), "one of them to be named",
+			"add --pgdata DIRECTORY")
 	}
 }
 
@@ -63,7 +65,8 @@ func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir,
 	if binDir == "" {
 		dirs := slices.DeleteFunc(p.BinDirs(), func(dir string) bool { return hasData && local.MajorIn(dir) != 0 && local.MajorIn(dir) != major })
 		if len(dirs) == 0 {
-			p.Refuse(checkInstance, "no suitable server of PostgreSQL is installed", "the packages of the distribution or of the PGDG",
+			p.Checks.Fail(checkInstance, "", "no suitable server of PostgreSQL is installed",
+				"the packages of the distribution or of the PGDG",
 				"install the server package, or add --bindir DIRECTORY")
 			return
 		}
@@ -93,17 +96,20 @@ func (p *planner) refuseOtherInstance() {
 	} else if major != "" {
 		todo = "if you do not need that instance: " + shell.As(p.Layout.User.Name, "pg_dropcluster", "--stop", major, name)
 	}
-	p.Refuse(checkInstance, p.Layout.ConfigFile+" belongs to an instance whose data is not in "+p.Layout.DataDir, "no such instance", todo)
+	p.Checks.Fail(checkInstance, "",
+		p.Layout.ConfigFile+" belongs to an instance whose data is not in "+p.Layout.DataDir, "no such instance", todo)
 }
 
 // takeResourcesInstance takes the layout from the resource's parameters.
 func (p *planner) takeResourcesInstance(ctx context.Context) error {
 	params := parametersOf(p.resource.Params)
 	for _, w := range params.Wrong {
-		p.Refuse("resource", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name), "pgsqlms check, on the primary")
+		p.Checks.Fail("resource", "", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name),
+			"pgsqlms check, on the primary")
 	}
 	if len(p.resource.Undecided) > 0 || !p.resource.Promotable() {
-		p.Refuse("resource", p.Resource+" is not a promotable clone, or a rule leaves its parameters open", "a working resource", "pgsqlms check, on the primary")
+		p.Checks.Fail("resource", "", p.Resource+" is not a promotable clone, or a rule leaves its parameters open",
+			"a working resource", "pgsqlms check, on the primary")
 	}
 	if user, found := p.systemUser(ctx, params.SystemUser); found {
 		p.Layout = local.LayoutOf(user, params)
@@ -119,7 +125,8 @@ func (p *planner) checkPrograms(ctx context.Context) error {
 		p.Layout.Major, err = p.db.ProgramVersion(ctx)
 	}
 	if err != nil {
-		p.Refuse(checkInstance, console.FirstLine(err), "PostgreSQL 12 or newer in "+p.Layout.BinDir, "install the server package of that version")
+		p.Checks.Fail(checkInstance, "", console.FirstLine(err), "PostgreSQL 12 or newer in "+p.Layout.BinDir,
+			"install the server package of that version")
 	}
 	return nil
 }
@@ -128,7 +135,8 @@ func (p *planner) checkPrograms(ctx context.Context) error {
 func (p *planner) readPlaces(ctx context.Context) bool {
 	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "ssl", "unix_socket_directories")
 	if err != nil {
-		p.Refuse(checkInstance, "its configuration cannot be read: "+console.FirstLine(err), "one with which PostgreSQL starts", "correct it")
+		p.Checks.Fail(checkInstance, "", "its configuration cannot be read: "+console.FirstLine(err),
+			"one with which PostgreSQL starts", "correct it")
 		return false
 	}
 	l := &p.Layout
@@ -141,7 +149,8 @@ func (p *planner) readPlaces(ctx context.Context) bool {
 		named = append(named, l.Host)
 	}
 	if l.Host == "" || l.Host[0] == '@' {
-		p.Refuse(checkInstance, fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]), "a directory first",
+		p.Checks.Fail(checkInstance, "", fmt.Sprintf("unix_socket_directories is %q", s["unix_socket_directories"]),
+			"a directory first",
 			"set it to /var/run/postgresql, and restart PostgreSQL")
 		return false
 	}

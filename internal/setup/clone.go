@@ -29,21 +29,26 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 	todo := "to delete the data, add --discard-data; to keep it: " + p.moveDataAway()
 	switch d := p.data; {
 	case d.contents == nothing:
-		p.Pass(checkData, dir+" is empty")
+		p.Checks.Pass(checkData, "", dir+" is empty")
 	case d.contents == unfinished:
-		p.Pass(checkData, dir+" has what an interrupted run has left, which is removed")
+		p.Checks.Pass(checkData, "", dir+" has what an interrupted run has left, which is removed")
 	case d.contents == unused:
-		p.Pass(checkData, dir+" has an instance without user data, which is removed with all files in that directory")
+		p.Checks.Pass(checkData, "",
+			dir+" has an instance without user data, which is removed with all files in that directory")
 	case d.contents == foreign && !local.Exists(p.Layout.User, filepath.Join(dir, "PG_VERSION")):
-		p.Refuse(checkData, dir+" has files, and is no data directory", "an empty directory, or an instance", "move those files away")
+		p.Checks.Fail(checkData, "", dir+" has files, and is no data directory", "an empty directory, or an instance",
+			"move those files away")
 	case p.o.DiscardData:
-		p.Warn(checkData, "everything in "+dir+" is deleted, as --discard-data asks", "that you do not need those data", "")
+		p.Checks.Warn(checkData, "", "everything in "+dir+" is deleted, as --discard-data asks",
+			"that you do not need those data", "")
 	case d.contents == foreign:
-		p.Refuse(checkData, dir+" has data that cannot be read: "+d.why, expected, todo)
+		p.Checks.Fail(checkData, "", dir+" has data that cannot be read: "+d.why, expected, todo)
 	case d.contents == undecided:
-		p.Refuse(checkData, dir+" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
+		p.Checks.Fail(checkData, "", dir+
+			" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
 	default:
-		p.Refuse(checkData, dir+" has an instance with user data, or files that are not PostgreSQL's", expected, todo)
+		p.Checks.Fail(checkData, "", dir+" has an instance with user data, or files that are not PostgreSQL's",
+			expected, todo)
 	}
 	return nil
 }
@@ -83,7 +88,8 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 func (p *joinPlanner) checkListening() {
 	listed := p.source.settings["listen_addresses"]
 	if !slices.ContainsFunc(strings.Split(listed, ","), func(a string) bool { return slices.Contains([]string{"*", "0.0.0.0", "::"}, strings.TrimSpace(a)) }) {
-		p.Warn("files", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed, p.source.node), "this node's addresses among them",
+		p.Checks.Warn("files", "", fmt.Sprintf("listen_addresses is %q on %s, and is copied as it is", listed,
+			p.source.node), "this node's addresses among them",
 			"correct it here afterwards; then pgsqlms restart "+shell.Word(p.Node))
 	}
 }
@@ -97,7 +103,8 @@ func (p *joinPlanner) checkTablespaces() {
 			names = slices.DeleteFunc(names, p.isTablespaceEntry)
 		}
 		if err != nil || len(names) > 0 {
-			p.Refuse(checkData, dir+" is not empty, or cannot be read", "an empty directory for that tablespace of "+p.source.node,
+			p.Checks.Fail(checkData, "", dir+" is not empty, or cannot be read",
+				"an empty directory for that tablespace of "+p.source.node,
 				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace on "+p.source.node)
 		}
 	}
@@ -112,17 +119,19 @@ func (p *joinPlanner) checkVolumes() error {
 		return nil
 	})
 	if walDir != "" {
-		report := p.Warn
+		report := p.Checks.Warn
 		if p.o.Rebuild { // no person reads a warning
-			report = p.Refuse
+			report = p.Checks.Fail
 		}
-		report(checkData, "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory", "disk space for the WAL there",
+		report(checkData, "", "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory",
+			"disk space for the WAL there",
 			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
 	}
 	mounts, err := volumes.Mounted("/proc")
 	for _, point := range mounts {
 		if isBelow(point, dir) {
-			p.Refuse(checkData, point+" is a mount point inside the data directory", "none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
+			p.Checks.Fail(checkData, "", point+" is a mount point inside the data directory",
+				"none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
 		}
 	}
 	return err
@@ -146,16 +155,18 @@ func (p *joinPlanner) checkRoom(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("the size of the data on %s: %w", s.node, err)
 	}
-	p.Pass(checkPrimary, fmt.Sprintf("%s, with PostgreSQL %d and %s of data", s.node, p.Layout.Major, console.Bytes(size)))
+	p.Checks.Pass(checkPrimary, "",
+		fmt.Sprintf("%s, with PostgreSQL %d and %s of data", s.node, p.Layout.Major, console.Bytes(size)))
 	free, err := p.freeSpace(p.Layout.DataDir)
 	if err != nil || free > size {
 		return err
 	}
-	report := p.Refuse
+	report := p.Checks.Fail
 	if len(s.tablespaces) > 0 || p.data.contents != nothing && p.data.contents != unused {
-		report = p.Warn
+		report = p.Checks.Warn
 	}
-	report("free space", console.Bytes(free)+" for "+p.Layout.DataDir, "more than "+console.Bytes(size), "free disk space")
+	report("free space", "", console.Bytes(free)+" for "+p.Layout.DataDir, "more than "+console.Bytes(size),
+		"free disk space")
 	return nil
 }
 

@@ -15,7 +15,8 @@ func (p *joinPlanner) checkSourceFiles(ctx context.Context) error {
 	node, user := p.source.node, p.Layout.User.Name
 	all, _, err := p.trySourceFiles(ctx)
 	if len(all) > 0 {
-		p.Refuse("files", diagnosis.SourceObstaclesText(all, node, user), "files that PostgreSQL can read: pg_basebackup would fail halfway",
+		p.Checks.Fail("files", "", diagnosis.SourceObstaclesText(all, node, user),
+			"files that PostgreSQL can read: pg_basebackup would fail halfway",
 			diagnosis.SourceObstacleToDo(all[0], node, user))
 	}
 	return err

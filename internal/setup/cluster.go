@@ -42,12 +42,12 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 		p.Node, err = p.Cluster.NodeName(ctx)
 	}
 	if err != nil {
-		p.Refuse(check, "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
+		p.Checks.Fail(check, "", "Pacemaker does not answer on this node: "+console.FirstLine(err), "a running cluster",
 			"pcs cluster start --all --wait; a cluster is created as in "+quickStart)
 		return nil
 	}
 	if p.cib.Properties["cluster-name"] == "debian" && slices.Equal(p.cib.NodeNames, []string{"node1"}) {
-		p.Refuse(check, "this node runs the example cluster of Debian's packages", "a node of your cluster",
+		p.Checks.Fail(check, "", "this node runs the example cluster of Debian's packages", "a node of your cluster",
 			"create the cluster as in "+quickStart+", or add this node to it as in docs/nodes.md")
 		return nil
 	}
@@ -56,14 +56,15 @@ func (p *planner) lookAtCluster(ctx context.Context) (err error) {
 	case !known || !node.Online || p.state.DC == "":
 		p.RefuseForNow(check, p.Node+" is not online yet", "an online node", "wait until pcs status shows it online")
 	case !p.state.Quorum:
-		p.Refuse(check, "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")
+		p.Checks.Fail(check, "", "this partition has no quorum", "most nodes online", "pcs cluster start --all --wait")
 	case p.state.Maintenance || node.Maintenance:
-		p.Refuse(check, "maintenance mode is on, in which Pacemaker starts nothing", "off",
+		p.Checks.Fail(check, "", "maintenance mode is on, in which Pacemaker starts nothing", "off",
 			"pcs property set maintenance-mode=false; pcs node unmaintenance "+shell.Word(p.Node))
 	case node.Standby:
-		p.Refuse(check, p.Node+" is in standby mode, in which it runs nothing", "off", "pcs node unstandby "+shell.Word(p.Node))
+		p.Checks.Fail(check, "", p.Node+" is in standby mode, in which it runs nothing", "off",
+			"pcs node unstandby "+shell.Word(p.Node))
 	default:
-		p.Pass(check, "nodes "+strings.Join(p.cib.NodeNames, ", ")+", with quorum")
+		p.Checks.Pass(check, "", "nodes "+strings.Join(p.cib.NodeNames, ", ")+", with quorum")
 	}
 	p.checkNames()
 	p.checkAgent(crm.AgentType, "install the package pgsqlms")
@@ -84,7 +85,8 @@ func IsName(name string) bool {
 func (p *planner) checkNames() {
 	for _, node := range p.cib.NodeNames {
 		if !IsName(node) {
-			p.Refuse("names", fmt.Sprintf("a node is called %q", node), "at most 63 letters, digits, dots, hyphens and underscores",
+			p.Checks.Fail("names", "", fmt.Sprintf("a node is called %q", node),
+				"at most 63 letters, digits, dots, hyphens and underscores",
 				"give the node another name in the nodelist of corosync.conf")
 		}
 	}
@@ -92,7 +94,7 @@ func (p *planner) checkNames() {
 
 func (p *planner) checkAgent(name, todo string) {
 	if err := datadir.CheckExecutable(p.Root + agentDir + name); err != nil {
-		p.Refuse("agents", agentDir+name+" cannot be run", "the resource agent ocf:heartbeat:"+name, todo)
+		p.Checks.Fail("agents", "", agentDir+name+" cannot be run", "the resource agent ocf:heartbeat:"+name, todo)
 	}
 }
 
@@ -113,7 +115,7 @@ func (p *planner) checkFencing() {
 		p.Checks = append(p.Checks, c.Finding)
 	}
 	if len(found) == 0 {
-		p.Pass("fencing", "on, with a way to fence each node")
+		p.Checks.Pass("fencing", "", "on, with a way to fence each node")
 	}
 }
 
@@ -129,7 +131,8 @@ func (p *planner) findResource(name string) (found bool) {
 		for _, r := range all {
 			names = append(names, r.Name)
 		}
-		p.Refuse("resource", "the cluster has the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
+		p.Checks.Fail("resource", "", "the cluster has the resources "+strings.Join(names, ", "),
+			"one of them to be named", "add --resource NAME")
 	}
 	if found {
 		p.resource = p.cib.On(p.Node, p.resource)

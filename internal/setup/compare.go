@@ -27,7 +27,8 @@ type comparison struct {
 // compareClone refuses a node whose own files would change the configuration that it gets from the primary.
 func (p *joinPlanner) compareClone(edits []plan.Edit) {
 	if found := p.plannedDifferences(p.afterClone(), p.source.config.roots, edits); len(found) > 0 {
-		p.Refuse(checkConfiguration, "it would differ from that of "+p.source.node+" in "+strings.Join(found, ", "), "the same settings and rules",
+		p.Checks.Fail(checkConfiguration, "", "it would differ from that of "+p.source.node+" in "+
+			strings.Join(found, ", "), "the same settings and rules",
 			"move those files away, or install them on "+p.source.node+" too; if this node is meant to differ, put them back after the join")
 	}
 }
@@ -43,11 +44,12 @@ func (p *joinPlanner) compareStandby(ctx context.Context, edits []plan.Edit) err
 		return err
 	}
 	if p.compared.shown = p.plannedDifferences(p.Disk(), rootsOf(places), edits); len(p.compared.shown) > 0 {
-		report, found := p.Warn, "this standby keeps its own, which"
+		report, found := p.Checks.Warn, "this standby keeps its own, which"
 		if p.isUncomparedClone() {
-			report, found = p.Refuse, "that of the clone from an earlier join"
+			report, found = p.Checks.Fail, "that of the clone from an earlier join"
 		}
-		report(checkConfiguration, found+" differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
+		report(checkConfiguration, "",
+			found+" differs from that of "+p.source.node+" in "+strings.Join(p.compared.shown, ", "),
 			"the same settings and rules, since this node can become the primary", "correct this node's files; or add --discard-data for a clone with the primary's")
 	}
 	return nil
@@ -66,7 +68,8 @@ func (p *joinPlanner) plannedDifferences(files conftext.Files, roots conftext.Ro
 	}
 	found, err := p.differences(p.source.config, plan.Edited{Files: files, Edits: edits}, roots)
 	if err != nil {
-		p.Refuse(checkConfiguration, console.FirstLine(err), "files with which PostgreSQL starts", "correct that file")
+		p.Checks.Fail(checkConfiguration, "", console.FirstLine(err), "files with which PostgreSQL starts",
+			"correct that file")
 	}
 	return found
 }

@@ -43,18 +43,24 @@ func (p *joinPlanner) checkCopies() {
 		dir := filepath.Dir(p.Disk().Resolve(path))
 		switch _, err := p.Read(plan.Edit{Path: path}); {
 		case err != nil:
-			p.Refuse("files", err.Error(), "a file that "+user+" can read, or none", "install that file here as it is on "+node)
+			p.Checks.Fail("files", "", err.Error(), "a file that "+user+" can read, or none",
+				"install that file here as it is on "+node)
 		case p.mayWrite(dir) == nil:
 		case path == p.Layout.ConfigFile || path == p.Layout.HBAFile:
-			p.Refuse("files", fmt.Sprintf("join has to change %s, and %s cannot write to %s", path, user, dir), "a directory of "+user, p.unwritableToDo(dir))
+			p.Checks.Fail("files", "", fmt.Sprintf("join has to change %s, and %s cannot write to %s", path, user, dir),
+				"a directory of "+user, p.unwritableToDo(dir))
 		case !p.has(path):
-			p.Refuse("files", fmt.Sprintf("%s is missing here or differs from that of %s, and %s cannot write to %s", path, node, user, dir),
+			p.Checks.Fail("files", "",
+				fmt.Sprintf("%s is missing here or differs from that of %s, and %s cannot write to %s", path, node,
+					user, dir),
 				"the same file on every node", "install that file here as it is on "+node)
 		}
 	}
 	for _, dir := range p.outsideData(p.source.directories) {
 		if _, err := p.Disk().List(dir); err != nil && p.mayWrite(p.Disk().Resolve(dir)) != nil {
-			p.Refuse("files", fmt.Sprintf("the configuration includes the directory %s, which %s can neither read nor create here", dir, user),
+			p.Checks.Fail("files", "",
+				fmt.Sprintf("the configuration includes the directory %s, which %s can neither read nor create here",
+					dir, user),
 				"the same directory on every node", "provide it here as it is on "+node)
 		}
 	}

@@ -53,7 +53,8 @@ const checkData = "data"
 func (p *planner) lookAtData(ctx context.Context) (err error) {
 	p.data, err = p.readData(ctx)
 	if err != nil {
-		p.Refuse(checkData, console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read", "correct its owner and mode")
+		p.Checks.Fail(checkData, "", console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read",
+			"correct its owner and mode")
 	}
 	return nil
 }
@@ -163,7 +164,8 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 	user := p.Layout.User.Name
 	for _, dir := range dirs {
 		if err := p.mayWrite(dir); err != nil {
-			p.Refuse(checkData, fmt.Sprintf("%s cannot write to %s: %v", user, dir, err), "a directory of "+user, p.unwritableToDo(dir))
+			p.Checks.Fail(checkData, "", fmt.Sprintf("%s cannot write to %s: %v", user, dir, err),
+				"a directory of "+user, p.unwritableToDo(dir))
 		}
 	}
 	if !p.HasSystemd() {
@@ -172,7 +174,8 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 	mounts, err := p.Systemctl().MountsOf(ctx, dirs)
 	for _, m := range mounts {
 		if !m.Mounted {
-			p.Refuse(checkData, m.Point+" is not mounted", "the instance's volumes to be mounted", "mount "+shell.Word(m.Point))
+			p.Checks.Fail(checkData, "", m.Point+" is not mounted", "the instance's volumes to be mounted",
+				"mount "+shell.Word(m.Point))
 		}
 	}
 	return err
@@ -214,7 +217,8 @@ func (p *planner) checkPort(ctx context.Context) error {
 	port := p.Layout.PortText()
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", ":"+port)
 	if errors.Is(err, syscall.EADDRINUSE) {
-		p.Refuse("port", "another process listens at port "+port, "a free port", "find it with ss -ltnp, then stop and disable it")
+		p.Checks.Fail("port", "", "another process listens at port "+port, "a free port",
+			"find it with ss -ltnp, then stop and disable it")
 		return nil
 	}
 	if err != nil {

@@ -26,9 +26,10 @@ func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
 		return nil
 	}
 	text := fmt.Sprintf("%s has another database than the cluster's: its system identifier is %s, and the cluster's is %s", p.Layout.DataDir, found, known)
-	p.Warn("database", text, "the cluster's own data, unless pg_upgrade has made this from it",
+	p.Checks.Warn("database", "", text, "the cluster's own data, unless pg_upgrade has made this from it",
 		"go on only after pg_upgrade, or to replace all databases of the cluster by these")
-	p.Warn("outsiders", "no standby outside the cluster can follow another database, and neither can a second site", "none",
+	p.Checks.Warn("outsiders", "",
+		"no standby outside the cluster can follow another database, and neither can a second site", "none",
 		"set them up anew afterwards: docs/upgrades.md#major-upgrade-of-postgresql")
 	return nil
 }
@@ -48,9 +49,10 @@ func (p *adoptPlanner) warnOfLostSlots(context.Context) error {
 	})
 	const expected, todo = "none: a subscriber never gets the changes that it has not read", "create each anew afterwards, and have its subscriber copy the tables again"
 	if lost := slices.DeleteFunc(old, func(name string) bool { return slices.Contains(kept, name) }); err != nil {
-		p.Warn("slots", "which logical slots are lost is not known: "+console.FirstLine(err), expected, todo)
+		p.Checks.Warn("slots", "", "which logical slots are lost is not known: "+console.FirstLine(err), expected, todo)
 	} else if len(lost) > 0 {
-		p.Warn("slots", fmt.Sprintf("these logical slots of %s are lost: %q", p.oldDataDir, lost), expected, todo)
+		p.Checks.Warn("slots", "", fmt.Sprintf("these logical slots of %s are lost: %q", p.oldDataDir, lost), expected,
+			todo)
 	}
 	return nil
 }
@@ -87,9 +89,10 @@ func (p *adoptPlanner) compareWAL(record election.Record, at wal.Position, ends 
 		found = append(found, "it is not known how much WAL is on "+strings.Join(unknown, ", "))
 	}
 	if len(found) == 0 {
-		p.Pass(check, "no other node holds WAL that this data lacks")
+		p.Checks.Pass(check, "", "no other node holds WAL that this data lacks")
 		return
 	}
-	p.Warn(check, strings.Join(found, "; ")+"; the last primary was "+record.Node, "that you do not need the commits in that WAL, as after a restore",
+	p.Checks.Warn(check, "", strings.Join(found, "; ")+"; the last primary was "+record.Node,
+		"that you do not need the commits in that WAL, as after a restore",
 		"otherwise run the command on the node with the most WAL; rows can be saved later only from a node that keeps its data")
 }

@@ -96,20 +96,24 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 	}
 	for _, id := range []string{r.Name, r.Clone(), r.Address()} {
 		if p.cib.HasID(id) {
-			p.Refuse("resource", "the cluster has something else that is called "+id, "a free name", "add --resource NAME")
+			p.Checks.Fail("resource", "", "the cluster has something else that is called "+id, "a free name",
+				"add --resource NAME")
 		}
 	}
 	if record := crm.PropertyName(r.Name); p.cib.Record(r.Name) != "" {
-		p.Refuse("resource", "the cluster has the promotion record "+record+" of an earlier resource of that name", "none: the record names that resource's last primary",
+		p.Checks.Fail("resource", "", "the cluster has the promotion record "+record+
+			" of an earlier resource of that name", "none: the record names that resource's last primary",
 			"only if this node has the data that count: crm_attribute --delete --name "+shell.Word(record))
 	}
 	for _, other := range p.cib.Resources {
 		if other.Params[metadata.PGData] == p.Layout.DataDir || other.Params[metadata.DataDir] == p.Layout.DataDir {
-			p.Refuse("resource", p.Layout.DataDir+" belongs to the resource "+other.Name, "another instance", "add --pgdata DIRECTORY")
+			p.Checks.Fail("resource", "", p.Layout.DataDir+" belongs to the resource "+other.Name, "another instance",
+				"add --pgdata DIRECTORY")
 		}
 	}
 	if optIn, set := p.cib.Properties["symmetric-cluster"]; set && !ocf.IsTrue(optIn) && r.VirtualIP.IsValid() {
-		p.Refuse(checkAddress, "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true", "leave out --virtual-ip, and add the virtual IP yourself")
+		p.Checks.Fail(checkAddress, "", "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true",
+			"leave out --virtual-ip, and add the virtual IP yourself")
 	}
 	p.created = r
 	return nil
@@ -200,7 +204,7 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 // checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
 func (p *initPlanner) checkOwnResource(context.Context) error {
 	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
-		p.Refuse("resource", "the cluster has the resource "+p.Resource+" already", "none",
+		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already", "none",
 			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add --resource NAME and --pgdata DIRECTORY")
 	}
 	return nil
@@ -247,14 +251,17 @@ func (p *initPlanner) compareOptions(followers []string) {
 			if chosen[name] == "" {
 				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
 			}
-			p.Warn("resource", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")), cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
+			p.Checks.Warn("resource", "", fmt.Sprintf("it has %s=%s, and keeps that", name, cmp.Or(has, "off")),
+				cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
 		}
 	}
 	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
-		p.Warn(checkAddress, "the resource exists without "+a.String()+", and keeps its addresses", "that address, as the flags say",
+		p.Checks.Warn(checkAddress, "", "the resource exists without "+a.String()+", and keeps its addresses",
+			"that address, as the flags say",
 			`to change it: docs/nodes.md, "Change the virtual IP"`)
 	}
 	if dir := p.o.DataDir; dir != "" && dir != p.Layout.DataDir && !strings.Contains(p.Layout.StartOpts, dir+"/") {
-		p.Refuse("resource", "the cluster has the resource "+p.Resource+" already, with the data in "+p.Layout.DataDir, dir, "for a second instance: add --resource NAME")
+		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already, with the data in "+
+			p.Layout.DataDir, dir, "for a second instance: add --resource NAME")
 	}
 }

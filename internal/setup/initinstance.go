@@ -49,9 +49,11 @@ func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 	case p.isNew():
 		p.placeNew()
 	case d.contents == foreign:
-		p.Refuse(checkData, l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory", "add --pgdata DIRECTORY; below a mount point, name a directory in it")
+		p.Checks.Fail(checkData, "", l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory",
+			"add --pgdata DIRECTORY; below a mount point, name a directory in it")
 	case d.standby || d.control.State == datadir.StateShutDownRecovery || d.control.State == datadir.StateArchiveRecovery:
-		p.Refuse(checkData, "the instance in "+l.DataDir+" is a standby", "the primary", "pgsqlms init, on the primary's node; then pgsqlms join here")
+		p.Checks.Fail(checkData, "", "the instance in "+l.DataDir+" is a standby", "the primary",
+			"pgsqlms init, on the primary's node; then pgsqlms join here")
 	case p.readPlaces(ctx):
 		if p.have, err = p.currentValues(ctx); err != nil {
 			return err
@@ -71,7 +73,8 @@ func (p *initPlanner) placeNew() {
 	l := &p.Layout
 	if _, interrupted := p.interruptedFilling(); local.Exists(l.User, l.ConfigFile) && !interrupted {
 		major, name := p.DebianName(*l)
-		p.Refuse(checkData, l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing", "the instance's data",
+		p.Checks.Fail(checkData, "", l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing",
+			"the instance's data",
 			"mount or restore the data; for a new instance: "+shell.As(l.User.Name, "pg_dropcluster", major, name))
 		return
 	}
@@ -80,7 +83,7 @@ func (p *initPlanner) placeNew() {
 		l.Host = "/tmp"
 	}
 	p.db, p.have = pg.New(l.Config), defaultValues(l.Major)
-	p.Pass(checkInstance, fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
+	p.Checks.Pass(checkInstance, "", fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
 }
 
 // describeExisting adds the findings about an instance that init takes.
@@ -88,17 +91,22 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 	l, d := p.Layout, p.data
 	state := map[bool]string{true: "running", false: "stopped"}[d.postmaster != 0]
 	holds := map[contents]string{unused: "without user data", undecided: "not shut down cleanly", used: "with user data, which stay as they are"}[d.contents]
-	p.Pass(checkInstance, fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
+	p.Checks.Pass(checkInstance, "",
+		fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
 	if p.o.Checksums && d.contents != unused && !d.control.Checksums {
-		p.Warn("checksums", "off, and they stay off: turning them on rewrites all data while PostgreSQL is down", "on, so that a broken disk is noticed",
+		p.Checks.Warn("checksums", "",
+			"off, and they stay off: turning them on rewrites all data while PostgreSQL is down",
+			"on, so that a broken disk is noticed",
 			"if you want them, stop PostgreSQL and run pg_checksums --enable before pgsqlms init")
 	}
 	if list := p.have["synchronous_standby_names"]; list != "" && p.o.Sync != "" {
-		p.Refuse("synchronous", fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
+		p.Checks.Fail("synchronous", "",
+			fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
 			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, add --sync off")
 	}
 	if p.o.Sync == metadata.SyncStrict && d.contents == used {
-		p.Warn("synchronous", "with --sync strict, no commit is acknowledged until a node has joined", "--sync prefer for a database that is in use",
+		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
+			"--sync prefer for a database that is in use",
 			"change the parameter sync to strict once the other nodes have joined")
 	}
 	if d.postmaster != 0 {
@@ -119,18 +127,21 @@ func (p *initPlanner) askRunning(ctx context.Context) {
 			return err
 		}
 		if len(places) > 0 {
-			p.Refuse(checkInstance, "PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
+			p.Checks.Fail(checkInstance, "",
+				"PostgreSQL would not start again: there is an error in "+strings.Join(places, ", "), "none",
 				"select * from pg_hba_file_rules where error is not null")
 		}
 		slots, err := conn.SlotNames(ctx)
 		if len(slots) > 0 {
-			p.Warn("slots", "the instance has the replication slots "+strings.Join(slots, ", ")+", which a failover loses and max_slot_wal_keep_size limits",
+			p.Checks.Warn("slots", "", "the instance has the replication slots "+strings.Join(slots, ", ")+
+				", which a failover loses and max_slot_wal_keep_size limits",
 				"none, or consumers that can bear that", "keep the slot of a standby until that has joined, and then drop it; for any other: docs/operations.md, Replication slots")
 		}
 		return err
 	})
 	if err != nil {
-		p.Refuse(checkInstance, "the agent cannot ask it: "+console.FirstLine(err), "the system user "+user+" to connect as a superuser of that name",
+		p.Checks.Fail(checkInstance, "", "the agent cannot ask it: "+console.FirstLine(err),
+			"the system user "+user+" to connect as a superuser of that name",
 			"put the line \"local all "+user+" peer\" first in "+p.Layout.HBAFile+", and reload")
 	}
 }

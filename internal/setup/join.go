@@ -52,10 +52,11 @@ func Join(ctx context.Context, m local.Machine, o JoinOptions) (plan.Plan, error
 
 func (p *planner) chooseResource(context.Context) error {
 	if !p.findResource(p.Resource) && !p.Refused() {
-		p.Refuse("resource", strings.TrimSpace("the cluster has no resource "+p.Resource)+" of ocf:heartbeat:"+crm.AgentType, "one to join", "pgsqlms init, on the first node")
+		p.Checks.Fail("resource", "", strings.TrimSpace("the cluster has no resource "+p.Resource)+" of ocf:heartbeat:"+
+			crm.AgentType, "one to join", "pgsqlms init, on the first node")
 	}
 	if id := p.cib.VoterConstraint(p.resource, p.Node); id != "" {
-		p.Refuse("resource", "constraint "+id+" declares that this node only votes", "no such constraint",
+		p.Checks.Fail("resource", "", "constraint "+id+" declares that this node only votes", "no such constraint",
 			"cibadmin --delete --xml-text "+shell.Word(`<rsc_location id="`+id+`"/>`))
 	}
 	return nil
@@ -74,7 +75,7 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	case ours && p.isAdmitted():
 		return p.keepMember(ctx)
 	case ours && p.data.standby && !p.o.DiscardData && !p.hasOldData() && !p.hasDiverged(ctx):
-		p.Pass(checkData, p.Layout.DataDir+" has a standby of this cluster, which is kept")
+		p.Checks.Pass(checkData, "", p.Layout.DataDir+" has a standby of this cluster, which is kept")
 		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
 	case p.o.Rebuild:
 		return p.rebuild(ctx)
@@ -201,7 +202,9 @@ func (p *joinPlanner) admit(context.Context) error {
 	clone := p.resource.Clone
 	for _, text := range p.cib.Addresses(p.cib.MandatoryFollowers(p.resource)) {
 		if a, err := netip.ParseAddr(text); err == nil && !p.network.IsNear(a) {
-			p.Warn(checkAddress, text+" is in none of this node's networks, so clients may not reach a primary here", "a node in that network", "")
+			p.Checks.Warn(checkAddress, "",
+				text+" is in none of this node's networks, so clients may not reach a primary here",
+				"a node in that network", "")
 		}
 	}
 	p.addValidation(p.resource.Params)
@@ -261,7 +264,7 @@ func (p *joinPlanner) adviseOthers() {
 	}
 	cluster := &survey.Survey{CIB: p.cib, State: p.state, Resource: p.resource}
 	for _, one := range diagnosis.TooFewForQuorum(cluster, append(joined, p.Node), p.source.report.SynchronousStandbyNames) {
-		p.Warn("synchronous", one.Found, one.Expected, one.ToDo)
+		p.Checks.Warn("synchronous", "", one.Found, one.Expected, one.ToDo)
 		p.Next = append(p.Next, "so that every quorum can elect a primary: "+one.ToDo)
 	}
 	p.Next = append(p.Next, "pgsqlms check, on every node")

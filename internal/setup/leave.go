@@ -53,7 +53,8 @@ func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, er
 		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy)
 	for _, node := range p.cib.NodeNames {
 		if id := crm.LeaveID(p.resource.Clone, node); p.Refused() && p.cib.HasID(id) {
-			p.Warn("resource", "an unfinished run on "+node+" keeps PostgreSQL stopped, or the other nodes from being promoted", "that it is finished there",
+			p.Checks.Warn("resource", "", "an unfinished run on "+node+
+				" keeps PostgreSQL stopped, or the other nodes from being promoted", "that it is finished there",
 				"to keep the cluster instead: pcs constraint delete "+shell.Word(id))
 		}
 	}
@@ -67,14 +68,18 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 	}
 	p.deletion = p.cib.DeletionOf(p.resource)
 	if err := notAllOnline(p.state); err != nil {
-		p.Refuse("nodes", err.Error(), "all nodes online", "start it; if it is lost for good, run pgsqlms remove NODE and the commands that it prints (docs/nodes.md)")
+		p.Checks.Fail("nodes", "", err.Error(), "all nodes online",
+			"start it; if it is lost for good, run pgsqlms remove NODE and the commands that it prints (docs/nodes.md)")
 	}
 	if slices.ContainsFunc(p.state.Instances, func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
-		p.Refuse("resource", "Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it", "managed resources",
+		p.Checks.Fail("resource", "",
+			"Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it",
+			"managed resources",
 			"pcs status shows which; then pcs resource manage, or pcs node unmaintenance")
 	}
 	if ids := p.deletion.Obstacles; len(ids) > 0 {
-		p.Refuse("resource", "other resources are tied to PostgreSQL or its virtual IP by "+strings.Join(ids, ", "), "none, since only the primary's pgsqlms-ip or IPaddr2 is kept",
+		p.Checks.Fail("resource", "", "other resources are tied to PostgreSQL or its virtual IP by "+
+			strings.Join(ids, ", "), "none, since only the primary's pgsqlms-ip or IPaddr2 is kept",
 			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
 	}
 	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
@@ -83,7 +88,7 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 		if p.primary() == "" {
 			otherwise = "otherwise see docs/install.md#leave-without-a-primary"
 		}
-		p.Refuse("primary", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
+		p.Checks.Fail("primary", "", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
 			"pgsqlms leave, first on the primary, or where it was interrupted; "+otherwise)
 	}
 	return nil
@@ -123,7 +128,8 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 	}
 	units := p.BootUnits(ctx, p.Layout)
 	if len(units) == 0 || !p.HasSystemd() {
-		p.Refuse("service", "systemd has none for the instance in "+p.Layout.DataDir, "the service of PostgreSQL's package",
+		p.Checks.Fail("service", "", "systemd has none for the instance in "+p.Layout.DataDir,
+			"the service of PostgreSQL's package",
 			"set Environment=PGDATA= in that service with systemctl edit; on Debian, register the instance with pg_createcluster")
 		return nil
 	}
@@ -131,7 +137,9 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 	options, err := withoutConfigFile(p.Layout.StartOpts)
 	isUsual := p.IsDebian() || filepath.Dir(p.Layout.ConfigFile) == filepath.Clean(p.Layout.DataDir)
 	if !isUsual || options != "" {
-		p.Refuse("service", p.unit+" would start PostgreSQL without the settings of the parameters start_opts and pgdata", "all settings in the service's postgresql.conf",
+		p.Checks.Fail("service", "",
+			p.unit+" would start PostgreSQL without the settings of the parameters start_opts and pgdata",
+			"all settings in the service's postgresql.conf",
 			"move them there")
 	}
 	return err
@@ -149,7 +157,8 @@ func (p *leavePlanner) findAddresses(context.Context) error {
 			found, err = network.Assignment{Address: configured, Interface: nic}, nil // an earlier run has stopped it
 		}
 		if err != nil {
-			p.Refuse(checkAddress, console.FirstLine(err), "an address that this server can keep", "set nic and a numeric cidr_netmask in its resource, or delete that")
+			p.Checks.Fail(checkAddress, "", console.FirstLine(err), "an address that this server can keep",
+				"set nic and a numeric cidr_netmask in its resource, or delete that")
 		}
 		p.note.Addresses = append(p.note.Addresses, found)
 	}
@@ -184,7 +193,8 @@ func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) er
 	senders, err := conn.WALSenders(ctx)
 	for _, s := range senders {
 		if s.User == query.ReplicationRole && !slices.Contains(p.cib.NodeNames, s.Name) {
-			p.Warn("replication", fmt.Sprintf("%q receives WAL as %s, and that role is dropped", s.Name, s.User), "only the nodes", "give it a role of its own first")
+			p.Checks.Warn("replication", "", fmt.Sprintf("%q receives WAL as %s, and that role is dropped", s.Name,
+				s.User), "only the nodes", "give it a role of its own first")
 		}
 	}
 	return err
@@ -254,7 +264,9 @@ func (p *leavePlanner) adviseDestroy(context.Context) error {
 		return nil
 	}
 	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other resources: systemctl stop corosync; pcs cluster destroy --all"
-	p.Warn("fencing", "it stays on, and can reset this server; a watchdog does so when the other nodes are switched off", "none on a single server", "afterwards, "+destroy)
+	p.Checks.Warn("fencing", "",
+		"it stays on, and can reset this server; a watchdog does so when the other nodes are switched off",
+		"none on a single server", "afterwards, "+destroy)
 	p.Next = slices.Insert(p.Next, 0, destroy)
 	return nil
 }

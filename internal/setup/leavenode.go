@@ -96,7 +96,8 @@ func (p *leavePlanner) chooseRemains(context.Context) error {
 	}
 	names := p.remains()
 	if len(names) > 1 {
-		p.Refuse("resource", "this node has files of the resources "+strings.Join(names, ", "), "one of them to be named", "add --resource NAME")
+		p.Checks.Fail("resource", "", "this node has files of the resources "+strings.Join(names, ", "),
+			"one of them to be named", "add --resource NAME")
 	}
 	p.Resource = cmp.Or(append(names, DefaultResource)...)
 	return nil
@@ -111,9 +112,10 @@ func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 	if p.note.Params == nil && blocks.DataDir == "" && !p.host().IsPrepared() {
 		found := "neither the CIB nor this node has anything of " + p.Resource // the name may be mistyped, or that of the deleted clone
 		if names := p.remains(); len(names) > 0 {
-			p.Refuse("resource", found, strings.Join(names, " or "), "pgsqlms leave --resource "+shell.Word(names[0]))
+			p.Checks.Fail("resource", "", found, strings.Join(names, " or "),
+				"pgsqlms leave --resource "+shell.Word(names[0]))
 		} else if p.isShared() {
-			p.Refuse("resource", found, "the name of a resource", "pcs resource status")
+			p.Checks.Fail("resource", "", found, "the name of a resource", "pcs resource status")
 		}
 		return nil
 	}
@@ -135,12 +137,13 @@ func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
 		if p.note.Params != nil && control.Timeline == p.note.Timeline && (p.note.Deleted || p.liveCIB) {
 			return p.Run(ctx, p.findService, p.startAlone)
 		}
-		p.Warn(checkData, "this node is no standby, and is not known to be the last primary", "that pgsqlms leave has deleted the resource",
+		p.Checks.Warn(checkData, "", "this node is no standby, and is not known to be the last primary",
+			"that pgsqlms leave has deleted the resource",
 			"only if it was the last primary: remove "+syncSetting+" from "+autoConfigName+", enable and start PostgreSQL's service, "+
 				"add the virtual IP, and drop the slots pgsqlms_* and the role "+query.ReplicationRole)
 	}
 	p.readPlaces(ctx)
-	p.Pass(checkData, p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
+	p.Checks.Pass(checkData, "", p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
 	return err
 }
 

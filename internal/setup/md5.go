@@ -22,9 +22,11 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 	})
 	switch {
 	case err != nil:
-		p.Warn(check, "it is not known whether roles have an MD5 password: "+console.FirstLine(err), expected, "run the command again once PostgreSQL runs")
+		p.Checks.Warn(check, "", "it is not known whether roles have an MD5 password: "+console.FirstLine(err),
+			expected, "run the command again once PostgreSQL runs")
 	case len(roles) > 0:
-		p.Warn(check, console.Plural(len(roles), "role")+" with an MD5 password: "+console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
+		p.Checks.Warn(check, "", console.Plural(len(roles), "role")+" with an MD5 password: "+
+			console.Clip(strings.Trim(fmt.Sprintf("%q", roles), "[]"), longest), expected, todo)
 	}
 }
 
@@ -32,7 +34,8 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 func (p *planner) warnOfNewMD5(ctx context.Context) error {
 	s, err := p.db.Settings(ctx, encryptionSetting)
 	if s[encryptionSetting] == "md5" {
-		p.Warn("passwords", encryptionSetting+" is md5", hba.SCRAM+", which the rules of --clients demand", "pgsqlms config set password_encryption=scram-sha-256")
+		p.Checks.Warn("passwords", "", encryptionSetting+" is md5", hba.SCRAM+", which the rules of --clients demand",
+			"pgsqlms config set password_encryption=scram-sha-256")
 	}
 	return err
 }

@@ -19,7 +19,7 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 	if !p.readPlaces(ctx) {
 		return nil
 	}
-	p.Pass(checkInstance, p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
+	p.Checks.Pass(checkInstance, "", p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
 	if !p.cib.NeedsJoin(p.resource) { // the administrator has written the files
 		if password != "" || len(clients) > 0 {
 			p.Ignore("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
@@ -55,7 +55,8 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 		own, err = p.db.UsableConninfo(ctx, text)
 	}
 	if err != nil {
-		p.Refuse(checkInstance, console.FirstLine(err), "a valid "+conninfoSetting, "correct it in "+p.Layout.ConfigFile)
+		p.Checks.Fail(checkInstance, "", console.FirstLine(err), "a valid "+conninfoSetting,
+			"correct it in "+p.Layout.ConfigFile)
 	}
 	if len(restored) > 0 && p.AddEdit(p.restoreEdit(restored)) {
 		p.WarnOfLoss(p.Layout.ConfigFile, last.Settings)
@@ -97,7 +98,8 @@ func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPasswo
 	defer cancel()
 	conn, err := p.db.ConnectRemote(ctx, p.loginAt(cmp.Or(primary, p.Node), own))
 	if err != nil {
-		p.Refuse("password", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err), "the password of "+p.login.user,
+		p.Checks.Fail("password", "", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err),
+			"the password of "+p.login.user,
 			"to change it, first run pgsqlms init --password-file FILE on the primary's node")
 		return
 	}

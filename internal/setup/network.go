@@ -33,7 +33,8 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 			}
 		}
 		if err != nil {
-			p.Refuse("names", "the name "+node+" does not resolve: "+console.FirstLine(err), "an address for each node", "add it to DNS or /etc/hosts")
+			p.Checks.Fail("names", "", "the name "+node+" does not resolve: "+console.FirstLine(err),
+				"an address for each node", "add it to DNS or /etc/hosts")
 		}
 	}
 	return nil
@@ -50,14 +51,17 @@ func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Pr
 	}
 	switch {
 	case err != nil:
-		p.Refuse(checkAddress, err.Error(), "an unused address in a network that all nodes are on", "choose another one, or leave out --virtual-ip")
+		p.Checks.Fail(checkAddress, "", err.Error(), "an unused address in a network that all nodes are on",
+			"choose another one, or leave out --virtual-ip")
 	case proxy.IsValid():
-		p.Warn(checkAddress, "the gateway "+proxy.String()+" answers for "+a.String()+", as with proxy ARP, so it is not known whether a machine has that address",
+		p.Checks.Warn(checkAddress, "", "the gateway "+proxy.String()+" answers for "+a.String()+
+			", as with proxy ARP, so it is not known whether a machine has that address",
 			"no answer", "make sure that the address is unused")
 	case network.IsUnanswered(a):
-		p.Pass(checkAddress, "nothing answers at "+placed.String())
+		p.Checks.Pass(checkAddress, "", "nothing answers at "+placed.String())
 	default:
-		p.Warn(checkAddress, "it is not known whether a machine with a firewall has "+a.String(), "an unanswered request for it in the neighbor table",
+		p.Checks.Warn(checkAddress, "", "it is not known whether a machine with a firewall has "+a.String(),
+			"an unanswered request for it in the neighbor table",
 			"make sure that the address is unused")
 	}
 	return placed

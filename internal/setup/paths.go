@@ -14,13 +14,14 @@ func (p *planner) checkPaths(more ...string) bool {
 	l, fine := p.Layout, true
 	for _, path := range append([]string{l.BinDir, l.DataDir, l.ConfigFile, l.HBAFile}, more...) {
 		if !filepath.IsAbs(path) || console.Clean(path) != path {
-			p.Refuse("paths", fmt.Sprintf("the instance uses %q", path), "an absolute path of printable characters", "rename it, and correct the setting that names it")
+			p.Checks.Fail("paths", "", fmt.Sprintf("the instance uses %q", path),
+				"an absolute path of printable characters", "rename it, and correct the setting that names it")
 			fine = false
 		}
 	}
 	// Debian's tools accept no other names.
 	if major, name := p.DebianName(l); major != "" && (strings.Trim(major, "0123456789") != "" || !IsName(name) || name[0] == '-') {
-		p.Refuse("paths", fmt.Sprintf("the configuration is in %q", filepath.Dir(l.ConfigFile)),
+		p.Checks.Fail("paths", "", fmt.Sprintf("the configuration is in %q", filepath.Dir(l.ConfigFile)),
 			"MAJOR/NAME at the end, with a name of letters, digits, dots, hyphens and underscores", "rename that directory")
 		fine = false
 	}

@@ -138,7 +138,8 @@ func (p *joinPlanner) rebuild(ctx context.Context) error {
 	record, _ := p.promotionRecord()
 	switch {
 	case !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
-		p.Refuse(checkData, "pgsqlms adopt has not given up this node's data", "its constraint", "pgsqlms status")
+		p.Checks.Fail(checkData, "", "pgsqlms adopt has not given up this node's data", "its constraint",
+			"pgsqlms status")
 	case record.Node != p.source.node:
 		p.RefuseForNow(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
 	}

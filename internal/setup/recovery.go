@@ -38,9 +38,10 @@ func (p *adoptPlanner) endRecovery(ctx context.Context) error {
 		return err
 	case len(low) > 0:
 		found, todo := p.describeLimits(low)
-		p.Refuse(checkRecovery, found, "settings as high as the primary's were", todo)
+		p.Checks.Fail(checkRecovery, "", found, "settings as high as the primary's were", todo)
 	case unanswered != nil || !report.ReplayPaused || !hasTarget:
-		p.Refuse(checkRecovery, "the recovery in "+p.Layout.DataDir+" is not finished", "one that has ended, or pauses at its target",
+		p.Checks.Fail(checkRecovery, "", "the recovery in "+p.Layout.DataDir+" is not finished",
+			"one that has ended, or pauses at its target",
 			"start PostgreSQL here if it does not run, and wait; its log says how far it is")
 	default:
 		p.Steps = append(p.Steps, plan.Step{

@@ -24,7 +24,8 @@ func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string,
 		return nil, nil //nolint:nilerr // the edit of that file reports its errors
 	}
 	if !p.hasClustersData(ctx) {
-		p.Refuse(checkData, p.Layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+p.Layout.DataDir+" is not known to have the cluster's data",
+		p.Checks.Fail(checkData, "", p.Layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+
+			p.Layout.DataDir+" is not known to have the cluster's data",
 			"the instance that has joined", "mount or restore the data; after a reinstallation: pgsqlms join, while another node is the primary")
 		return nil, nil
 	}

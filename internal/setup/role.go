@@ -100,7 +100,8 @@ func (p *initPlanner) finishRole(ctx context.Context, primary string) error {
 			p.addRoleStep(s)
 		}
 		if role.Exists && !role.HasPassword && p.o.Password == "" {
-			p.Warn("password", "the role "+query.ReplicationRole+" does not have the one "+p.login.from+", and keeps its own", "the same, unless the nodes log in otherwise",
+			p.Checks.Warn("password", "", "the role "+query.ReplicationRole+" does not have the one "+p.login.from+
+				", and keeps its own", "the same, unless the nodes log in otherwise",
 				"to set it: add --password-file FILE")
 		}
 		return err

@@ -36,7 +36,8 @@ const checkPrimary = "primary"
 func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	s := &p.source
 	if s.node = p.primary(); s.node == "" || s.node == p.Node {
-		p.Refuse(checkPrimary, "no other node is the only primary", "a primary to clone", "pgsqlms status, on a node that has joined")
+		p.Checks.Fail(checkPrimary, "", "no other node is the only primary", "a primary to clone",
+			"pgsqlms status, on a node that has joined")
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
@@ -50,15 +51,18 @@ func (p *joinPlanner) askPrimary(ctx context.Context) error {
 		err = p.readSource(ctx, conn)
 	}
 	if err != nil {
-		p.Refuse(checkPrimary, fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user, console.FirstLine(err)), "an answer", p.connectionToDo(err))
+		p.Checks.Fail(checkPrimary, "", fmt.Sprintf("%s cannot be asked as %s: %s", s.node, p.login.user,
+			console.FirstLine(err)), "an answer", p.connectionToDo(err))
 		return nil
 	}
 	if major := datadir.Major(s.report.Version); major != p.Layout.Major {
-		p.Refuse(checkPrimary, fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major, p.Layout.BinDir, p.Layout.Major), "the same major version",
+		p.Checks.Fail(checkPrimary, "", fmt.Sprintf("%s runs PostgreSQL %d, and %s has %d", s.node, major,
+			p.Layout.BinDir, p.Layout.Major), "the same major version",
 			"install that version here")
 	}
 	if dir := s.settings["data_directory"]; filepath.Clean(dir) != filepath.Clean(p.Layout.DataDir) {
-		p.Refuse(checkPrimary, s.node+" has its data in "+dir, p.Layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
+		p.Checks.Fail(checkPrimary, "", s.node+" has its data in "+dir,
+			p.Layout.DataDir+" as on this node, since its configuration is copied", "add this node by hand")
 	}
 	p.Layout.ConfigFile, p.Layout.HBAFile, p.ssl = s.settings["config_file"], s.settings["hba_file"], s.settings["ssl"]
 	p.checkPaths()
@@ -76,7 +80,8 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 	}
 	s.at = p.loginAt(s.node, pg.Conninfo{})
 	if err := p.db.TryBackup(ctx, s.at); err != nil {
-		p.Refuse(checkPrimary, fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user, console.FirstLine(err)), "two connections and a slot",
+		p.Checks.Fail(checkPrimary, "", fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user,
+			console.FirstLine(err)), "two connections and a slot",
 			"check pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+p.passFile()+" here")
 	}
 }

@@ -59,7 +59,8 @@ func (c sourceConfig) load() (conftext.Configuration, error) {
 func (p *joinPlanner) checkSourceConfig(context.Context) error {
 	s := &p.source
 	if s.config.files == nil {
-		p.Warn(checkConfiguration, "only the regular files in the data directory of "+s.node+" are copied, and nothing is compared: "+console.FirstLine(s.config.unread),
+		p.Checks.Warn(checkConfiguration, "", "only the regular files in the data directory of "+s.node+
+			" are copied, and nothing is compared: "+console.FirstLine(s.config.unread),
 			"the right to read its configuration files", p.connectionToDo(s.config.unread))
 		return nil
 	}
@@ -69,7 +70,8 @@ func (p *joinPlanner) checkSourceConfig(context.Context) error {
 		if p.usesOwnRole() {
 			todo += "; if the file exists there, install this version of pgsqlms there and run pgsqlms init, which updates the function that sends the files"
 		}
-		p.Refuse(checkConfiguration, "in what "+s.node+" has sent, "+console.FirstLine(err), "every file that its configuration names", todo)
+		p.Checks.Fail(checkConfiguration, "", "in what "+s.node+" has sent, "+console.FirstLine(err),
+			"every file that its configuration names", todo)
 		return nil
 	}
 	s.directories = loaded.Directories
@@ -84,18 +86,21 @@ func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 	// A rule that merely cannot match, as hostssl without ssl, has an error too, but keeps its type.
 	rules, _ := s.config.running.Rules.Get() // without the right to this view, the standby's start tells
 	if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Broken && r.Type == "" }) {
-		p.Refuse(checkConfiguration, s.config.roots.HBA+" on "+s.node+" has an error", "rules with which PostgreSQL starts",
+		p.Checks.Fail(checkConfiguration, "", s.config.roots.HBA+" on "+s.node+" has an error",
+			"rules with which PostgreSQL starts",
 			"there: select * from pg_hba_file_rules where error is not null")
 	}
 	if p.usesOwnRole() && loaded.Settings[conninfoSetting].Value == "" {
-		p.Refuse(checkConfiguration, s.config.roots.Config+" on "+s.node+" has no "+conninfoSetting, "the block that init has written", "pgsqlms init, on "+s.node)
+		p.Checks.Fail(checkConfiguration, "", s.config.roots.Config+" on "+s.node+" has no "+conninfoSetting,
+			"the block that init has written", "pgsqlms init, on "+s.node)
 	}
 	all := s.config.running.Settings
 	if allowed, inFile := all[alterSystemSetting], loaded.Settings[alterSystemSetting].Value; allowed.Is("off") || inFile != "" && !allowed.Is(inFile) {
-		p.reportAlterSystem(p.Refuse, s.node)
+		p.reportAlterSystem(p.Checks.Fail, s.node)
 	}
 	if pending := slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(name string) bool { return !all[name].Pending }); len(pending) > 0 {
-		p.Warn(checkConfiguration, s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),
+		p.Checks.Warn(checkConfiguration, "",
+			s.node+" runs with other values than its files have for "+strings.Join(pending, ", "),
 			"no pending restart, since join goes by the files", "pgsqlms restart --pending")
 	}
 }

@@ -49,7 +49,8 @@ func (p *joinPlanner) hasDiverged(ctx context.Context) bool {
 	if err != nil || !left { // the agent checks again before a start
 		return false
 	}
-	p.Warn(checkHistory, fmt.Sprintf("this standby has diverged from the cluster at %s on timeline %d", at.LSN, at.Timeline), "one that can follow the primary", "")
+	p.Checks.Warn(checkHistory, "", fmt.Sprintf("this standby has diverged from the cluster at %s on timeline %d",
+		at.LSN, at.Timeline), "one that can follow the primary", "")
 	return true
 }
 
@@ -76,7 +77,8 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 		return nil
 	}
 	if exist, err := unlogged.Exist(ctx, p.db); exist || err != nil {
-		p.Warn("unlogged", "the new timeline empties all unlogged tables", "none whose rows are needed", "docs/operations.md, Unlogged tables")
+		p.Checks.Warn("unlogged", "", "the new timeline empties all unlogged tables", "none whose rows are needed",
+			"docs/operations.md, Unlogged tables")
 	}
 	p.addRecheck()
 	p.Steps = append(p.Steps, plan.Step{
@@ -92,11 +94,14 @@ func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
 	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
 	switch at.Timeline {
 	case latest:
-		p.Pass(checkHistory, fork+", the latest one")
+		p.Checks.Pass(checkHistory, "", fork+", the latest one")
 	case 0:
-		p.Warn(checkHistory, fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest), expected, todo)
+		p.Checks.Warn(checkHistory, "",
+			fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest),
+			expected, todo)
 	default:
-		p.Warn(checkHistory, fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest), expected, todo)
+		p.Checks.Warn(checkHistory, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
+			expected, todo)
 	}
 }
 

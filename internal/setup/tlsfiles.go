@@ -42,17 +42,19 @@ func (p *joinPlanner) checkTLSFiles(ctx context.Context) {
 	l, node, files := p.Layout, p.source.node, p.tlsFiles()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if file := files[name]; !isBelow(file, l.DataDir) && !local.Exists(l.User, file) {
-			p.Refuse("files", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, node), "that file on every node", "install this node's own")
+			p.Checks.Fail("files", "", fmt.Sprintf("%s does not find %s, the %s of %s", l.User.Name, file, name, node),
+				"that file on every node", "install this node's own")
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	switch found, err := p.linkedTLSFiles(ctx); {
 	case err != nil:
-		p.Warn("files", "it is not known whether the TLS files of "+node+" are links: "+console.FirstLine(err), linkedTLSExpected,
+		p.Checks.Warn("files", "",
+			"it is not known whether the TLS files of "+node+" are links: "+console.FirstLine(err), linkedTLSExpected,
 			"nothing yet: join checks again before it removes any data")
 	case found != "":
-		p.Refuse("files", found, linkedTLSExpected, linkedTLSToDo)
+		p.Checks.Fail("files", "", found, linkedTLSExpected, linkedTLSToDo)
 	}
 }
 

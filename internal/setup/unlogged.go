@@ -25,11 +25,14 @@ func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 	}
 	switch exist, err := unlogged.Exist(ctx, p.db); {
 	case err != nil:
-		p.Warn(check, "it is not known whether the instance has unlogged tables: "+console.FirstLine(err), "readable directories", manual)
+		p.Checks.Warn(check, "", "it is not known whether the instance has unlogged tables: "+console.FirstLine(err),
+			"readable directories", manual)
 	case !exist:
 	case p.data.control.State == datadir.StateShutDown:
-		p.Warn(check, fate+" the instance's unlogged tables", "none whose rows are needed", "to have them named, start PostgreSQL and run the command again")
+		p.Checks.Warn(check, "", fate+" the instance's unlogged tables", "none whose rows are needed",
+			"to have them named, start PostgreSQL and run the command again")
 	default:
-		p.Warn(check, "the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without init", "a clean shutdown", manual)
+		p.Checks.Warn(check, "",
+			"the instance was not shut down cleanly, so its next start empties its unlogged tables, with or without init", "a clean shutdown", manual)
 	}
 }

@@ -98,9 +98,15 @@ func checkNamedBy(node ast.Node) ast.Expr {
 		if types.ExprString(n.Lhs[0]) == "check" {
 			return n.Rhs[0]
 		}
+	case *ast.CompositeLit:
+		if strings.TrimPrefix(types.ExprString(n.Type), "diagnosis.") == "Finding" && len(n.Elts) > 0 {
+			if first, ok := n.Elts[0].(*ast.KeyValueExpr); ok && types.ExprString(first.Key) == "Check" {
+				return first.Value
+			}
+		}
 	case *ast.CallExpr:
 		switch types.ExprString(n.Fun) {
-		case "j.Add", "j.Fail", "j.Warn", "j.Unknown", "j.unanswered", "j.notAsked", "j.unknownOf":
+		case "j.Fail", "j.Warn", "j.Unknown", "j.unanswered", "j.notAsked", "j.unknownOf":
 			return n.Args[1]
 		}
 	}

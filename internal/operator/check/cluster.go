@@ -96,8 +96,13 @@ func (j *checker) twoNodes() {
 	if idle != "" && len(delays) == 0 {
 		found = idle + ", and no resource has a priority"
 	}
-	j.Add("no-fencing-delay", "fencing delay", "", len(delays) > 0, diagnosis.LevelWarning, found, "a delay: without one, each node fences the other at the same moment when the network between them fails",
-		fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; pcs property set priority-fencing-delay=15s", shell.Word(j.Resource.TopLevelName()))+diagnosis.TwoNodesPage)
+	j.Verify("no-fencing-delay", len(delays) > 0, diagnosis.Finding{
+		Check: "fencing delay", Level: diagnosis.LevelWarning,
+		Found:    found,
+		Expected: "a delay: without one, each node fences the other at the same moment when the network between them fails",
+		ToDo: fmt.Sprintf("crm_resource --meta -r %s -p priority -v 1; pcs property set priority-fencing-delay=15s",
+			shell.Word(j.Resource.TopLevelName())) + diagnosis.TwoNodesPage,
+	})
 }
 
 // needsTwoNode reports whether the cluster has two nodes, and Corosync reports no setting that lets one continue without
@@ -120,8 +125,13 @@ func (j *checker) stickiness() {
 	if origin, set := r.Origin[name]; set && origin == crm.OfPrimitive {
 		todo = r.UnsetCommand(name) + "; " + todo
 	}
-	j.Add("low-stickiness", "stickiness", "", r.Stickiness() > election.ScorePrimary, diagnosis.LevelWarning, name+"="+console.OrUnset(r.Meta[name]),
-		"more than any promotion score, such as "+enough+": with less, Pacemaker 2 may restart a healthy standby when another node comes back", todo)
+	j.Verify("low-stickiness", r.Stickiness() > election.ScorePrimary, diagnosis.Finding{
+		Check: "stickiness", Level: diagnosis.LevelWarning,
+		Found: name + "=" + console.OrUnset(r.Meta[name]),
+		Expected: "more than any promotion score, such as " + enough +
+			": with less, Pacemaker 2 may restart a healthy standby when another node comes back",
+		ToDo: todo,
+	})
 }
 
 // operations compares the configured operations with the meta-data. No timeout may be shorter, and no interval longer than
@@ -177,7 +187,12 @@ func maxMonitorInterval(role metadata.Role) time.Duration {
 
 // operation adds a finding about an operation. fix is the pcs command that corrects it.
 func (j *checker) operation(c diagnosis.Code, l diagnosis.Level, fix, found, expected string) {
-	j.Add(c, "operations", "", false, l, found, expected, fix+", or crm configure edit "+shell.Word(j.Resource.Name))
+	j.Add(c, diagnosis.Finding{
+		Check: "operations", Level: l,
+		Found:    found,
+		Expected: expected,
+		ToDo:     fix + ", or crm configure edit " + shell.Word(j.Resource.Name),
+	})
 }
 
 // updateOpCommand returns the command that changes some options of an operation and keeps the others. It repeats them all, because
@@ -316,8 +331,13 @@ func (j *checker) ordersOf(follower string) {
 		default:
 			// pcs rejects a second order of the same two actions as a duplicate, so delete the old one first.
 			text := fmt.Sprintf("%s: %s, then %s of %s, mandatory=%t, symmetrical=%t", o.ID, want.first, want.then, follower, o.Mandatory, o.Symmetrical)
-			j.Add("order-wrong", check, "", (o.Mandatory || want.kind == "Optional") && !o.Symmetrical, diagnosis.LevelError, text, expected,
-				fmt.Sprintf("pcs constraint delete %s; %s, or crm configure delete %[1]s; %[3]s", shell.Word(o.ID), pcs, crmsh))
+			j.Verify("order-wrong", (o.Mandatory || want.kind == "Optional") && !o.Symmetrical, diagnosis.Finding{
+				Check: check, Level: diagnosis.LevelError,
+				Found:    text,
+				Expected: expected,
+				ToDo: fmt.Sprintf("pcs constraint delete %s; %s, or crm configure delete %[1]s; %[3]s",
+					shell.Word(o.ID), pcs, crmsh),
+			})
 		}
 	}
 }

@@ -125,7 +125,12 @@ func (j *checker) compare(one sharedSetting) {
 	}
 	byNodes := slices.SortedFunc(maps.Keys(values), func(a, b string) int { return slices.Compare(values[a], values[b]) })
 	all := diagnosis.WhoHasEach(byNodes, values, "")
-	j.Add(diagnosis.Code("nodes-differ-in-"+one.Name), diagnosis.NodesCheck, "", false, one.level, one.Name+": "+strings.Join(all, ", "), "the same on all nodes: "+one.why, todo)
+	j.Add(diagnosis.Code("nodes-differ-in-"+one.Name), diagnosis.Finding{
+		Check: diagnosis.NodesCheck, Level: one.level,
+		Found:    one.Name + ": " + strings.Join(all, ", "),
+		Expected: "the same on all nodes: " + one.why,
+		ToDo:     todo,
+	})
 }
 
 // noneAbovePrimary reports whether no node has a higher value than the primary. notSmaller then already reports any difference.

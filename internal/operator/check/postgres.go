@@ -45,9 +45,14 @@ func (j *checker) compareVersions() {
 		if majorOf(text) != majorOf(own) {
 			l = diagnosis.LevelError
 		}
-		j.Add("postgresql-versions", check, node, text == own, l, "PostgreSQL "+text, own+" as elsewhere", "upgrade the standbys first, then switch over")
+		j.Verify("postgresql-versions", text == own, diagnosis.Finding{
+			Check: check, Level: l, Node: node,
+			Found:    "PostgreSQL " + text,
+			Expected: own + " as elsewhere",
+			ToDo:     "upgrade the standbys first, then switch over",
+		})
 		if major := datadir.Major(r.Version); major > datadir.NewestMajor {
-			j.Add("postgresql-too-new", check, node, false, diagnosis.LevelWarning,
+			j.Warn("postgresql-too-new", check, node,
 				"PostgreSQL "+text+", whose WAL files this version of pgsqlms cannot read with certainty: a stopped node cannot vote, and a crashed primary is not restarted in place",
 				fmt.Sprintf("PostgreSQL %d or older", datadir.NewestMajor), "upgrade pgsqlms")
 		}
@@ -64,7 +69,12 @@ func (j *checker) compareVersions() {
 			j.notAsked("agent-version-unasked", check, node, "its version of pgsqlms is not known: its monitor has not reported it", "pgsqlms --version, on "+node)
 			continue
 		}
-		j.Add("agent-versions", check, node, version == j.Version, diagnosis.LevelWarning, "pgsqlms "+version, console.OrUnknown(j.Version, false)+" as here", "upgrade the other one")
+		j.Verify("agent-versions", version == j.Version, diagnosis.Finding{
+			Check: check, Level: diagnosis.LevelWarning, Node: node,
+			Found:    "pgsqlms " + version,
+			Expected: console.OrUnknown(j.Version, false) + " as here",
+			ToDo:     "upgrade the other one",
+		})
 	}
 }
 
@@ -84,7 +94,12 @@ func (j *checker) applicationNames() {
 	case j.ConninfoErr != nil:
 		j.Fail("conninfo-missing", check, j.Node, console.FirstLine(j.ConninfoErr), "a primary_conninfo with application_name="+j.Node, todo)
 	default:
-		j.Add("application-name", check, j.Node, j.AppName == j.Node, diagnosis.LevelError, "application_name="+console.OrUnset(j.AppName), "the node's own name, "+j.Node, todo)
+		j.Verify("application-name", j.AppName == j.Node, diagnosis.Finding{
+			Check: check, Level: diagnosis.LevelError, Node: j.Node,
+			Found:    "application_name=" + console.OrUnset(j.AppName),
+			Expected: "the node's own name, " + j.Node,
+			ToDo:     todo,
+		})
 	}
 	j.conninfoHosts()
 	primary := j.ReportOf(j.Primary)
@@ -124,8 +139,13 @@ func (j *checker) conninfoHosts() {
 		if slices.ContainsFunc(hosts, func(host string) bool { return slices.Contains(j.NodeNames(), host) }) {
 			bad = diagnosis.LevelError
 		}
-		j.Add("conninfo-leads-to-standbys", check, j.Node, false, bad, "host="+j.Hosts+", target_session_attrs="+console.OrUnset(j.Sessions), "primary or read-write, unless each address goes with the primary: without it, a standby may connect to another standby, and can then not be promoted",
-			"target_session_attrs=primary (read-write before PostgreSQL 14) in primary_conninfo, on "+j.Node)
+		j.Add("conninfo-leads-to-standbys", diagnosis.Finding{
+			Check: check, Level: bad, Node: j.Node,
+			Found:    "host=" + j.Hosts + ", target_session_attrs=" + console.OrUnset(j.Sessions),
+			Expected: "primary or read-write, unless each address goes with the primary: without it, a standby may connect to another standby, and can then not be promoted",
+			ToDo: "target_session_attrs=primary (read-write before PostgreSQL 14) in primary_conninfo, on " +
+				j.Node,
+		})
 	case j.Local.OK() && j.Local.Report.InRecovery && errors.Is(j.ByAddress.Err, survey.ErrOtherCluster):
 		j.Fail("conninfo-elsewhere", check, j.Node, "host="+j.Hosts+": "+console.FirstLine(j.ByAddress.Err), "the primary", "check where that address leads")
 	default:
@@ -226,7 +246,12 @@ func (j *checker) settingsOf(node string) {
 	before := len(j.Cases)
 	must := func(name string, ok bool, bad diagnosis.Level, expected string) {
 		if value, known := c.Settings[name]; known && !ok {
-			j.Add(diagnosis.Code("setting-"+name), check, node, false, bad, name+"="+console.OrUnset(value), expected, j.settingToDo(node, name))
+			j.Add(diagnosis.Code("setting-"+name), diagnosis.Finding{
+				Check: check, Level: bad, Node: node,
+				Found:    name + "=" + console.OrUnset(value),
+				Expected: expected,
+				ToDo:     j.settingToDo(node, name),
+			})
 		}
 	}
 	s := c.Settings
@@ -324,7 +349,12 @@ func (j *checker) clock(node string, c survey.Checkup) {
 	if off-c.Doubt <= diagnosis.ClockWarning {
 		found = "its clock agrees with this node's, within " + console.Duration(diagnosis.ClockWarning)
 	}
-	j.Add("clock", "clock", node, off-c.Doubt <= diagnosis.ClockWarning, l, found, "less than "+console.Duration(diagnosis.ClockWarning), "timedatectl; chronyc tracking")
+	j.Verify("clock", off-c.Doubt <= diagnosis.ClockWarning, diagnosis.Finding{
+		Check: "clock", Level: l, Node: node,
+		Found:    found,
+		Expected: "less than " + console.Duration(diagnosis.ClockWarning),
+		ToDo:     "timedatectl; chronyc tracking",
+	})
 }
 
 // synchronous checks synchronous_standby_names on every node that answered.
@@ -507,8 +537,14 @@ func (j *checker) slotBehind(check, node string, slot query.Slot, most uint64) {
 	if slot.Retained > most {
 		level = diagnosis.LevelError
 	}
-	j.Add("slot-behind", check, node, false, level, fmt.Sprintf("slot %s is %s behind, %s=%s", slot.Name, console.Bytes(slot.Retained), diagnosis.SlotLimit, console.Bytes(most)),
-		"less than half of that: beyond it the slot is lost", "raise "+diagnosis.SlotLimit+" in postgresql.conf on every node, then reload; and find out what holds up the standby")
+	j.Add("slot-behind", diagnosis.Finding{
+		Check: check, Level: level, Node: node,
+		Found: fmt.Sprintf("slot %s is %s behind, %s=%s", slot.Name, console.Bytes(slot.Retained),
+			diagnosis.SlotLimit, console.Bytes(most)),
+		Expected: "less than half of that: beyond it the slot is lost",
+		ToDo: "raise " + diagnosis.SlotLimit +
+			" in postgresql.conf on every node, then reload; and find out what holds up the standby",
+	})
 }
 
 // isFine reports whether an unused slot that the agent manages needs no attention. On a standby the agent recreates a lost
@@ -619,7 +655,12 @@ func (j *checker) keptFor(check, primary string, c survey.Checkup) {
 		if *n.LagBytes > kept {
 			l = diagnosis.LevelError
 		}
-		j.Add("lag-beyond-kept", check, n.Name, false, l, console.Bytes(*n.LagBytes)+" behind, "+console.Bytes(kept)+" kept", "less than half of what is kept", "raise "+keepName(c.Settings)+" in postgresql.conf on every node, then reload")
+		j.Add("lag-beyond-kept", diagnosis.Finding{
+			Check: check, Level: l, Node: n.Name,
+			Found:    console.Bytes(*n.LagBytes) + " behind, " + console.Bytes(kept) + " kept",
+			Expected: "less than half of what is kept",
+			ToDo:     "raise " + keepName(c.Settings) + " in postgresql.conf on every node, then reload",
+		})
 	}
 }
 

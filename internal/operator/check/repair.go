@@ -26,8 +26,13 @@ func (j *checker) repairNeeds() {
 		j.Warn("repair-unasked", check, j.Node, "the primary accepts no SQL from this node: "+console.FirstLine(n.Err), "an answer: "+setting+" needs pg_rewind, which asks by SQL", "correct the password here, or pg_hba.conf on the primary")
 		return
 	}
-	j.Add("repair-role", check, j.Node, n.Source.Allowed, diagnosis.LevelWarning, "the role in primary_conninfo "+map[bool]string{true: "may", false: "may not"}[n.Source.Allowed]+" run pg_rewind",
-		"the right to call four functions, for "+setting, `docs/security.md, "The replication role"`)
+	j.Verify("repair-role", n.Source.Allowed, diagnosis.Finding{
+		Check: check, Level: diagnosis.LevelWarning, Node: j.Node,
+		Found: "the role in primary_conninfo " + map[bool]string{true: "may", false: "may not"}[n.Source.Allowed] +
+			" run pg_rewind",
+		Expected: "the right to call four functions, for " + setting,
+		ToDo:     `docs/security.md, "The replication role"`,
+	})
 	if n.InPlace {
 		j.repairRoomInPlace(setting)
 		return
@@ -38,8 +43,13 @@ func (j *checker) repairNeeds() {
 		return
 	}
 	free := j.Space[0].Free // on the data directory's file system
-	j.Add("repair-room", check, j.Node, free > size+assess.Slack, diagnosis.LevelWarning, console.Bytes(free)+" are free for a repair",
-		fmt.Sprintf("about %s, for old and new data: without them %s does nothing", console.Bytes(size+assess.Slack), setting), "free disk space, or remove old data: pgsqlms check; or "+j.setInPlace())
+	j.Verify("repair-room", free > size+assess.Slack, diagnosis.Finding{
+		Check: check, Level: diagnosis.LevelWarning, Node: j.Node,
+		Found: console.Bytes(free) + " are free for a repair",
+		Expected: fmt.Sprintf("about %s, for old and new data: without them %s does nothing",
+			console.Bytes(size+assess.Slack), setting),
+		ToDo: "free disk space, or remove old data: pgsqlms check; or " + j.setInPlace(),
+	})
 }
 
 // savedRoom is the space that a repair in place is expected to need beside the data: a few segments of diverged WAL.
@@ -50,14 +60,21 @@ func (j *checker) repairRoomInPlace(setting string) {
 	if d, err := j.Repair.Layout.Get(); err == nil { // repairLayout reports the error
 		parent := assess.ParentOf(d.DataDir)
 		if files, err := j.Files.Get(); err == nil && len(j.others()) < 2 {
-			j.Add("repair-room", "repair", j.Node, d.Free >= files.Bytes+assess.Slack, diagnosis.LevelWarning, console.Bytes(d.Free)+" are free for a repair",
-				fmt.Sprintf("about %s in %s: with no second standby, %s waits until it can keep a copy of the data", console.Bytes(files.Bytes+assess.Slack), parent, setting),
-				"free disk space in "+parent+", or add a node")
+			j.Verify("repair-room", d.Free >= files.Bytes+assess.Slack, diagnosis.Finding{
+				Check: "repair", Level: diagnosis.LevelWarning, Node: j.Node,
+				Found:    console.Bytes(d.Free) + " are free for a repair",
+				Expected: fmt.Sprintf("about %s in %s: with no second standby, %s waits until it can keep a copy of the data", console.Bytes(files.Bytes+assess.Slack), parent, setting),
+				ToDo:     "free disk space in " + parent + ", or add a node",
+			})
 			return
 		}
-		j.Add("repair-room", "repair", j.Node, d.Free >= savedRoom, diagnosis.LevelWarning, console.Bytes(d.Free)+" are free for a repair",
-			fmt.Sprintf("at least %s in %s, for the diverged WAL: without room for it %s does nothing", console.Bytes(savedRoom), parent, setting),
-			"free disk space in "+parent)
+		j.Verify("repair-room", d.Free >= savedRoom, diagnosis.Finding{
+			Check: "repair", Level: diagnosis.LevelWarning, Node: j.Node,
+			Found: console.Bytes(d.Free) + " are free for a repair",
+			Expected: fmt.Sprintf("at least %s in %s, for the diverged WAL: without room for it %s does nothing",
+				console.Bytes(savedRoom), parent, setting),
+			ToDo: "free disk space in " + parent,
+		})
 	}
 }
 

@@ -63,8 +63,11 @@ func (j *checker) watchdogWait(sbd crm.SBD, sync time.Duration) {
 	if sync > 0 {
 		parts += " plus the qdevice's sync_timeout"
 	}
-	j.Add("watchdog-wait-short", WatchdogCheck, j.Node, wait >= least, diagnosis.LevelError,
-		fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(), sbd.Timeout.Seconds()),
-		fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, crm.FeedingMargin.Seconds()),
-		diagnosis.SetProperty(property, fmt.Sprintf("%g", advised.Seconds())))
+	j.Verify("watchdog-wait-short", wait >= least, diagnosis.Finding{
+		Check: WatchdogCheck, Level: diagnosis.LevelError, Node: j.Node,
+		Found: fmt.Sprintf("%s is %g s, and the watchdog's timeout %g s", property, wait.Seconds(),
+			sbd.Timeout.Seconds()),
+		Expected: fmt.Sprintf("%g s or more, %s plus %g s: otherwise a standby can be promoted while the old primary still runs", least.Seconds(), parts, crm.FeedingMargin.Seconds()),
+		ToDo:     diagnosis.SetProperty(property, fmt.Sprintf("%g", advised.Seconds())),
+	})
 }

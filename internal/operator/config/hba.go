@@ -67,12 +67,14 @@ func (o configOptions) editsRules() bool { return len(o.add)+len(o.remove)+len(o
 func (p *configPlanner) planRules() {
 	rules, err := p.before.AccessRules()
 	if err != nil {
-		p.fail("rule", "", "in the CIB, "+err.Error(), "what pgsqlms config hba add writes", "pgsqlms config unset "+settings.Access+", which removes all rules")
+		p.Checks.Fail("rule", "", "in the CIB, "+err.Error(), "what pgsqlms config hba add writes",
+			"pgsqlms config unset "+settings.Access+", which removes all rules")
 		return
 	}
 	at := len(rules)
 	if p.o.before > len(rules)+1 {
-		p.fail("rule", "", fmt.Sprintf("there is no rule %d", p.o.before), "the number of a rule", "pgsqlms config hba show")
+		p.Checks.Fail("rule", "", fmt.Sprintf("there is no rule %d", p.o.before), "the number of a rule",
+			"pgsqlms config hba show")
 	} else if p.o.before > 0 {
 		at = p.o.before - 1
 	}
@@ -81,13 +83,15 @@ func (p *configPlanner) planRules() {
 		if n := slices.IndexFunc(rules, sameAs(rule)); n < 0 {
 			rules, at = slices.Insert(rules, at, rule), at+1
 		} else if p.o.before > 0 {
-			p.warn("rule", "", fmt.Sprintf("%q is rule %d already, and stays there", rule, n+1), "", "to move it, remove it first")
+			p.Checks.Warn("rule", "", fmt.Sprintf("%q is rule %d already, and stays there", rule, n+1), "",
+				"to move it, remove it first")
 		}
 	}
 	var removed []string
 	for _, number := range p.o.removeAt {
 		if number < 1 || number > len(rules) {
-			p.fail("rule", "", fmt.Sprintf("there is no rule %d", number), "the number of a rule", "pgsqlms config hba show")
+			p.Checks.Fail("rule", "", fmt.Sprintf("there is no rule %d", number), "the number of a rule",
+				"pgsqlms config hba show")
 			continue
 		}
 		removed = append(removed, rules[number-1])
@@ -119,7 +123,9 @@ func sameAs(rule string) func(string) bool {
 func (p *configPlanner) reportUnset(rule string, rules []string) {
 	meaning := conftext.MeaningOf(rule)
 	if n := slices.IndexFunc(rules, func(other string) bool { return conftext.MeaningOf(other).Connections == meaning.Connections }); n >= 0 {
-		p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes, and %q stays in effect for the same clients", rule, rules[n]), "", "pgsqlms config hba show")
+		p.Checks.Warn("rule", "",
+			fmt.Sprintf("%q is not set for all nodes, and %q stays in effect for the same clients", rule, rules[n]), "",
+			"pgsqlms config hba show")
 		return
 	}
 	isSame := func(r settings.Rule) bool {
@@ -134,12 +140,16 @@ func (p *configPlanner) reportUnset(rule string, rules []string) {
 		}
 		upToDate := progressByNotes(node, settings.NotesOf(report), p.before, []string{settings.Access}).State == configApplied
 		if upToDate && slices.ContainsFunc(inFile, isSame) {
-			p.fail("rule", node, fmt.Sprintf("%q is not set for all nodes, but its pg_hba.conf has such a line of its own", rule), "a rule of pgsqlms config hba add",
+			p.Checks.Fail("rule", node,
+				fmt.Sprintf("%q is not set for all nodes, but its pg_hba.conf has such a line of its own", rule),
+				"a rule of pgsqlms config hba add",
 				"delete that line on "+node+", and reload; for the rule of --clients, run pgsqlms join with the other networks on each node")
 			return
 		}
 	}
-	p.warn("rule", "", fmt.Sprintf("%q is not set for all nodes; any other rule that matches its clients stays in effect", rule), "", "pgsqlms config hba show")
+	p.Checks.Warn("rule", "",
+		fmt.Sprintf("%q is not set for all nodes; any other rule that matches its clients stays in effect", rule), "",
+		"pgsqlms config hba show")
 }
 
 // readRemovals takes the rules to remove from the arguments, each of which is a rule or its number.
@@ -162,21 +172,24 @@ func (p *configPlanner) warnOfMethod(r conftext.Rule) {
 	isLocal := r.Type == "local" || r.Address == "localhost" || r.Address == "samehost" || network.Masked().Addr().IsLoopback()
 	switch {
 	case r.Method == "reject":
-		p.warn("rule", "", fmt.Sprintf("%q overrides the rules below it, including init's rule for clients, and can lock out applications", r.Text), "",
+		p.Checks.Warn("rule", "",
+			fmt.Sprintf("%q overrides the rules below it, including init's rule for clients, and can lock out applications", r.Text), "",
 			"if it matches your applications, first admit them with pgsqlms config hba add")
 	case r.Method == "trust" && !isLocal:
-		p.warn("rule", "", fmt.Sprintf("%q admits other machines without a password", r.Text), "", "use scram-sha-256 instead of trust")
+		p.Checks.Warn("rule", "", fmt.Sprintf("%q admits other machines without a password", r.Text), "",
+			"use scram-sha-256 instead of trust")
 	}
 }
 
 // checkAccess tries the new rules with this node's pg_hba.conf.
 func (p *configPlanner) checkAccess() {
 	if err := p.validateAccess(p.wanted); err != nil {
-		p.fail("rule", p.Node, console.FirstLine(err), "a valid pg_hba.conf that admits the agent and the other nodes as before",
+		p.Checks.Fail("rule", p.Node, console.FirstLine(err),
+			"a valid pg_hba.conf that admits the agent and the other nodes as before",
 			"correct that; if a rule covers too much, name its databases, roles or addresses")
 		return
 	}
-	p.Checks.Add("rule", p.Node, true, "", "PostgreSQL accepts the rules, and they lock out neither the agent nor replication", "", "")
+	p.Checks.Pass("rule", p.Node, "PostgreSQL accepts the rules, and they lock out neither the agent nor replication")
 }
 
 // checkTLS warns of turning TLS off, or leaving it to each node, while a rule demands it. It refuses ssl=off beside such a rule for all
@@ -192,12 +205,12 @@ func (p *configPlanner) checkTLS() {
 			continue
 		}
 		if rules, err := snapshot.Rules.Get(); err != nil {
-			p.Checks.Add("setting", node, false, diagnosis.LevelWarning, "pg_hba.conf cannot be read: "+console.FirstLine(err),
+			p.Checks.Warn("setting", node, "pg_hba.conf cannot be read: "+console.FirstLine(err),
 				"no hostssl rule", "make sure that it has none: without ssl, such a rule admits nobody")
 		} else if slices.ContainsFunc(rules, func(r settings.Rule) bool { return r.Type == "hostssl" }) {
-			report := p.warn
+			report := p.Checks.Warn
 			if set && demanded {
-				report = p.fail
+				report = p.Checks.Fail
 			}
 			report("setting", node, "without ssl, the hostssl rules in pg_hba.conf would admit nobody", "ssl=on for all nodes",
 				"first change those rules, and sslmode in primary_conninfo")

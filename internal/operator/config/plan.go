@@ -66,7 +66,7 @@ func planConfig(f configFacts, o configOptions) configPlan {
 		p.checkNodes()
 		p.Settings = viewSettings(&f.Survey, p.wanted, o.names())
 	}
-	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+	if p.Refused = p.Checks.HasError(); p.Refused {
 		return p.configPlan
 	}
 	if p.Done = maps.Equal(p.before, p.wanted) && allApplied(configProgressOf(&f.Survey, p.running, p.wanted, o.names())); !p.Done {
@@ -83,14 +83,6 @@ func (o configOptions) names() []string {
 	return slices.Compact(slices.Sorted(slices.Values(append(settings.Names(o.set), o.unset...))))
 }
 
-func (p *configPlanner) fail(check, node, found, expected, todo string) {
-	p.Checks.Add(check, node, false, diagnosis.LevelError, found, expected, todo)
-}
-
-func (p *configPlanner) warn(check, node, found, expected, todo string) {
-	p.Checks.Add(check, node, false, diagnosis.LevelWarning, found, expected, todo)
-}
-
 // configBlockers are the conditions under which a change of the CIB could be lost, or would reach no node.
 var configBlockers = []diagnosis.Code{
 	"pacemaker-silent", "cib-unknown", "no-coordinator", "no-quorum", "no-quorum-ignored", "maintenance-mode", "resource-unmanaged",
@@ -100,12 +92,13 @@ var configBlockers = []diagnosis.Code{
 // checkCluster checks that the parameter can be changed, and reads its value.
 func (p *configPlanner) checkCluster() {
 	for _, one := range diagnosis.Of(p.Survey).Select(func(one diagnosis.Case) bool { return slices.Contains(configBlockers, one.Code) }) {
-		p.fail("cluster", one.Node, one.Found, one.Expected, one.ToDo)
+		p.Checks.Fail("cluster", one.Node, one.Found, one.Expected, one.ToDo)
 	}
 	p.before, _ = p.Wanted()
 	for _, node := range p.NodeNames() {
 		if p.CIB.On(node, p.Resource).Params[metadata.Settings] != p.Resource.Params[metadata.Settings] {
-			p.fail("cluster", node, "a rule gives it another value of the parameter "+metadata.Settings, "one value for all nodes", "remove that rule")
+			p.Checks.Fail("cluster", node, "a rule gives it another value of the parameter "+metadata.Settings,
+				"one value for all nodes", "remove that rule")
 		}
 	}
 }
@@ -115,20 +108,22 @@ func (p *configPlanner) checkRules() {
 	nodes := len(slices.DeleteFunc(p.NodeNames(), func(node string) bool { return p.KeptOffBy(node) != "" && node != p.Node }))
 	for _, name := range settings.Names(p.o.set) {
 		if r := settings.Refuse(name, p.o.set[name]); r != nil {
-			p.fail("setting", "", r.Found, r.Expected, r.ToDo)
+			p.Checks.Fail("setting", "", r.Found, r.Expected, r.ToDo)
 		} else if name == "max_wal_senders" && !settings.AtLeast(p.o.set[name], nodes) {
-			p.fail("setting", "", name+"="+p.o.set[name], fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", nodes), "set a higher number")
+			p.Checks.Fail("setting", "", name+"="+p.o.set[name],
+				fmt.Sprintf("%d or more: one for each standby, and one for pgsqlms", nodes), "set a higher number")
 		} else if caution := settings.Caution(name, p.o.set[name]); caution != "" {
-			p.warn("setting", "", caution, "", "")
+			p.Checks.Warn("setting", "", caution, "", "")
 		}
 		if settings.HasPastedQuotes(name, p.o.set[name]) {
-			p.warn("setting", "", "the quotes around the value of "+name+" become part of it", "a value without postgresql.conf's quotes",
+			p.Checks.Warn("setting", "", "the quotes around the value of "+name+" become part of it",
+				"a value without postgresql.conf's quotes",
 				"quote it only for the shell: pgsqlms config set "+shell.Word(name)+"='VALUE'")
 		}
 	}
 	for _, name := range p.o.unset {
 		if _, set := p.before[name]; !set {
-			p.warn("setting", "", name+" is not set for all nodes", "", "pgsqlms config show "+shell.Word(name))
+			p.Checks.Warn("setting", "", name+" is not set for all nodes", "", "pgsqlms config show "+shell.Word(name))
 		}
 	}
 }
@@ -137,7 +132,8 @@ func (p *configPlanner) checkRules() {
 func (p *configPlanner) checkValues() {
 	refused, err := p.validate(p.wanted)
 	if err != nil {
-		p.fail("value", p.Node, "the change cannot be validated: "+console.FirstLine(err), "a trial start of PostgreSQL",
+		p.Checks.Fail("value", p.Node, "the change cannot be validated: "+console.FirstLine(err),
+			"a trial start of PostgreSQL",
 			"run the command on a node that has the data")
 		return
 	}
@@ -145,7 +141,8 @@ func (p *configPlanner) checkValues() {
 	all := p.Snapshots()
 	for _, name := range p.o.names() {
 		if why, found := refused[name]; found && name != settings.Access {
-			p.fail("value", p.Node, "PostgreSQL would not start with this change of "+name+": "+why, "a value that it accepts",
+			p.Checks.Fail("value", p.Node, "PostgreSQL would not start with this change of "+name+": "+why,
+				"a value that it accepts",
 				"correct the value; if it names a library or a directory, provide that on all nodes first")
 			continue
 		}
@@ -156,16 +153,18 @@ func (p *configPlanner) checkValues() {
 		for _, node := range slices.Sorted(maps.Keys(all)) {
 			defined = defined || all[node].Settings[name].Defined
 			if all[node].Settings[name].OnCommandLine {
-				p.fail("value", node, name+" is set on the server's command line, which overrides the files", "a setting that the files decide",
+				p.Checks.Fail("value", node, name+" is set on the server's command line, which overrides the files",
+					"a setting that the files decide",
 					"remove it from the parameter "+metadata.StartOpts)
 			}
 		}
 		if !defined {
-			p.warn("value", "", "no loaded library defines "+name+", so a mistake in the name may go unnoticed", "", "")
+			p.Checks.Warn("value", "", "no loaded library defines "+name+", so a mistake in the name may go unnoticed",
+				"", "")
 		}
 	}
 	if len(p.Checks) == before {
-		p.Checks.Add("value", p.Node, true, "", "PostgreSQL has passed a trial start with the change", "", "")
+		p.Checks.Pass("value", p.Node, "PostgreSQL has passed a trial start with the change")
 	}
 }
 
@@ -176,12 +175,15 @@ func (p *configPlanner) checkNodes() {
 		report := p.ReportOf(node)
 		switch {
 		case report == nil:
-			p.warn("nodes", node, "PostgreSQL has not answered, so the change cannot be confirmed there", "an answer", "pgsqlms check")
+			p.Checks.Warn("nodes", node, "PostgreSQL has not answered, so the change cannot be confirmed there",
+				"an answer", "pgsqlms check")
 		case report.SettingsApplied != "" && !p.o.editsRules():
 		case err != nil:
-			p.warn("nodes", node, "it is not known whether the agent there applies settings: "+console.FirstLine(err), "an answer", "run the command again")
+			p.Checks.Warn("nodes", node, "it is not known whether the agent there applies settings: "+
+				console.FirstLine(err), "an answer", "run the command again")
 		case versions[node] != p.version:
-			p.warn("nodes", node, "the agent there is of version "+console.OrUnknown(versions[node], true)+", and an older one may not apply the change",
+			p.Checks.Warn("nodes", node, "the agent there is of version "+console.OrUnknown(versions[node], true)+
+				", and an older one may not apply the change",
 				"this version, "+p.version, "upgrade the agent on "+node+"; its next monitor applies the change")
 		}
 	}

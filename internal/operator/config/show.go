@@ -68,7 +68,7 @@ func show(ctx context.Context, c *cli.Call, view func(survey.Survey) (diagnosis.
 	switch findings, err := view(found); {
 	case err != nil:
 		return cli.ExitUnknown, err
-	case findings.Count(diagnosis.LevelError) > 0:
+	case findings.HasError():
 		return cli.ExitWrong, nil
 	case findings.Count(diagnosis.LevelUnknown) > 0:
 		return cli.ExitUnknown, nil
@@ -83,7 +83,7 @@ func viewConfig(f survey.Survey, names []string) showView {
 	v := showView{Taken: f.Taken, Resource: f.Resource.Name, Findings: append(diagnosis.Findings{}, diagnosis.Of(f).OfSettings()...)}
 	for _, name := range names {
 		if _, set := wanted[name]; !set && len(all) > 0 && !all.Have(name) {
-			v.Findings.Add("setting", "", false, diagnosis.LevelError, "no node has a setting "+name, "a name from pg_settings", "")
+			v.Findings.Fail("setting", "", "no node has a setting "+name, "a name from pg_settings", "")
 		}
 	}
 	if len(names) == 0 {

@@ -59,19 +59,22 @@ func makePlan(f facts, o options) failoverPlan {
 	switch primary := cmp.Or(p.Primary, p.PromotedNode()); {
 	case len(p.plan.Checks) > 0:
 	case o.node != "" && !slices.Contains(p.NodeNames(), o.node):
-		p.refuse("target", fmt.Sprintf("the cluster has no node %q", o.node), "one of "+strings.Join(p.NodeNames(), ", "), "correct the name, or leave it out")
+		p.plan.Checks.Fail("target", "", fmt.Sprintf("the cluster has no node %q", o.node),
+			"one of "+strings.Join(p.NodeNames(), ", "), "correct the name, or leave it out")
 	case primary == "":
 		p.planElection(diagnosis.Vacancy(p.Diagnosis))
 	case o.node == "" || o.node == primary:
 		p.plan.needless = primary + " is the primary"
 	default:
-		p.refuse("election", primary+" is the primary", "an election that waits", "pgsqlms switchover "+shell.Word(o.node))
+		p.plan.Checks.Fail("election", "", primary+" is the primary", "an election that waits",
+			"pgsqlms switchover "+shell.Word(o.node))
 	}
 	p.plan.hang, p.plan.passing = hangingCommits(p.Diagnosis), p.passingObstacle()
 	if p.plan.passing != "" && p.plan.Target != "" {
-		p.plan.Checks.Add("election", "", false, diagnosis.LevelWarning, p.plan.passing+", and may have the commits", "a vote of each standby that runs", "pgsqlms status")
+		p.plan.Checks.Warn("election", "", p.plan.passing+", and may have the commits",
+			"a vote of each standby that runs", "pgsqlms status")
 	}
-	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
+	p.plan.Refused = p.plan.Checks.HasError()
 	return p.plan
 }
 
@@ -90,19 +93,17 @@ func (p *planner) passingObstacle() string {
 	return ""
 }
 
-func (p *planner) refuse(check, found, expected, todo string) {
-	p.plan.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
-}
-
 // planElection plans for a cluster without a primary.
 func (p *planner) planElection(v election.Vacancy) {
 	n := election.Nominate(v)
 	switch {
 	case v.Record == nil:
-		p.refuse("election", "the cluster has no promotion record that can be read", "an election that waits", "pgsqlms explain")
+		p.plan.Checks.Fail("election", "", "the cluster has no promotion record that can be read",
+			"an election that waits", "pgsqlms explain")
 		return
 	case len(v.Votes) == 0:
-		p.refuse("election", "no node has voted", "a running standby, which votes in its second monitor at the latest",
+		p.plan.Checks.Fail("election", "", "no node has voted",
+			"a running standby, which votes in its second monitor at the latest",
 			p.NoVoteToDo()+"; then run the command again")
 		return
 	case n.Node != "" && !slices.ContainsFunc(waits, p.Has):
@@ -129,7 +130,7 @@ func (p *planner) findAwaited(v election.Vacancy, n election.Nomination) {
 		nodes = []string{v.Record.Node}
 	}
 	p.plan.Awaited = slices.Compact(slices.Sorted(slices.Values(nodes)))
-	p.plan.Checks.Add("election", "", false, diagnosis.LevelWarning, "it waits for "+strings.Join(p.plan.Awaited, ", "), "",
+	p.plan.Checks.Warn("election", "", "it waits for "+strings.Join(p.plan.Awaited, ", "), "",
 		"to lose nothing, "+p.BringBack(p.plan.Awaited))
 }
 
@@ -148,12 +149,15 @@ func (p *planner) choose(v election.Vacancy) (best election.Outcome, found bool)
 	}
 	switch {
 	case best.Winner == "":
-		p.refuse("target", v.Forced(v.Votes[0]).String(), "a running standby that has the cluster's data, and may be the primary", "pgsqlms explain --verbose")
+		p.plan.Checks.Fail("target", "", v.Forced(v.Votes[0]).String(),
+			"a running standby that has the cluster's data, and may be the primary", "pgsqlms explain --verbose")
 	case p.o.node != "" && !slices.Contains(election.NodesOf(v.Votes), p.o.node):
-		p.refuse("target", fmt.Sprintf("%s has not voted, and may have more WAL than %s", p.o.node, best.Winner), "a running standby that has voted",
+		p.plan.Checks.Fail("target", "", fmt.Sprintf("%s has not voted, and may have more WAL than %s", p.o.node,
+			best.Winner), "a running standby that has voted",
 			"to lose nothing, "+p.BringBack(append([]string{p.o.node}, p.plan.Awaited...)))
 	case p.o.node != "" && p.o.node != best.Winner:
-		p.refuse("target", fmt.Sprintf("%s has less WAL than %s, or cannot be promoted", p.o.node, best.Winner), "the standby with the most WAL",
+		p.plan.Checks.Fail("target", "", fmt.Sprintf("%s has less WAL than %s, or cannot be promoted", p.o.node,
+			best.Winner), "the standby with the most WAL",
 			"pgsqlms failover "+shell.Word(best.Winner)+"; afterwards pgsqlms switchover "+shell.Word(p.o.node))
 	default:
 		return best, true
@@ -174,11 +178,13 @@ func (p *planner) checkTarget() {
 		byHand = diagnosis.SetParameter(p.Resource, metadata.MaxLag, "0") + ", and its old value again after the promotion"
 	}
 	if version := versions[target]; target != p.Node && (err != nil || version != p.facts.version) {
-		p.plan.Checks.Add("target", target, false, diagnosis.LevelWarning, "its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
+		p.plan.Checks.Warn("target", target,
+			"its agent's version is "+cmp.Or(version, "not known")+", and an older one goes on waiting",
 			p.facts.version, "if it does, upgrade pgsqlms there; or "+byHand)
 	}
 	if !p.o.allowLoss {
-		p.refuse("data loss", "the promotion of "+target+" may lose acknowledged commits", "--allow-data-loss",
+		p.plan.Checks.Fail("data loss", "", "the promotion of "+target+" may lose acknowledged commits",
+			"--allow-data-loss",
 			"if you accept that: pgsqlms failover --allow-data-loss "+shell.Word(target))
 	}
 }
@@ -199,7 +205,7 @@ func (p *planner) describe(v election.Vacancy, o election.Outcome) {
 	case sync == metadata.SyncPrefer:
 		p.plan.Steps = append(p.plan.Steps, o.Winner+" runs without a synchronous standby until one has caught up")
 	case sync == metadata.SyncStrict:
-		p.plan.Checks.Add("commits", "", false, diagnosis.LevelWarning, "with sync=strict, they will hang until a standby is back", "",
+		p.plan.Checks.Warn("commits", "", "with sync=strict, they will hang until a standby is back", "",
 			"to avoid that, first: "+diagnosis.SetParameter(p.Resource, metadata.Sync, metadata.SyncPrefer))
 	}
 	p.plan.Steps = append(p.plan.Steps, "a node that returns with the lost commits stays stopped, and is not repaired automatically")

@@ -66,14 +66,16 @@ func CheckPools(ctx context.Context, checks *diagnosis.Findings, pools []*pool.P
 	var names []string
 	for n, one := range pools {
 		names = append(names, one.String())
-		found, expected, todo := one.String()+" answers", "", ""
-		if troubles[n] != nil {
-			found, expected, todo = poolTrouble(one, troubles[n])
+		if troubles[n] == nil {
+			checks.Pass("pool", "", one.String()+" answers")
+			continue
 		}
-		checks.Add("pool", "", troubles[n] == nil, diagnosis.LevelError, found, expected, todo)
+		found, expected, todo := poolTrouble(one, troubles[n])
+		checks.Fail("pool", "", found, expected, todo)
 	}
 	if len(pools) == 1 && troubles[0] == nil && pools[0].SharesPort() {
-		checks.Add("pool", "", false, diagnosis.LevelWarning, names[0]+" has so_reuseport on, and the clients of other processes at its port do not wait",
+		checks.Warn("pool", "",
+			names[0]+" has so_reuseport on, and the clients of other processes at its port do not wait",
 			"all processes", eachSocket)
 	}
 	return strings.Join(names, ", ")

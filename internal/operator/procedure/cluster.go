@@ -23,12 +23,11 @@ var blockers = []diagnosis.Code{
 // IsBlocker reports whether a case is one of the blockers.
 func IsBlocker(one diagnosis.Case) bool { return slices.Contains(blockers, one.Code) }
 
-// RefuseFor adds an error to a plan's checks for each case, and reports whether there is one.
-func RefuseFor(checks *diagnosis.Findings, check string, cases []diagnosis.Case) bool {
+// RefuseFor adds an error to a plan's checks for each case.
+func RefuseFor(checks *diagnosis.Findings, check string, cases []diagnosis.Case) {
 	for _, one := range cases {
-		checks.Add(check, one.Node, false, diagnosis.LevelError, one.Found, one.Expected, one.ToDo)
+		checks.Fail(check, one.Node, one.Found, one.Expected, one.ToDo)
 	}
-	return len(cases) > 0
 }
 
 // Step is one part of a procedure.

@@ -5,7 +5,6 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/shell"
 )
 
@@ -14,7 +13,8 @@ import (
 func (p *planner) planPcs() {
 	others := p.others()
 	if offline := slices.DeleteFunc(p.others(), func(node string) bool { return !p.isOffline(node) }); len(offline) > 0 {
-		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, "offline: "+console.OrNone(offline)+"; a change of Corosync's nodes may cost the quorum",
+		p.plan.Checks.Warn("corosync", "",
+			"offline: "+console.OrNone(offline)+"; a change of Corosync's nodes may cost the quorum",
 			"all other nodes online before pcs removes "+p.node, nodesPage)
 		return
 	}
@@ -25,11 +25,12 @@ func (p *planner) planPcs() {
 	next := []string{remove}
 	// pcs sets auto_tie_breaker (is_auto_tie_breaker_needed in sbd.py), which Corosync reads only at its start.
 	if p.CIB.HasWatchdog() && !p.host.qdevice && !p.host.sbd.HasDisk() && len(others)%2 == 0 {
-		p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning, p.node+" can leave Corosync only while Pacemaker and Corosync are stopped on all nodes",
+		p.plan.Checks.Warn("corosync", "",
+			p.node+" can leave Corosync only while Pacemaker and Corosync are stopped on all nodes",
 			"", "first run pgsqlms check on every node; go on if it has no warning about the watchdog")
 		if len(others) == 2 {
 			next = append(next, "pcs quorum update wait_for_all=1") // without it, sync=prefer waits for a lost standby
-			p.plan.Checks.Add("corosync", "", false, diagnosis.LevelWarning,
+			p.plan.Checks.Warn("corosync", "",
 				"if pcs removes "+p.node+" too, two nodes with watchdogs remain: the loss of the one with the lower node ID resets the other",
 				"a replacement, a quorum-only node or a qdevice", nodesPage)
 		}

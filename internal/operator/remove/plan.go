@@ -52,7 +52,8 @@ type planner struct {
 func planRemoval(f survey.Survey, node string, h host) removalPlan {
 	p := planner{removal{diagnosis.Of(f), node}, h, removalPlan{Checks: diagnosis.Findings{}, Steps: []string{}, Next: []string{}}}
 	for _, check := range []func(){p.checkCluster, p.checkNode, p.checkOwnLists, p.checkStandbys} {
-		if check(); p.plan.Refused {
+		check()
+		if p.plan.Refused = p.plan.Checks.HasError(); p.plan.Refused {
 			return p.plan
 		}
 	}
@@ -61,7 +62,8 @@ func planRemoval(f survey.Survey, node string, h host) removalPlan {
 	case leaves:
 		p.planPcs()
 	case replaced:
-		if p.planReplacement(); p.plan.Refused {
+		p.planReplacement()
+		if p.plan.Refused = p.plan.Checks.HasError(); p.plan.Refused {
 			p.plan.Steps = []string{}
 		}
 	case stays:
@@ -69,13 +71,8 @@ func planRemoval(f survey.Survey, node string, h host) removalPlan {
 	return p.plan
 }
 
-func (p *planner) refuse(check, node, found, expected, todo string) {
-	p.plan.Checks.Add(check, node, false, diagnosis.LevelError, found, expected, todo)
-	p.plan.Refused = true
-}
-
 func (p *planner) checkCluster() {
-	p.plan.Refused = procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(procedure.IsBlocker))
+	procedure.RefuseFor(&p.plan.Checks, "cluster", p.Select(procedure.IsBlocker))
 	p.plan.passing = procedure.PassingObstacle(p.Diagnosis)
 }
 
@@ -87,15 +84,19 @@ func (p *planner) checkNode() {
 		if id := crm.JoinedID(p.Resource.Clone, p.node); p.CIB.HasID(id) { // Pacemaker would probe a new machine of that name
 			todo = "if pcs has removed it: pcs constraint delete " + shell.Word(id)
 		}
-		p.refuse(check, "", fmt.Sprintf("the cluster has no node %q", p.node), "one of "+console.OrNone(p.CIB.NodeNames), todo)
+		p.plan.Checks.Fail(check, "", fmt.Sprintf("the cluster has no node %q", p.node),
+			"one of "+console.OrNone(p.CIB.NodeNames), todo)
 	case p.node == p.Primary:
-		p.refuse(check, p.node, "it has the primary", "a standby", "pgsqlms switchover")
+		p.plan.Checks.Fail(check, p.node, "it has the primary", "a standby", "pgsqlms switchover")
 	case p.node == p.Node:
-		p.refuse(check, p.node, "the command runs on the node that it is to remove", "a node that stays", "run it on "+console.OrNone(p.others()))
+		p.plan.Checks.Fail(check, p.node, "the command runs on the node that it is to remove", "a node that stays",
+			"run it on "+console.OrNone(p.others()))
 	case n.Maintenance:
-		p.refuse(check, p.node, "it is in maintenance mode", "a node on which Pacemaker can stop PostgreSQL", "pcs node unmaintenance "+shell.Word(p.node))
+		p.plan.Checks.Fail(check, p.node, "it is in maintenance mode", "a node on which Pacemaker can stop PostgreSQL",
+			"pcs node unmaintenance "+shell.Word(p.node))
 	case n.Online && (p.CIB.HasRejoin(p.Resource.Clone, p.node) || p.CIB.AwaitsRebuild(p.Resource.Clone, p.node)):
-		p.refuse(check, p.node, "a rejoin or a rebuild has not finished there", "none", "let it finish, or pcs cluster stop "+shell.Word(p.node))
+		p.plan.Checks.Fail(check, p.node, "a rejoin or a rebuild has not finished there", "none",
+			"let it finish, or pcs cluster stop "+shell.Word(p.node))
 	}
 }
 
@@ -106,7 +107,8 @@ func (p *planner) checkOwnLists() {
 	}
 	for _, node := range p.others() {
 		if rule, err := p.ruleOn(node); err == nil && rule.Names(p.node) {
-			p.refuse("synchronous", node, fmt.Sprintf("synchronous_standby_names is %q", p.ReportOf(node).SynchronousStandbyNames),
+			p.plan.Checks.Fail("synchronous", node,
+				fmt.Sprintf("synchronous_standby_names is %q", p.ReportOf(node).SynchronousStandbyNames),
 				"a list of names without "+p.node, "change it on every node, and reload PostgreSQL")
 		}
 	}
@@ -117,14 +119,15 @@ func (p *planner) checkStandbys() {
 	const check = "standbys"
 	rule, _, err := p.rules()
 	if err != nil {
-		p.refuse("primary", "", err.Error(), "a primary that answers, and its promotion record", "pgsqlms status")
+		p.plan.Checks.Fail("primary", "", err.Error(), "a primary that answers, and its promotion record",
+			"pgsqlms status")
 		if errors.Is(err, errUnrecorded) || len(p.State.UnderWay(p.Resource.Name)) > 0 { // as just after the failover
 			p.plan.passing = err.Error()
 		}
 		return
 	}
 	if p.stillNeeded() == nil {
-		p.plan.Checks.Add(check, "", true, "", "no commit depends on "+p.node, "", "")
+		p.plan.Checks.Pass(check, "", "no commit depends on "+p.node)
 		return
 	}
 	left := rule.Listed()
@@ -137,14 +140,14 @@ func (p *planner) checkStandbys() {
 	})
 	found, need := "standbys that stream, and count for commits in place of "+p.node+": "+console.OrNone(left), max(rule.Need, 1)
 	if len(left) < need {
-		p.refuse(check, "", found, "at least "+console.Plural(need, "standby"),
+		p.plan.Checks.Fail(check, "", found, "at least "+console.Plural(need, "standby"),
 			"wait until pgsqlms status shows another synchronous standby, or change sync_standbys; to go on without any, set sync=prefer, then pcs node standby "+shell.Word(p.node))
 		if p.Has("just-started") || p.Has("catching-up") {
 			p.plan.passing = "no other standby streams yet"
 		}
 		return
 	}
-	p.plan.Checks.Add(check, "", true, "", found, "", "")
+	p.plan.Checks.Pass(check, "", found)
 }
 
 func (p *planner) planSteps() {

@@ -52,19 +52,24 @@ func (p *planner) planReplacement() {
 	online := slices.DeleteFunc(p.others(), p.isOffline)
 	switch {
 	case !p.isOffline(p.node):
-		p.refuse("node", p.node, "it is online", "a node that is off for good", "pcs cluster stop "+shell.Word(p.node)+", and keep that machine off")
+		p.plan.Checks.Fail("node", p.node, "it is online", "a node that is off for good",
+			"pcs cluster stop "+shell.Word(p.node)+", and keep that machine off")
 	case file.err != nil:
-		p.refuse(check, "", console.FirstLine(file.err), "Corosync's configuration", "run it as root")
+		p.plan.Checks.Fail(check, "", console.FirstLine(file.err), "Corosync's configuration", "run it as root")
 	case !found:
-		p.refuse(check, "", fmt.Sprintf("%s has no node with the name %q", file.path, p.node), "that name in its nodelist", removeAndAdd)
+		p.plan.Checks.Fail(check, "", fmt.Sprintf("%s has no node with the name %q", file.path, p.node),
+			"that name in its nodelist", removeAndAdd)
 	case len(unlisted) > 0: // pcs would hand that file to all nodes
-		p.refuse(check, "", file.path+" lacks "+console.OrNone(unlisted), "one replacement at a time",
+		p.plan.Checks.Fail(check, "", file.path+" lacks "+console.OrNone(unlisted), "one replacement at a time",
 			"finish that one first: pgsqlms remove --replace "+shell.Word(unlisted[0]))
 	case len(online) < len(p.others()) && 2*(len(online)+1) <= len(p.CIB.NodeNames):
-		p.refuse(check, "", "the online nodes and the new one would have no quorum when Corosync reads its file again", "most nodes online",
+		p.plan.Checks.Fail(check, "",
+			"the online nodes and the new one would have no quorum when Corosync reads its file again",
+			"most nodes online",
 			"bring another node back first")
 	case old.ID != nextID(file.text, p.node):
-		p.refuse(check, "", fmt.Sprintf("%s has the nodeid %d, and pcs would give its replacement %d", p.node, old.ID, nextID(file.text, p.node)), "the same", removeAndAdd)
+		p.plan.Checks.Fail(check, "", fmt.Sprintf("%s has the nodeid %d, and pcs would give its replacement %d", p.node,
+			old.ID, nextID(file.text, p.node)), "the same", removeAndAdd)
 	default:
 		if listed {
 			p.plan.Steps = append(p.plan.Steps, fmt.Sprintf("%s is deleted from %s on this node, so that pcs can add it again; Corosync is not reloaded, and %s keeps the old text",

@@ -77,7 +77,7 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	p := restartPlanner{Diagnosis: diagnosis.Of(f.Survey), facts: f, o: o}
 	p.plan = restartPlan{From: p.PromotedNode(), Steps: []string{}, Instances: []instanceRestart{}}
 	if p.Live() && p.plan.From == "" && !p.IsStandbySite() {
-		p.addFinding("primary", diagnosis.LevelError, "", "no node is promoted", "one node", "pgsqlms status")
+		p.plan.Checks.Fail("primary", "", "no node is promoted", "one node", "pgsqlms status")
 	}
 	p.choose()
 	p.checkUnanswered()
@@ -91,7 +91,7 @@ func planRestart(f Facts, o restartOptions) restartPlan {
 	p.checkOtherTargets()
 	p.findLostSlots()
 	p.plan.Checks = append(switchover.ChecksOfMove(d, move), p.plan.Checks...)
-	p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0
+	p.plan.Refused = p.plan.Checks.HasError()
 	p.plan.Done = !p.plan.Refused && len(p.plan.Instances) == 0
 	if !p.plan.Refused && !p.plan.Done {
 		p.steps()
@@ -106,7 +106,7 @@ func (p *restartPlan) withPools(ctx context.Context, pools []*pool.Pool, cib crm
 		return
 	}
 	names := pause.CheckPools(ctx, &p.Checks, pools, cib.Addresses(p.along))
-	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+	if p.Refused = p.Checks.HasError(); p.Refused {
 		p.Steps = []string{}
 		return
 	}
@@ -131,22 +131,18 @@ func (p *restartPlanner) checkOtherTargets() {
 		}
 		for _, one := range p.WouldLack(p.plan.From, v.Name) {
 			if one.About == v.Name {
-				p.addFinding(one.Check, diagnosis.LevelWarning, v.Name, one.Found, one.Expected, one.ToDo)
+				p.plan.Checks.Warn(one.Check, v.Name, one.Found, one.Expected, one.ToDo)
 			}
 		}
 	}
-}
-
-// addFinding adds a failed check to the plan.
-func (p *restartPlanner) addFinding(check string, level diagnosis.Level, node, found, expected, todo string) {
-	p.plan.Checks.Add(check, node, false, level, found, expected, todo)
 }
 
 // choose lists the instances to restart: the standbys first, the one with the best promotion score last, and then the primary.
 func (p *restartPlanner) choose() {
 	for _, name := range p.o.nodes {
 		if !slices.ContainsFunc(p.Nodes, func(v diagnosis.Node) bool { return v.Name == name && v.Role != diagnosis.RoleNone }) {
-			p.addFinding("instances", diagnosis.LevelError, "", "no PostgreSQL runs on a node "+name, "one of "+console.OrNone(p.NodeNames()), "pgsqlms status")
+			p.plan.Checks.Fail("instances", "", "no PostgreSQL runs on a node "+name,
+				"one of "+console.OrNone(p.NodeNames()), "pgsqlms status")
 		}
 	}
 	nodes := slices.Clone(p.Nodes)
@@ -188,11 +184,16 @@ func scoreOf(v diagnosis.Node) int {
 func (p *restartPlanner) isPending(v diagnosis.Node, i instanceRestart) bool {
 	switch tells, err := p.facts.PublishesNextStart(v.Name); {
 	case !v.Asked:
-		p.addFinding("pending", diagnosis.LevelError, v.Name, "PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer", p.RemedyOnPrimary("pgsqlms restart --pending"))
+		p.plan.Checks.Fail("pending", v.Name,
+			"PostgreSQL has not answered, so it is not known whether it needs a restart", "an answer",
+			p.RemedyOnPrimary("pgsqlms restart --pending"))
 	case err != nil:
-		p.addFinding("pending", diagnosis.LevelError, v.Name, "it is not known whether a newer PostgreSQL is installed: "+console.FirstLine(err), "an answer", "run the command again")
+		p.plan.Checks.Fail("pending", v.Name, "it is not known whether a newer PostgreSQL is installed: "+
+			console.FirstLine(err), "an answer", "run the command again")
 	case !tells:
-		p.addFinding("pending", diagnosis.LevelWarning, v.Name, "the agent there is of another version, so it is not known whether a newer PostgreSQL is installed", "this version",
+		p.plan.Checks.Warn("pending", v.Name,
+			"the agent there is of another version, so it is not known whether a newer PostgreSQL is installed",
+			"this version",
 			"upgrade the agent there; or restart it whatever is installed: pgsqlms restart "+shell.Word(v.Name))
 	}
 	return len(i.Settings) > 0 || i.NewVersion != ""
@@ -204,19 +205,26 @@ func (p *restartPlanner) checkUnanswered() {
 	primary := p.ReportOf(p.plan.From)
 	switch {
 	case len(p.plan.Instances) > 0 && p.IsStandbySite() && !p.Site.IsPrimary():
-		p.addFinding("primary", diagnosis.LevelError, "", "the other site's primary has not answered, so it is not known whether a standby starts and streams again", "an answer", "pgsqlms status")
+		p.plan.Checks.Fail("primary", "",
+			"the other site's primary has not answered, so it is not known whether a standby starts and streams again",
+			"an answer", "pgsqlms status")
 		return
 	case len(p.plan.Instances) == 0 || p.plan.From == "":
 		return
 	case primary == nil:
-		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
+		p.plan.Checks.Fail("primary", p.plan.From,
+			"PostgreSQL has not answered, so it is not known whether commits wait for a standby, and whether one starts again",
 			"an answer", p.RemedyOnPrimary("pgsqlms status"))
 	case primary.UnprivilegedRole != "" && primary.SynchronousStandbyNames != "":
-		p.addFinding("primary", diagnosis.LevelError, p.plan.From, "the role "+primary.UnprivilegedRole+" may not see whether commits wait for a standby", "a role in pg_monitor", "run the command on "+p.plan.From)
+		p.plan.Checks.Fail("primary", p.plan.From,
+			"the role "+primary.UnprivilegedRole+" may not see whether commits wait for a standby",
+			"a role in pg_monitor", "run the command on "+p.plan.From)
 	}
 	for _, i := range p.plan.Instances {
 		if !i.Primary && p.ReportOf(i.Node) == nil {
-			p.addFinding(sizesCheck, diagnosis.LevelWarning, i.Node, "PostgreSQL has not answered, so it is not known whether it starts again with its settings", "an answer", "pgsqlms check, on "+i.Node)
+			p.plan.Checks.Warn(sizesCheck, i.Node,
+				"PostgreSQL has not answered, so it is not known whether it starts again with its settings",
+				"an answer", "pgsqlms check, on "+i.Node)
 		}
 	}
 }

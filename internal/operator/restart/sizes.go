@@ -23,12 +23,14 @@ func (p *restartPlanner) checkSizes() {
 	for _, i := range p.plan.Instances {
 		sizes, untold := p.facts.NextSizes(i.Node)
 		if len(untold) > 0 {
-			p.addFinding(sizesCheck, diagnosis.LevelError, i.Node, "the new value of "+strings.Join(untold, ", ")+" is not known: the agent there has not reported it",
+			p.plan.Checks.Fail(sizesCheck, i.Node,
+				"the new value of "+strings.Join(untold, ", ")+" is not known: the agent there has not reported it",
 				"an agent of this version, which tells it within "+console.Duration(newValuesWait), "pgsqlms check")
 			return
 		}
 		if senders, known := sizes["max_wal_senders"]; known && senders == 0 { // the agent refuses that, too
-			p.addFinding(sizesCheck, diagnosis.LevelError, i.Node, "max_wal_senders would be 0: no standby could stream, and commits would wait for none",
+			p.plan.Checks.Fail(sizesCheck, i.Node,
+				"max_wal_senders would be 0: no standby could stream, and commits would wait for none",
 				"at least the number of nodes", "raise it, and have the node read it: select pg_reload_conf()")
 			return
 		}
@@ -79,7 +81,9 @@ const sizesCheck = "sizes"
 // checkEnough adds an error for each setting that is too low for the instance to start as a standby of another one.
 func (p *restartPlanner) checkEnough(node string, sizes, needed map[string]int, whose string) {
 	for _, name := range query.SmallerSettings(sizes, needed) {
-		p.addFinding(sizesCheck, diagnosis.LevelError, node, fmt.Sprintf("%s would be %d, less than the %d of %s: PostgreSQL would not start", name, sizes[name], needed[name], whose),
+		p.plan.Checks.Fail(sizesCheck, node,
+			fmt.Sprintf("%s would be %d, less than the %d of %s: PostgreSQL would not start", name, sizes[name],
+				needed[name], whose),
 			"the same on all nodes", "set it to the same on all nodes, and have them read it: select pg_reload_conf()")
 	}
 }
@@ -93,8 +97,10 @@ func (p *restartPlanner) planDecrease(smaller []string, after map[string]int, ne
 			continue
 		}
 		if bigger := query.SmallerSettings(report.Sizes, after); len(bigger) > 0 {
-			p.addFinding(sizesCheck, diagnosis.LevelError, p.plan.From, fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
-				strings.Join(smaller, ", "), strings.Join(bigger, ", "), v.Name), "one of both at a time", "set "+strings.Join(smaller, ", ")+" back on all nodes, restart, and make it smaller after that")
+			p.plan.Checks.Fail(sizesCheck, p.plan.From,
+				fmt.Sprintf("%s gets smaller, and %s bigger than on %s: one needs the primary restarted first, and the other one the standbys",
+					strings.Join(smaller, ", "), strings.Join(bigger, ", "), v.Name), "one of both at a time", "set "+
+					strings.Join(smaller, ", ")+" back on all nodes, restart, and make it smaller after that")
 			return
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"pgsqlms/internal/console"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/shell"
 )
@@ -22,12 +21,14 @@ func (p *restartPlanner) checkDelayed() {
 			return false
 		}
 		if i.WritesWait {
-			p.addFinding("synchronous", diagnosis.LevelError, i.Node, "commits wait for this delayed standby, which streams only "+console.Duration(i.delay)+" after a restart",
+			p.plan.Checks.Fail("synchronous", i.Node, "commits wait for this delayed standby, which streams only "+
+				console.Duration(i.delay)+" after a restart",
 				"another standby that acknowledges commits", "take "+i.Node+" out of synchronous_standby_names")
 		}
 		smaller := p.unreplayedDecreases(i)
 		if len(smaller) > 0 {
-			p.addFinding(sizesCheck, diagnosis.LevelWarning, i.Node, "it is left out: it starts with a smaller "+strings.Join(smaller, ", ")+" only when it has replayed the primary's change",
+			p.plan.Checks.Warn(sizesCheck, i.Node, "it is left out: it starts with a smaller "+
+				strings.Join(smaller, ", ")+" only when it has replayed the primary's change",
 				"a primary that has run with the new value for longer than the delay of "+console.Duration(i.delay), "after that time: pgsqlms restart "+shell.Word(i.Node))
 		}
 		return len(smaller) > 0

@@ -25,7 +25,8 @@ func (p *sitePlanner) refusesOwnHosts() (refused bool) {
 		default:
 			continue
 		}
-		p.add(diagnosis.LevelError, "other site", "", found, expectedSiteHosts, "correct the address; or run the command at the other site")
+		p.plan.Checks.Fail("other site", "", found, expectedSiteHosts,
+			"correct the address; or run the command at the other site")
 		refused = true
 	}
 	return refused
@@ -42,7 +43,7 @@ func (p *sitePlanner) checkHostsAreOthers() {
 		switch found := "it is not known whether " + a.Host + " belongs to this cluster: " + why; {
 		case why == "":
 		case p.Primary == "":
-			p.add(diagnosis.LevelWarning, "other site", "", found, expectedSiteHosts, todo)
+			p.plan.Checks.Warn("other site", "", found, expectedSiteHosts, todo)
 		default:
 			p.failUnlessForced(found, expectedSiteHosts, todo+"; --force demotes "+p.Primary+" all the same")
 		}

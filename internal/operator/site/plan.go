@@ -81,7 +81,7 @@ func planSite(f siteFacts, o siteOptions) sitePlan {
 	default:
 		p.planPromote()
 	}
-	if p.plan.Refused = p.plan.Checks.Count(diagnosis.LevelError) > 0; p.plan.Refused {
+	if p.plan.Refused = p.plan.Checks.HasError(); p.plan.Refused {
 		p.plan.Done, p.plan.Steps = false, []string{}
 	}
 	p.findUnlogged()
@@ -104,21 +104,13 @@ func siteInQuestion(f *survey.Survey, o siteOptions) string {
 	return cmp.Or(o.address, f.FollowedSite(), survey.Parameters(f.Resource).RemotePrimary)
 }
 
-func (p *sitePlanner) pass(check, found string) {
-	p.plan.Checks.Add(check, "", true, "", found, "", "")
-}
-
-func (p *sitePlanner) add(level diagnosis.Level, check, node, found, expected, todo string) {
-	p.plan.Checks.Add(check, node, false, level, found, expected, todo)
-}
-
 // failUnlessForced adds an error about the other site, or with --force a warning.
 func (p *sitePlanner) failUnlessForced(found, expected, todo string) {
 	if p.o.force {
-		p.add(diagnosis.LevelWarning, "other site", "", found, expected, "")
+		p.plan.Checks.Warn("other site", "", found, expected, "")
 		return
 	}
-	p.add(diagnosis.LevelError, "other site", "", found, expected, todo)
+	p.plan.Checks.Fail("other site", "", found, expected, todo)
 }
 
 func (p *sitePlanner) refuseFor(is func(diagnosis.Case) bool) {
@@ -166,13 +158,14 @@ func (p *sitePlanner) checkSiteToFollow() {
 		p.failUnlessForced(site.Host+": "+console.FirstLine(site.Err), "a copy of this cluster's data",
 			"correct the address; or --force, and then replace the data on each node here")
 	case site.IsPrimary():
-		p.pass("other site", fmt.Sprintf("a primary answers at %s, on timeline %s", site.Host, site.Report.End.Timeline))
+		p.plan.Checks.Pass("other site", "",
+			fmt.Sprintf("a primary answers at %s, on timeline %s", site.Host, site.Report.End.Timeline))
 		p.checkSiteList()
 		if p.Primary != "" {
 			p.mayLose("both sites have a primary: what only this one has committed stays here until pgsqlms rejoin removes it")
 		}
 	case p.Primary == "":
-		p.add(diagnosis.LevelWarning, "other site", "", siteText(site), "a primary", "")
+		p.plan.Checks.Warn("other site", "", siteText(site), "a primary", "")
 	default:
 		p.checkHandover()
 	}
@@ -192,7 +185,8 @@ func (p *sitePlanner) checkSiteList() {
 // checkHandover checks a planned change of sites: a standby outside the cluster must stream, so that it gets the primary's last WAL.
 func (p *sitePlanner) checkHandover() {
 	if outside := p.outsideStandbysOf(p.Primary); len(outside) > 0 {
-		p.pass("other site", "it has no primary yet; these standbys outside the cluster stream from "+p.Primary+": "+strings.Join(outside, ", "))
+		p.plan.Checks.Pass("other site", "", "it has no primary yet; these standbys outside the cluster stream from "+
+			p.Primary+": "+strings.Join(outside, ", "))
 		return
 	}
 	p.failUnlessForced(siteText(p.Site)+", and no standby outside the cluster is known to stream from "+p.Primary,
@@ -219,11 +213,13 @@ func (p *sitePlanner) outsideStandbysOf(node string) (names []string) {
 func (p *sitePlanner) checkAgents() {
 	versions, err := p.facts.versions.Get()
 	if probe.Failure(err) != nil {
-		p.add(diagnosis.LevelWarning, "nodes", "", "the versions of the agents are not known: "+console.FirstLine(err), "an answer", "run the command again")
+		p.plan.Checks.Warn("nodes", "", "the versions of the agents are not known: "+console.FirstLine(err),
+			"an answer", "run the command again")
 	}
 	for _, node := range procedure.RunningNodes(&p.Survey) {
 		if version, told := versions[node]; told && version != p.facts.version {
-			p.add(diagnosis.LevelWarning, "nodes", node, "the agent there is of version "+version+", and an older one does not lead its standby to another site",
+			p.plan.Checks.Warn("nodes", node,
+				"the agent there is of version "+version+", and an older one does not lead its standby to another site",
 				"this version, "+p.facts.version, "upgrade the agent on "+node)
 		}
 	}
@@ -239,12 +235,15 @@ func (p *sitePlanner) checkConninfos() {
 		switch f, err := p.facts.following[node].Get(); {
 		case err != nil:
 		case f.NamesSite:
-			p.add(diagnosis.LevelWarning, check, node, "it names the other site, so no promotion here can be finished", "this cluster's own address", ownConninfoToDo)
+			p.plan.Checks.Warn(check, node, "it names the other site, so no promotion here can be finished",
+				"this cluster's own address", ownConninfoToDo)
 		case p.o.address == "":
 		case f.Obstacle != nil:
-			p.add(diagnosis.LevelError, check, node, console.FirstLine(f.Obstacle), "", "correct primary_conninfo on "+node+", and reload")
+			p.plan.Checks.Fail(check, node, console.FirstLine(f.Obstacle), "",
+				"correct primary_conninfo on "+node+", and reload")
 		case datadir.Major(p.ReportOf(node).Version) < pg.ReloadsConninfoMajor:
-			p.add(diagnosis.LevelError, check, node, "PostgreSQL "+p.ReportOf(node).Version, "13 or newer, where a reload changes primary_conninfo", "upgrade PostgreSQL")
+			p.plan.Checks.Fail(check, node, "PostgreSQL "+p.ReportOf(node).Version,
+				"13 or newer, where a reload changes primary_conninfo", "upgrade PostgreSQL")
 		}
 	}
 }
@@ -264,13 +263,13 @@ func siteText(a survey.SiteAnswer) string {
 func (p *sitePlanner) planPromote() {
 	if p.plan.Address == "" {
 		if p.plan.Done = p.Primary != ""; !p.plan.Done {
-			p.add(diagnosis.LevelError, "cluster", "", "this cluster is no standby site, and has no primary", "a standby site",
+			p.plan.Checks.Fail("cluster", "", "this cluster is no standby site, and has no primary", "a standby site",
 				"pgsqlms explain; if the cluster has followed another site, declare that first: pgsqlms site follow HOST")
 		}
 		return
 	}
 	if p.Primary != "" {
-		p.add(diagnosis.LevelError, "cluster", p.Primary, "it is still the primary", "a standby site", "pgsqlms status")
+		p.plan.Checks.Fail("cluster", p.Primary, "it is still the primary", "a standby site", "pgsqlms status")
 		return
 	}
 	p.refuseFor(func(one diagnosis.Case) bool { return one.Code == "target-role" || one.Code == "all-stopped" })
@@ -293,7 +292,7 @@ func (p *sitePlanner) checkSiteIsDown() {
 	case site.OK() && (p.streamsFromElsewhere(site.Report.Receiver) || site.Report.UnprivilegedRole != ""):
 		p.failUnlessForced(siteText(site)+", which may stream from a primary", expected, todo)
 	case site.OK():
-		p.pass("other site", siteText(site))
+		p.plan.Checks.Pass("other site", "", siteText(site))
 	case !site.IsSilent():
 		p.failUnlessForced("it is not known whether "+site.Host+" is a primary: "+console.FirstLine(site.Err), expected, todo)
 	case len(streaming) > 0:
@@ -303,10 +302,11 @@ func (p *sitePlanner) checkSiteIsDown() {
 			p.plan.passing = "if the other site was lost just now, its connections end within half a minute"
 		}
 	case p.o.lsn == 0:
-		p.add(diagnosis.LevelWarning, "other site", "", siteText(site)+"; if only the link is broken, both sites will take writes", "",
+		p.plan.Checks.Warn("other site", "", siteText(site)+"; if only the link is broken, both sites will take writes",
+			"",
 			"make sure that its primary is stopped, and that no client reaches it")
 	default:
-		p.pass("other site", siteText(site))
+		p.plan.Checks.Pass("other site", "", siteText(site))
 	}
 }
 
@@ -341,7 +341,7 @@ func (p *sitePlanner) chooseTarget() {
 	})
 	n := slices.IndexFunc(holders, func(node string) bool { return nodes.Node(node).MayBePrimary() && p.WhyUnfit(node) == "" })
 	if n < 0 {
-		p.add(diagnosis.LevelError, "target", "", "no standby answers that may be promoted", "one", "pgsqlms status")
+		p.plan.Checks.Fail("target", "", "no standby answers that may be promoted", "one", "pgsqlms status")
 		return
 	}
 	p.plan.Target = holders[n]
@@ -360,11 +360,11 @@ func (p *sitePlanner) checkEnd(node string) {
 	end := p.ReportOf(node).End.LSN
 	found := fmt.Sprintf("%s has WAL up to %s", node, end)
 	if end < p.o.lsn {
-		p.add(diagnosis.LevelError, "WAL", "", found, "up to "+p.o.lsn.String(),
+		p.plan.Checks.Fail("WAL", "", found, "up to "+p.o.lsn.String(),
 			"fetch the rest: pgsqlms site follow NODE, with the other site's last primary; without --lsn it is lost")
 		return
 	}
-	p.pass("WAL", found)
+	p.plan.Checks.Pass("WAL", "", found)
 	last := ""
 	if f, err := p.facts.following[node].Get(); err == nil && !f.LastCommit.IsZero() {
 		last = fmt.Sprintf("; the last commit that is replayed here is of %s, %s ago", console.Time(f.LastCommit), console.Duration(p.Taken.Sub(f.LastCommit).Round(time.Second)))

@@ -53,11 +53,11 @@ func NewPlan(f survey.Survey, target string) Plan {
 		return p.Plan
 	}
 	if p.Live() && !slices.ContainsFunc(p.Checks, func(f diagnosis.Finding) bool { return f.Check == "constraints" }) {
-		p.Checks.Add("constraints", "", true, "", "none in the way", "", "")
+		p.Checks.Pass("constraints", "", "none in the way")
 	}
 	p.LostSlots, p.Unlogged = d.SlotsLostBy(p.From, p.Target), diagnosis.UnloggedOf(f.Unlogged)
 	p.Checks = p.Checks.InOrder(switchoverChecks)
-	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+	if p.Refused = p.Checks.HasError(); p.Refused {
 		return p.Plan
 	}
 	p.Bound = procedure.SwitchoverBound(f.Resource)
@@ -176,7 +176,7 @@ func (p *Plan) refuseAfterFailover(from string) {
 	if p.Refused || p.From == from {
 		return
 	}
-	p.Checks.Add("primary", "", false, diagnosis.LevelError, p.From+" has become the primary while the command waited",
+	p.Checks.Fail("primary", "", p.From+" has become the primary while the command waited",
 		"the primary that there was", "pgsqlms switchover NODE, if another node is to be the primary")
 	p.Refused, p.Steps = true, []string{}
 }
@@ -210,7 +210,7 @@ func (p *Plan) withPools(ctx context.Context, pools []*pool.Pool, moving []strin
 	}
 	p.pools = pools
 	names := pause.CheckPools(ctx, &p.Checks, pools, moving)
-	if p.Refused = p.Checks.Count(diagnosis.LevelError) > 0; p.Refused {
+	if p.Refused = p.Checks.HasError(); p.Refused {
 		p.Steps = []string{}
 		return
 	}

@@ -82,7 +82,8 @@ func (h Editor) rulesEdit(text string, block conftext.Block, place conftext.Plac
 	}
 	planned, _, err := rewrite(on.Text)
 	if errors.Is(err, errRulesDiffer) {
-		h.Refuse(checkAccess, fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each", "add the rule to that block yourself")
+		h.Checks.Fail(checkAccess, "", fmt.Sprintf("%s, block %q: %v", path, block, err), "the same rules for each",
+			"add the rule to that block yourself")
 	}
 	for _, w := range planned.withheld {
 		h.warnOfWithheld(w)
@@ -102,6 +103,7 @@ func (h Editor) warnOfWithheld(w withheld) {
 	if w.because != "" {
 		because = fmt.Sprintf("of the line %q", w.because)
 	}
-	h.Warn(checkAccess, h.Layout.HBAFile+" gets no rule for "+w.name+", because "+because, "that the existing rules admit all that should connect",
+	h.Checks.Warn(checkAccess, "", h.Layout.HBAFile+" gets no rule for "+w.name+", because "+because,
+		"that the existing rules admit all that should connect",
 		"if they do not, add the rule yourself, and reload PostgreSQL")
 }

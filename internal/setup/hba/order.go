@@ -26,13 +26,15 @@ func (h Editor) CheckRuleOrder(files conftext.Files, first bool) {
 	}
 	rules, err := h.RulesIn(files)
 	if err != nil {
-		h.Refuse(checkAccess, console.FirstLine(err), "every file that "+h.Layout.HBAFile+" names", "provide that file, or remove the line")
+		h.Checks.Fail(checkAccess, "", console.FirstLine(err), "every file that "+h.Layout.HBAFile+" names",
+			"provide that file, or remove the line")
 		return
 	}
 	for _, node := range h.Others {
 		own := slices.DeleteFunc(slices.Clone(rules), func(e conftext.Entry) bool { return !isForNodes(e.Rule) || !h.matches(e.Rule, node) })
 		if slices.ContainsFunc(own, conftext.Entry.Allows) && own[0].Rejects() {
-			h.Warn(checkAccess, fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
+			h.Checks.Warn(checkAccess, "",
+				fmt.Sprintf("the line %q in %s comes before the rule for %s", own[0].Brief(), own[0].File, node),
 				"that every node can replicate", "move that line below the block \""+string(conftext.Cluster)+"\", and reload PostgreSQL")
 		}
 	}
@@ -55,14 +57,15 @@ func (h Editor) checkLinesAbove(above []conftext.Entry, clients netip.Prefix, fi
 		switch {
 		case !some || !hindersClients(e.Rule):
 		case all && e.Rejects() && e.Type != "hostssl": // after a rejection with TLS, libpq tries without
-			report := h.Warn
+			report := h.Checks.Warn
 			if first {
-				report = h.Refuse
+				report = h.Checks.Fail
 			}
-			report(checkAccess, line+" shuts out the clients in "+clients.String(), "no such line above their rule",
+			report(checkAccess, "", line+" shuts out the clients in "+clients.String(), "no such line above their rule",
 				"delete that line, since PostgreSQL rejects what no rule admits; or write their rule above it, and leave out --clients")
 		default:
-			h.Warn(checkAccess, line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
+			h.Checks.Warn(checkAccess, "",
+				line+" comes before the rule for "+clients.String()+", and decides for the clients that it matches",
 				"that they can log in with a password", "if they should, move that line below the block \""+string(conftext.Clients)+"\", and reload PostgreSQL")
 		}
 		if all {

@@ -52,7 +52,8 @@ func (h Editor) LostRules(text string, last RulesCopy) map[conftext.Block][]stri
 	switch known := len(last.Nodes) > 0; {
 	case slices.ContainsFunc(appeared, moved), !known && slices.ContainsFunc(outside, moved):
 	case !known && slices.ContainsFunc(outside, func(e conftext.Entry) bool { return isForNodes(e.Rule) && !isLoopback(e.Rule) }):
-		h.Warn(checkAccess, h.Layout.HBAFile+" has its own rules for replication, and neither the block \""+string(conftext.Cluster)+"\" nor a copy of it",
+		h.Checks.Warn(checkAccess, "", h.Layout.HBAFile+" has its own rules for replication, and neither the block \""+
+			string(conftext.Cluster)+"\" nor a copy of it",
 			"rules that admit "+query.ReplicationRole+" from the other nodes, to replication and to the database postgres", "add the missing rules, and reload PostgreSQL")
 	default:
 		lost[conftext.Cluster] = last.Nodes

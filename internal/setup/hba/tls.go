@@ -27,21 +27,23 @@ func admitsWithoutTLS(r conftext.Rule) bool {
 // line in a block is refused.
 func (h Editor) CheckTLS() {
 	if h.SSL != "on" {
-		h.Refuse(checkAccess, "--require-tls finds no instance with ssl=on", "an instance with a certificate",
+		h.Checks.Fail(checkAccess, "", "--require-tls finds no instance with ssl=on", "an instance with a certificate",
 			"create the instance if there is none; set ssl, ssl_cert_file and ssl_key_file in its postgresql.conf")
 		return
 	}
 	for _, block := range []conftext.Block{conftext.Cluster, conftext.Clients} {
 		f, _ := splitRules(block, h.Current().Text) // the edit of that block reports its errors
 		if line, found := firstLine(f.inside, admitsWithoutTLS); found {
-			h.Refuse(checkAccess, fmt.Sprintf("%s has the line %q of an earlier run", h.Layout.HBAFile, line), "hostssl, as --require-tls says",
+			h.Checks.Fail(checkAccess, "", fmt.Sprintf("%s has the line %q of an earlier run", h.Layout.HBAFile, line),
+				"hostssl, as --require-tls says",
 				"on every node, write hostssl in such lines, add sslmode=require to primary_conninfo, and reload PostgreSQL")
 		}
 	}
 	outside, _ := h.RulesOutsideBlocks() // CheckRuleOrder reports that error
 	for _, e := range outside {
 		if admitsWithoutTLS(e.Rule) {
-			h.Warn(checkAccess, fmt.Sprintf("the line %q in %s admits clients without TLS", e.Brief(), e.File), "hostssl, as --require-tls says",
+			h.Checks.Warn(checkAccess, "", fmt.Sprintf("the line %q in %s admits clients without TLS", e.Brief(),
+				e.File), "hostssl, as --require-tls says",
 				"change that line, and reload PostgreSQL")
 		}
 	}

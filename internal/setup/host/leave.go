@@ -50,7 +50,8 @@ func (h Editor) addressEdit(name, service string, addresses []network.Assignment
 	for _, a := range addresses {
 		device, err := systemd.Command("dev", a.Interface)
 		if err != nil {
-			h.Refuse("systemd", err.Error(), "a plain name for the interface of the virtual IP", "rename the interface")
+			h.Checks.Fail("systemd", "", err.Error(), "a plain name for the interface of the virtual IP",
+				"rename the interface")
 		}
 		words := a.Address.String() + " " + device
 		text += "ExecStart=/sbin/ip address replace " + words + "\nExecStop=-/sbin/ip address delete " + words + "\n"

@@ -46,13 +46,15 @@ func (h Editor) mountsEdit(dirs []string) plan.Edit {
 		}
 	}
 	if len(foreign) > 0 {
-		h.Warn("systemd", fmt.Sprintf("%s has the lines %q, which are removed", path, foreign), "only RequiresMountsFor=",
+		h.Checks.Warn("systemd", "", fmt.Sprintf("%s has the lines %q, which are removed", path, foreign),
+			"only RequiresMountsFor=",
 			"if they are yours, add them with systemctl edit "+systemd.Pacemaker+"; otherwise a database superuser may have had root's rights here")
 	}
 	for _, dir := range dirs {
 		line, exact := systemd.MountDependency(dir)
 		if !exact {
-			h.Warn("systemd", fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume of a parent", dir),
+			h.Checks.Warn("systemd", "",
+				fmt.Sprintf("the directory %q has an unprintable character, so Pacemaker waits only for the volume of a parent", dir),
 				"a name that a unit can hold", "find out who has named it so, and rename it")
 		}
 		if !slices.Contains(lines, line) {

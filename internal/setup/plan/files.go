@@ -52,13 +52,15 @@ func (b *Builder) AddEdit(e Edit) bool {
 		changed, err = e.Change(old)
 	}
 	if err != nil {
-		b.Refuse("files", e.Path+": "+console.FirstLine(err), "a file that can be changed", "correct that file")
+		b.Checks.Fail("files", "", e.Path+": "+console.FirstLine(err), "a file that can be changed",
+			"correct that file")
 	}
 	if err != nil || changed == old {
 		return false
 	}
 	if !e.Root && b.belongsToAnother(e.Path) {
-		b.Warn("files", e.Path+" belongs to another user, and will belong to "+b.Layout.User.Name, "a file of "+b.Layout.User.Name,
+		b.Checks.Warn("files", "", e.Path+" belongs to another user, and will belong to "+b.Layout.User.Name,
+			"a file of "+b.Layout.User.Name,
 			"to keep its owner, make the change by hand, as --dry-run shows it")
 	}
 	b.AddLateEdit(e)
@@ -153,5 +155,6 @@ func (b *Builder) WarnOfLoss(path string, last []string) {
 	if len(last) == 0 {
 		found, todo = "this node has no copy of it", "repeat any change of yours, and any --clients"
 	}
-	b.Warn("files", path+" lacks the block \""+string(conftext.Cluster)+"\"; "+found, "that your configuration tool keeps the block", todo)
+	b.Checks.Warn("files", "", path+" lacks the block \""+string(conftext.Cluster)+"\"; "+found,
+		"that your configuration tool keeps the block", todo)
 }

@@ -32,7 +32,7 @@ type Plan struct {
 }
 
 // Refused reports whether a check has failed.
-func (p Plan) Refused() bool { return p.Checks.Count(diagnosis.LevelError) > 0 }
+func (p Plan) Refused() bool { return p.Checks.HasError() }
 
 // Step is one step of a plan.
 type Step struct {
@@ -92,27 +92,15 @@ func (b *Builder) Result(err error) (Plan, error) {
 	return b.Plan, err
 }
 
-func (b *Builder) Pass(check, found string) {
-	b.Checks.Add(check, "", true, diagnosis.LevelOK, found, "", "")
-}
-
-func (b *Builder) Warn(check, found, expected, todo string) {
-	b.Checks.Add(check, "", false, diagnosis.LevelWarning, found, expected, todo)
-}
-
-func (b *Builder) Refuse(check, found, expected, todo string) {
-	b.Checks.Add(check, "", false, diagnosis.LevelError, found, expected, todo)
-}
-
-// RefuseForNow is Refuse for an obstacle that ends without a person, so that the command waits for that.
+// RefuseForNow is Checks.Fail for an obstacle that ends without a person, so that the command waits for that.
 func (b *Builder) RefuseForNow(check, found, expected, todo string) {
-	b.Refuse(check, found, expected, todo)
+	b.Checks.Fail(check, "", found, expected, todo)
 	b.Passing = found
 }
 
-// Ignore is Warn for a flag without effect. That is shown even if there is nothing to do.
+// Ignore is Checks.Warn for a flag without effect. That is shown even if there is nothing to do.
 func (b *Builder) Ignore(check, found, expected, todo string) {
-	b.Warn(check, found, expected, todo)
+	b.Checks.Warn(check, "", found, expected, todo)
 	b.Ignored = append(b.Ignored, b.Checks[len(b.Checks)-1])
 }
 

@@ -90,7 +90,12 @@ func (j *checker) nothingToRepair() {
 	if j.Nothing = j.streaming && !j.options.Clone && !j.Has(rejoinLeft); !j.Nothing {
 		return
 	}
-	j.Add("streaming-unseen", "standby", j.Node, j.doubt == "", diagnosis.LevelUnknown, cmp.Or(j.doubt, "streams from "+j.Source), "a row of it in pg_stat_replication there", "pgsqlms status, on "+j.Source)
+	j.Verify("streaming-unseen", j.doubt == "", diagnosis.Finding{
+		Check: "standby", Level: diagnosis.LevelUnknown, Node: j.Node,
+		Found:    cmp.Or(j.doubt, "streams from "+j.Source),
+		Expected: "a row of it in pg_stat_replication there",
+		ToDo:     "pgsqlms status, on " + j.Source,
+	})
 	if j.DataDirState.Unfinished {
 		j.Warn("work-left-over", "directory", "", "left over: "+j.DataDirState.Work, "no such directory: the agent does not start PostgreSQL while it is there", "rm -r "+shell.Word(j.DataDirState.Work))
 	}
@@ -109,7 +114,12 @@ func (j *checker) newData() {
 
 // must adds a finding that prevents the rejoin unless ok is true.
 func (j *checker) must(c diagnosis.Code, check string, ok bool, found, expected, todo string) {
-	j.Add(c, check, "", ok, diagnosis.LevelError, found, expected, todo)
+	j.Verify(c, ok, diagnosis.Finding{
+		Check: check, Level: diagnosis.LevelError,
+		Found:    found,
+		Expected: expected,
+		ToDo:     todo,
+	})
 }
 
 // leftoverConstraint looks for the constraint of a rejoin that was killed.
@@ -196,8 +206,12 @@ func (j *checker) commits() {
 		if j.RecordErr == nil && j.Record.WaitsFor(j.Node) {
 			level = diagnosis.LevelError
 		}
-		j.Add("commits-unknown", check, "", false, level, j.Source+" does not say whether commits wait for this node", "enough other standbys to wait for: without them, commits hang until this node streams again",
-			"pgsqlms status, on "+j.Source)
+		j.Add("commits-unknown", diagnosis.Finding{
+			Check: check, Level: level,
+			Found:    j.Source + " does not say whether commits wait for this node",
+			Expected: "enough other standbys to wait for: without them, commits hang until this node streams again",
+			ToDo:     "pgsqlms status, on " + j.Source,
+		})
 		return
 	}
 	waitedFor, left := synchronousStandbys(there.Report, j.Node)

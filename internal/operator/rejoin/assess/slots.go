@@ -70,7 +70,12 @@ func (j *checker) badSlot(c diagnosis.Code, found, expected, todo string) {
 	if j.Way == BySweep {
 		bad = diagnosis.LevelWarning
 	}
-	j.Add(c, slotCheck, "", false, bad, found, expected, todo)
+	j.Add(c, diagnosis.Finding{
+		Check: slotCheck, Level: bad,
+		Found:    found,
+		Expected: expected,
+		ToDo:     todo,
+	})
 }
 
 // seenSlot checks the slot as the primary reports it.
