@@ -30,14 +30,14 @@ func unarchived(f assess.Facts) (shared, diverged []string) {
 // archive runs archive_command for the shared WAL files. The repair continues even if that fails.
 func (r *rejoiner) archive(ctx context.Context) {
 	var left []string
-	if left, r.v.Withheld = unarchived(r.found); len(left) == 0 {
+	if left, r.result.Withheld = unarchived(r.found); len(left) == 0 {
 		return
 	}
 	r.say("archive_command gets %s", filesNamed(left))
 	ctx, cancel := context.WithTimeout(ctx, archiveWait)
 	defer cancel()
 	refused, err := r.found.Instance.Instance.Archive(ctx, left)
-	r.v.Archived, r.v.Unarchived = len(left)-len(refused), refused
+	r.result.Archived, r.result.Unarchived = len(left)-len(refused), refused
 	if err != nil {
 		r.say("not archived: %s", console.FirstLine(err))
 	}

@@ -33,8 +33,8 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			if damaged {
 				f.Disk, f.DiskErr, f.Upstream.Divergence = datadir.RejoinControl{}, datadir.ErrDamaged, nil
 			}
-			w.r.v.rejoinPlan = planRejoin(*f, rejoinOptions{clone: true})
-			assert.Subset(t, w.r.v.Steps, []string{
+			w.r.plan = planRejoin(*f, rejoinOptions{clone: true})
+			assert.Subset(t, w.r.plan.Steps, []string{
 				"archive_command gets 1 WAL file that this node had not archived: " + before,
 				"archive_command does not get 2 WAL files past the fork, which a restore would follow: " + fork + " to " + after,
 			})
@@ -43,8 +43,8 @@ func TestRejoinArchivesNoDivergedWAL(t *testing.T) {
 			archived, err := os.ReadFile(filepath.Join(w.Dir, "archive"))
 			require.NoError(t, err, w.out.String())
 			assert.Equal(t, before+"\n", string(archived))
-			assert.Equal(t, []string{fork, after}, w.r.v.Withheld)
-			assert.FileExists(t, filepath.Join(w.r.v.Kept, "pg_wal", fork))
+			assert.Equal(t, []string{fork, after}, w.r.result.Withheld)
+			assert.FileExists(t, filepath.Join(w.r.result.Kept, "pg_wal", fork))
 		})
 	}
 }

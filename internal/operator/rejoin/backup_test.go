@@ -53,8 +53,8 @@ func fromBackup(t *testing.T, barman string) *rejoinFixture {
 		w.r.found.Restore = "barman-wal-restore backup main %f %p"
 		t.Setenv("PATH", w.Dir+":"+os.Getenv("PATH"))
 	}
-	w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{clone: true, fromBackup: true, discard: true})
-	require.False(t, w.r.v.Refused)
+	w.r.plan = planRejoin(w.r.found, rejoinOptions{clone: true, fromBackup: true, discard: true})
+	require.False(t, w.r.plan.Refused)
 	return w
 }
 
@@ -92,7 +92,7 @@ func eachBackup(t *testing.T, test func(w *rejoinFixture, delta bool)) {
 				require.NoError(t, os.Remove(filepath.Join(w.data, "PG_VERSION")))
 			}
 			if c.noRoom {
-				w.r.v.DeltaRestore, w.r.v.NoRoom = false, true
+				w.r.plan.DeltaRestore, w.r.plan.NoRoom = false, true
 			}
 			test(w, c.delta)
 		})
@@ -102,7 +102,7 @@ func eachBackup(t *testing.T, test func(w *rejoinFixture, delta bool)) {
 func TestRejoinRestoresOverOldData(t *testing.T) {
 	eachBackup(t, func(w *rejoinFixture, delta bool) {
 		w.runUntilCleanup()
-		require.True(w.T, w.r.v.Placed, w.out.String())
+		require.True(w.T, w.r.result.Placed, w.out.String())
 		assert.FileExists(w.T, filepath.Join(w.data, "base/1/2"))
 		assert.FileExists(w.T, filepath.Join(w.data, "conf.d/mine.conf"))
 		_, err := os.Stat(filepath.Join(w.Dir, "delta"))
@@ -114,8 +114,9 @@ func TestRejoinKeepsOldDataWithoutABackup(t *testing.T) {
 	eachBackup(t, func(w *rejoinFixture, _ bool) {
 		w.Write("none", "")
 		w.runUntilCleanup()
-		require.Equal(w.T, procedure.OutcomeFailed, w.r.v.Outcome)
-		assert.Regexp(w.T, "exit code 75: ERROR: .075.: no backup set found|no valid backups|Unknown backup", w.r.v.Reason)
+		require.Equal(w.T, procedure.OutcomeFailed, w.r.result.Outcome)
+		assert.Regexp(w.T, "exit code 75: ERROR: .075.: no backup set found|no valid backups|Unknown backup",
+			w.r.result.Reason)
 		assert.FileExists(w.T, filepath.Join(w.data, "base/1/1"))
 		if _, err := os.Stat(filepath.Join(w.data, "PG_VERSION")); err == nil { // nothing keeps whole data from being started
 			w.requireDataUnchanged()
@@ -127,7 +128,7 @@ func TestRejoinPutsNoHalfRestoredDataBack(t *testing.T) {
 	w := fromBackup(t, "")
 	w.Write("fails-late", "")
 	w.runUntilCleanup()
-	require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
-	require.NotEmpty(t, w.r.v.HalfDone)
+	require.Equal(t, procedure.OutcomeFailed, w.r.result.Outcome)
+	require.NotEmpty(t, w.r.result.HalfDone)
 	require.NoDirExists(t, w.data)
 }

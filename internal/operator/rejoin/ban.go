@@ -19,7 +19,7 @@ import (
 // ban creates the constraint that keeps the resource from this node. It first verifies that the primary is unchanged,
 // because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is reused.
 func (r *rejoiner) ban(ctx context.Context) error {
-	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.v.Node)
+	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.plan.Node)
 	ctx, cancel := command.WithTimeout(ctx, cli.ConstraintWait)
 	defer cancel()
 	var cib crm.CIB
@@ -36,22 +36,27 @@ func (r *rejoiner) ban(ctx context.Context) error {
 	if slices.ContainsFunc(cib.Locations, r.isOurs) {
 		return nil
 	}
-	return r.crm.BanForRejoin(ctx, r.found.Resource.Clone, r.v.Node)
+	return r.crm.BanForRejoin(ctx, r.found.Resource.Clone, r.plan.Node)
 }
 
 // unban removes the constraint.
 func (r *rejoiner) unban(ctx context.Context) {
-	r.v.ClearError, r.v.Cleared = r.Call.RemoveConstraint(ctx)
-	if r.v.Cleared {
+	r.result.ClearError, r.result.Cleared = r.Call.RemoveConstraint(ctx)
+	if r.result.Cleared {
 		r.say("the constraint is removed")
 	}
 }
 
 func (r *rejoiner) unbanOnce(ctx context.Context) error {
-	return cli.RemoveOnce(ctx, r.crm.CIB, func(ctx context.Context) error { return r.crm.UnbanAfterRejoin(ctx, r.found.Resource.Clone, r.v.Node) }, r.isOurs)
+	return cli.RemoveOnce(ctx, r.crm.CIB, func(ctx context.Context) error {
+		return r.crm.UnbanAfterRejoin(ctx, r.found.Resource.Clone, r.plan.Node)
+	}, r.isOurs)
 }
 
-func (r *rejoiner) isOurs(l crm.Location) bool { return l.ID == r.v.constraint() }
+// constraint returns the id of the constraint that keeps the resource away from this node.
+func (r *rejoiner) constraint() string { return crm.RejoinID(r.found.Resource.Clone, r.plan.Node) }
+
+func (r *rejoiner) isOurs(l crm.Location) bool { return l.ID == r.constraint() }
 
 // awaitStopped waits until Pacemaker has stopped the instance and none of its processes is left.
 func (r *rejoiner) awaitStopped(ctx context.Context) error {
@@ -60,7 +65,7 @@ func (r *rejoiner) awaitStopped(ctx context.Context) error {
 	missing, err := r.Await(ctx, wait, func(ctx context.Context) (missing, fatal error) {
 		state, err := r.state(ctx)
 		processes, runErr := r.queries().Processes(ctx)
-		switch placed, runs := state.On(resource.Name, r.v.Node); {
+		switch placed, runs := state.On(resource.Name, r.plan.Node); {
 		case err != nil:
 			return err, nil
 		case runs && placed.Role != crm.RoleStopped:

@@ -16,12 +16,12 @@ func (r *rejoiner) rebuild(ctx context.Context) error {
 	if err := r.awaitStopped(ctx); err != nil {
 		return err
 	}
-	if r.v.Way != assess.BySweep {
+	if r.plan.Way != assess.BySweep {
 		if err := r.awaitOffList(ctx); err != nil {
 			return err
 		}
 	}
-	if r.begun = true; r.v.InPlace {
+	if r.begun = true; r.plan.InPlace {
 		return r.rebuildInPlace(ctx)
 	}
 	if err := r.rebuildBeside(ctx); err != nil {
@@ -35,10 +35,10 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 	if err := r.work.TakeBack(); err != nil {
 		return err
 	}
-	if r.v.Way != assess.BySweep {
+	if r.plan.Way != assess.BySweep {
 		r.archive(ctx)
 	}
-	switch r.v.Way {
+	switch r.plan.Way {
 	case assess.BySweep:
 		r.say("removes %s", r.work.Dir())
 		unfinished, err := r.work.Beside().Abandon()
@@ -58,8 +58,9 @@ func (r *rejoiner) rebuildBeside(ctx context.Context) (err error) {
 		return err
 	}
 	r.say("puts the new data in place, with this node's own files")
-	if r.v.Kept, err = r.work.Beside().Finish(r.v.Keep, r.Call.Now()); (err == nil || r.v.Kept != "") && r.found.Archives {
-		r.v.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
+	if r.result.Kept, err = r.work.Beside().Finish(r.plan.Keep, r.Call.Now()); (err == nil || r.result.Kept != "") &&
+		r.found.Archives {
+		r.result.Partial = lastWALFile(r.found.End, r.found.Disk.ControlData)
 	}
 	return err
 }
@@ -71,7 +72,7 @@ func (r *rejoiner) cleanUp(err error, abandon func() (unfinished bool, err error
 	unfinished, left := abandon()
 	switch {
 	case unfinished || left != nil:
-		r.v.HalfDone, r.v.Placed = r.work.Dir(), r.work.Placed()
+		r.result.HalfDone, r.result.Placed = r.work.Dir(), r.work.Placed()
 		return cmp.Or(errors.Join(err, left), errNotWhole)
 	case err != nil && !r.work.Placed(): // once they are placed, only the cleanup can have failed, and it has succeeded now
 		return err
@@ -82,10 +83,10 @@ func (r *rejoiner) cleanUp(err error, abandon func() (unfinished bool, err error
 
 // makeData makes the new data as planned, and falls back to a new copy if pg_rewind fails.
 func (r *rejoiner) makeData(ctx context.Context) error {
-	if r.v.Way == assess.ByRewind {
+	if r.plan.Way == assess.ByRewind {
 		err := r.rewind(ctx)
 		if err == nil {
-			r.v.Used = assess.ByRewind
+			r.result.Used = assess.ByRewind
 			return nil
 		}
 		if err := r.cloneInstead(ctx, err); err != nil {
@@ -95,10 +96,10 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 			return err
 		}
 	}
-	if r.v.Backup != "" {
+	if r.plan.Backup != "" {
 		return r.restore(ctx)
 	}
-	if r.v.NoRoom {
+	if r.plan.NoRoom {
 		if err := r.drop(ctx); err != nil {
 			return err
 		}
@@ -110,7 +111,7 @@ func (r *rejoiner) makeData(ctx context.Context) error {
 
 // runBaseBackup shows the progress of a pg_basebackup into dir, and notes its result.
 func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
-	r.say("pg_basebackup copies %s to %s%s", r.v.Primary, dir, r.checkpointText())
+	r.say("pg_basebackup copies %s to %s%s", r.plan.Primary, dir, r.checkpointText())
 	r.meter.Start("fetched")
 	if err := run(); err != nil {
 		if errors.Is(err, pgrejoin.ErrStalled) && r.meter.Done == 0 {
@@ -118,7 +119,7 @@ func (r *rejoiner) runBaseBackup(dir string, run func() error) error {
 		}
 		return err
 	}
-	r.v.Used, r.v.Copied = assess.ByClone, r.meter.Done
+	r.result.Used, r.result.Copied = assess.ByClone, r.meter.Done
 	r.meter.End()
 	return nil
 }
@@ -131,23 +132,23 @@ func (r *rejoiner) restore(ctx context.Context) error {
 	if err := r.beforeRestore(ctx); err != nil {
 		return err
 	}
-	r.say("%s restores its last backup to %s", r.v.Backup, r.work.Dir())
-	if err := r.work.Beside().Restore(ctx, r.v.FromBackup, r.v.Node, stallWait); err != nil {
+	r.say("%s restores its last backup to %s", r.plan.Backup, r.work.Dir())
+	if err := r.work.Beside().Restore(ctx, r.plan.FromBackup, r.plan.Node, stallWait); err != nil {
 		return err
 	}
-	r.v.Used = assess.ByClone
+	r.result.Used = assess.ByClone
 	return nil
 }
 
 // beforeRestore hands the old data to a delta restore, or removes them if there is no room for both.
 func (r *rejoiner) beforeRestore(ctx context.Context) error {
 	switch {
-	case r.v.DeltaRestore:
+	case r.plan.DeltaRestore:
 		return r.work.Beside().Take()
-	case !r.v.NoRoom:
+	case !r.plan.NoRoom:
 		return nil
 	}
-	if err := r.work.Beside().FindBackup(ctx, r.v.FromBackup); err != nil {
+	if err := r.work.Beside().FindBackup(ctx, r.plan.FromBackup); err != nil {
 		return err
 	}
 	r.say("removes the old data")
@@ -177,14 +178,16 @@ func (r *rejoiner) verifyBackup(ctx context.Context) error {
 		err = r.preventedBy(all)
 	}
 	if err != nil {
-		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w", r.v.Primary, err)
+		return fmt.Errorf("%s would not give pg_basebackup what it needs, and the old data were not removed for it: %w",
+			r.plan.Primary, err)
 	}
 	return nil
 }
 
 // readTrialBackup reads a whole base backup, and throws it away.
 func (r *rejoiner) readTrialBackup(ctx context.Context) error {
-	r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files", r.v.Primary)
+	r.say("reads a base backup of %s as a trial, since the role in primary_conninfo may not try its files",
+		r.plan.Primary)
 	if err := r.readBackup(ctx); err != nil {
 		return fmt.Errorf("%w: %w", err, errPrevented)
 	}
@@ -196,5 +199,5 @@ func (r *rejoiner) checkpointText() string {
 	if r.checkpoint {
 		return ""
 	}
-	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.v.Primary, checkpointHint)
+	return fmt.Sprintf("; it waits for a checkpoint of %s first, some minutes (%s)", r.plan.Primary, checkpointHint)
 }

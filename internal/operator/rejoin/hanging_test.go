@@ -46,7 +46,7 @@ func TestRejoinOnStorageThatHangs(t *testing.T) {
 	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
+	require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome)
 	require.NotContains(t, w.Calls(), "pg_basebackup")
 	w.requireBanRemoved()
 	w.requireDataUnchanged()

@@ -15,11 +15,11 @@ import (
 func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 	work := r.work.InPlace()
 	err := r.changeInPlace(ctx, work)
-	if err == nil && (r.v.Way != assess.BySweep || r.found.DataDirState.Filled) {
+	if err == nil && (r.plan.Way != assess.BySweep || r.found.DataDirState.Filled) {
 		r.say("puts this node's own files back")
-		kept := &r.v.KeptWAL
-		if r.v.keptSafetyCopy = work.SafetyCopy() != ""; r.v.keptSafetyCopy {
-			kept = &r.v.Kept
+		kept := &r.result.KeptWAL
+		if r.result.keptSafetyCopy = work.SafetyCopy() != ""; r.result.keptSafetyCopy {
+			kept = &r.result.Kept
 		}
 		*kept, err = work.Finish(r.Call.Now())
 	} else if err != nil {
@@ -30,7 +30,7 @@ func (r *rejoiner) rebuildInPlace(ctx context.Context) error {
 
 // changeInPlace saves what only this node has, and runs pg_rewind, or pg_basebackup if that is planned or pg_rewind fails.
 func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
-	if r.v.Way == assess.BySweep {
+	if r.plan.Way == assess.BySweep {
 		return nil
 	}
 	if r.found.DataDirState.Aside != "" {
@@ -39,7 +39,7 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 		}
 	}
 	r.archive(ctx)
-	if r.v.Way == assess.ByRewind {
+	if r.plan.Way == assess.ByRewind {
 		if err := r.awaitCheckpoint(ctx, checkpointRequested); err != nil { // it runs during the crash recovery
 			return err
 		}
@@ -51,8 +51,8 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 	if err := work.Begin(ctx, save, r.found.UpstreamSQL.Locations); err != nil {
 		return err
 	}
-	if r.v.Way == assess.ByRewind {
-		if err := r.rewindInPlace(ctx, work); err != nil || r.v.Used == assess.ByRewind {
+	if r.plan.Way == assess.ByRewind {
+		if err := r.rewindInPlace(ctx, work); err != nil || r.result.Used == assess.ByRewind {
 			return err
 		}
 	}
@@ -61,9 +61,9 @@ func (r *rejoiner) changeInPlace(ctx context.Context, work InPlaceWork) error {
 
 // walToSave returns the WAL that is kept of the old data: what has diverged, and what the archive has not taken.
 func (r *rejoiner) walToSave() pgrejoin.WALSelection {
-	save := r.v.SavedWAL
+	save := r.plan.SavedWAL
 	if save.Diverged {
-		save.Also = r.v.Unarchived
+		save.Also = r.result.Unarchived
 	}
 	return save
 }
@@ -94,12 +94,12 @@ func (r *rejoiner) rewindInPlace(ctx context.Context, work InPlaceWork) error {
 	defer clearing.Wait()
 	rewind := func(ctx context.Context) error { return work.Rewind(ctx, r.found.From, stallWait, r.meter.Update) }
 	if err := r.runRewind(func() error { return r.whileSourceLasts(ctx, rewind) }); err != nil {
-		if r.v.cloneFinishes && work.Changed() { // with the data put back, the next rewind would fail at the same place
-			r.v.NoClone = ""
+		if r.plan.cloneFinishes && work.Changed() { // with the data put back, the next rewind would fail at the same place
+			r.plan.NoClone = ""
 		}
 		return r.cloneInstead(ctx, err)
 	}
-	r.v.Used = assess.ByRewind
+	r.result.Used = assess.ByRewind
 	return nil
 }
 

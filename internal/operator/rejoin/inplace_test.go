@@ -64,8 +64,8 @@ func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 	require.NoError(w.T, err)
 	state.Free, state.FreeInside = 20*operatortest.Gigabyte, 20*operatortest.Gigabyte
 	w.r.found.DataDirState, w.r.ready = state, false
-	w.r.v = View{rejoinPlan: planRejoin(w.r.found, o), Resource: "pgsqld-clone", primitive: "pgsqld"}
-	require.False(w.T, w.r.v.Refused, "%v", w.r.v.Checks)
+	w.r.plan, w.r.result = planRejoin(w.r.found, o), rejoinResult{}
+	require.False(w.T, w.r.plan.Refused, "%v", w.r.plan.Checks)
 	w.out.Reset()
 	_, err = w.r.execute(w.T.Context(), nil)
 	require.NoError(w.T, err)
@@ -76,7 +76,7 @@ func (w *rejoinFixture) rejoinWith(o rejoinOptions) string {
 // requireRepairedInPlace asserts that the data have this node's own files, and that only the diverged WAL is left beside them.
 func (w *rejoinFixture) requireRepairedInPlace() {
 	w.T.Helper()
-	require.Equal(w.T, procedure.OutcomeDone, w.r.v.Outcome, w.out.String())
+	require.Equal(w.T, procedure.OutcomeDone, w.r.result.Outcome, w.out.String())
 	for file, want := range map[string]bool{"standby.signal": true, "conf.d/mine.conf": true, "theirs.conf": false, "pgsqlms-clone": false} {
 		_, err := os.Lstat(filepath.Join(w.data, file))
 		require.Equal(w.T, want, err == nil, file)
@@ -86,7 +86,7 @@ func (w *rejoinFixture) requireRepairedInPlace() {
 	require.Equal(w.T, "15\n", string(text))
 	beside, err := filepath.Glob(w.data + "?*/*/*")
 	require.NoError(w.T, err)
-	kept := w.r.v.KeptWAL + "/pg_wal/"
+	kept := w.r.result.KeptWAL + "/pg_wal/"
 	require.Equal(w.T, []string{kept + "00000002.history", kept + forkSegment}, beside)
 	require.NoDirExists(w.T, w.data+datadir.RejoinSuffix)
 }
@@ -97,7 +97,7 @@ func TestRejoinRewindsInPlace(t *testing.T) {
 	w.requireRepairedInPlace()
 	require.Contains(t, said, "n1 streams from n3")
 	require.Contains(t, said, "the WAL that only this node had is kept in")
-	require.Equal(t, assess.ByRewind, w.r.v.Used)
+	require.Equal(t, assess.ByRewind, w.r.result.Used)
 	require.Contains(t, w.Calls(), "postgres --single -D "+w.data+" -c wal_keep_size=")
 	require.NotContains(t, w.Calls(), "pg_basebackup")
 	require.FileExists(t, filepath.Join(w.data, "base/1/1"))
@@ -132,7 +132,7 @@ func TestRejoinClonesInPlaceIfTheRewindFails(t *testing.T) {
 			w.setRewindScript(script)
 			require.Contains(t, w.rejoinWith(rejoinOptions{inPlace: true}), "pg_rewind cannot")
 			w.requireRepairedInPlace()
-			require.Equal(t, assess.ByClone, w.r.v.Used)
+			require.Equal(t, assess.ByClone, w.r.result.Used)
 			require.NoFileExists(t, filepath.Join(w.data, "base/1/1"))
 			require.FileExists(t, filepath.Join(w.data, "pg_wal/new"))
 		})
@@ -171,7 +171,7 @@ func TestRejoinInPlaceIsFinishedByTheNext(t *testing.T) {
 		w := newInPlaceFixture(t)
 		w.setRewindScript(rewindBegins + rewindLosesPrimary)
 		said := w.rejoinWith(rejoinOptions{inPlace: true})
-		require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
+		require.Equal(t, procedure.OutcomeFailed, w.r.result.Outcome)
 		require.Contains(t, said, "PostgreSQL is not started on n1 until it is done")
 		require.Contains(t, said, "pgsqlms rejoin, on n1")
 		require.NotContains(t, said, "is unchanged")
@@ -180,7 +180,7 @@ func TestRejoinInPlaceIsFinishedByTheNext(t *testing.T) {
 
 		w.rejoinWith(next)
 		w.requireRepairedInPlace()
-		require.Equal(t, assess.ByClone, w.r.v.Used)
+		require.Equal(t, assess.ByClone, w.r.result.Used)
 	}
 }
 
@@ -217,7 +217,8 @@ func TestRejoinInPlaceMovesDataBackFirst(t *testing.T) {
 		return w.out.Write(text)
 	})
 	require.Contains(t, w.rejoinWith(rejoinOptions{inPlace: true}), "archive_command gets")
-	require.FileExists(t, filepath.Join(w.r.v.KeptWAL, "pg_wal/000000020000000000000016"), "which the archive has not taken")
+	require.FileExists(t, filepath.Join(w.r.result.KeptWAL, "pg_wal/000000020000000000000016"),
+		"which the archive has not taken")
 }
 
 func TestThePlanChoosesTheSavedWAL(t *testing.T) {

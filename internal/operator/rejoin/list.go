@@ -20,15 +20,16 @@ const listWait = time.Minute
 // changes the list then, and the election may need the vote of this node, which is kept down.
 func (r *rejoiner) awaitOffList(ctx context.Context) error {
 	others := slices.DeleteFunc(r.found.State.NotStopped(r.found.Resource.Name), func(node string) bool { // closed standbys vote, too
-		return node == r.v.Node || node == r.found.Source
+		return node == r.plan.Node || node == r.found.Source
 	})
-	if survey.Parameters(r.found.Resource).Sync == "" || !electionNeeds(r.found.CIB.Record(r.found.Resource.Name), r.v.Node, others) {
+	if survey.Parameters(r.found.Resource).Sync == "" ||
+		!electionNeeds(r.found.CIB.Record(r.found.Resource.Name), r.plan.Node, others) {
 		return nil
 	}
-	r.say("waits until %s has left the synchronous list", r.v.Node)
+	r.say("waits until %s has left the synchronous list", r.plan.Node)
 	missing, err := r.Await(ctx, listWait, func(ctx context.Context) (missing, fatal error) {
 		cib, err := survey.Bounded(ctx, survey.ToolWait, r.crm.CIB)
-		if err == nil && !electionNeeds(cib.Record(r.found.Resource.Name), r.v.Node, others) {
+		if err == nil && !electionNeeds(cib.Record(r.found.Resource.Name), r.plan.Node, others) {
 			return nil, nil
 		}
 		if state, err := r.state(ctx); err == nil {
@@ -37,7 +38,7 @@ func (r *rejoiner) awaitOffList(ctx context.Context) error {
 		return procedure.ErrNotYet, nil
 	})
 	if missing != nil && ctx.Err() == nil {
-		r.say("%s is still listed: a failover waits until it has new data", r.v.Node)
+		r.say("%s is still listed: a failover waits until it has new data", r.plan.Node)
 	}
 	if err != nil {
 		return fmt.Errorf("%w; nothing was done", err)

@@ -39,7 +39,7 @@ func (r *rejoiner) lock(ctx context.Context, planned *planLock) (current bool, e
 		r.work, err = r.node.Lock(r.found.Instance)
 		return false, err
 	}
-	return r.Call.Now().Sub(r.found.Taken) < planValidity && !r.v.OnlyRelease && ctx.Err() == nil, nil
+	return r.Call.Now().Sub(r.found.Taken) < planValidity && !r.plan.OnlyRelease && ctx.Err() == nil, nil
 }
 
 // yieldToOtherRejoin fails the command before its plan is shown, if another rejoin is under way. The plan would take that one's work

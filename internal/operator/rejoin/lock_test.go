@@ -41,9 +41,9 @@ func TestWhichPlanIsCheckedAgain(t *testing.T) {
 		w.r.Call.Now, w.r.found.Taken = func() time.Time { return now }, now.Add(-c.age)
 		w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) {
 			again = true
-			return w.r.found, w.r.v.rejoinPlan, nil
+			return w.r.found, w.r.plan, nil
 		}
-		if w.r.v.OnlyRelease = c.onlyRelease; c.locked {
+		if w.r.plan.OnlyRelease = c.onlyRelease; c.locked {
 			found.lock = lockOf(t, found.Instance)
 		}
 		require.True(t, r.attempt(t.Context(), found).Final, "%s: %s", name, w.out.String())
@@ -75,7 +75,7 @@ func TestALockedPlanThatIsNotExecuted(t *testing.T) {
 	w.r.found.Taken = time.Now()
 	_, err := w.r.execute(interrupted, lockOf(t, found.Instance))
 	require.NoError(t, err)
-	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
+	require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome)
 	require.NoFileExists(t, filepath.Join(w.Dir, "calls"))
 	requireUnlocked(t, found.Instance)
 }
@@ -94,7 +94,7 @@ func TestTheRepairProcessKeepsTheLockOnlyForARepair(t *testing.T) {
 func TestTheCommandExecutesUnderTheLockOfItsPlan(t *testing.T) {
 	w := newRejoinFixture(t)
 	p := newRejoinProcedure(w.r.Call, procedure.Consent{Yes: true}, rejoinOptions{}, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")))
-	p.found, p.v = plannedRejoin{facts: w.r.found, lock: lockOf(t, w.r.found.Instance)}, w.r.v
+	p.found = plannedRejoin{facts: w.r.found, plan: w.r.plan, lock: lockOf(t, w.r.found.Instance)}
 	p.found.facts.Taken = time.Now()
 	w.Write("mon", w.promoted("n2"))
 	_, err := p.Execute(t.Context())

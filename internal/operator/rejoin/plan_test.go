@@ -500,7 +500,7 @@ func TestRejoinTakesDataFromNoPrimaryThatIsLost(t *testing.T) {
 		f := divergedFacts(t)
 		c.change(&f)
 		node, who := assess.SourceNode(&f.Survey), assess.WhoIsPromoted(diagnosis.Of(f.Survey))
-		r := rejoiner{found: divergedFacts(t), v: View{rejoinPlan: rejoinPlan{Primary: "n3"}}}
+		r := rejoiner{found: divergedFacts(t), plan: rejoinPlan{Primary: "n3"}}
 		r.found.CIB = f.CIB
 		err := r.stillPrimary(f.State)
 		if c.says == "" {

@@ -79,9 +79,7 @@ func (p *rejoinProcedure) Plan(ctx context.Context) (procedure.Outcome, error) {
 	var err error
 	p.found, err = planForRejoin(ctx, p.s, p.o, p.c.Now, idle)
 	facts, plan := p.found.facts, p.found.plan
-	p.v = View{
-		rejoinPlan: plan, Taken: facts.Taken, Resource: facts.Resource.Clone, primitive: facts.Resource.Name, DryRun: p.dryRun,
-	}
+	p.v = View{rejoinPlan: plan, Taken: facts.Taken, Resource: facts.Resource.Clone, DryRun: p.dryRun}
 	switch {
 	case errors.Is(err, survey.ErrHangs):
 		p.v.rejoinPlan = rejoinPlan{Node: facts.Node, Primary: facts.Source, Checks: diagnosis.Findings{}, Steps: []string{}}
@@ -105,10 +103,13 @@ func (p *rejoinProcedure) Recheck(context.Context) (procedure.Outcome, error) {
 }
 
 func (p *rejoinProcedure) Execute(ctx context.Context) (cli.ExitCode, error) {
-	return newRejoiner(p.c, p.s, p.o, p.found.facts, p.v).execute(ctx, p.found.lock)
+	return newRejoiner(p.c, p.s, p.o, p.found.facts, p.found.plan).execute(ctx, p.found.lock)
 }
 
-func (p *rejoinProcedure) End(o procedure.Outcome) (cli.ExitCode, error) { return p.v.end(p.c, o) }
+func (p *rejoinProcedure) End(o procedure.Outcome) (cli.ExitCode, error) {
+	p.v.Outcome = o
+	return p.v.end(p.c)
+}
 
 // plannedRejoin is a plan with the facts from which it was made.
 type plannedRejoin struct {

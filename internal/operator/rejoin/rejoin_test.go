@@ -36,7 +36,8 @@ import (
 // The closing text of each outcome.
 func TestRejoinEndings(t *testing.T) {
 	var b strings.Builder
-	base := View{rejoinPlan: rejoinPlan{Node: "n1", Primary: "n3"}, Resource: "pgsqld-clone", primitive: "pgsqld", Cleared: true, Seconds: 83}
+	base := View{rejoinPlan: rejoinPlan{Node: "n1", Primary: "n3"}, Resource: "pgsqld-clone"}
+	base.Cleared, base.Seconds = true, 83
 	show := func(change func(v *View)) {
 		v := base
 		change(&v)
@@ -127,16 +128,16 @@ while [ -e "$d/hang" ]; do touch "$d/hanging"; sleep 0.05; done`)
 	f.Instance.Instance = pg.New(pg.Config{
 		BinDir: w.Dir, PGData: w.data, Host: w.Dir, Port: 5432, User: command.User{Name: me.Username, UID: uint32(uid), Home: w.Dir},
 	})
-	v := View{rejoinPlan: planRejoin(f, rejoinOptions{clone: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
-	require.False(t, v.Refused)
-	w.r = newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, f, v)
+	plan := planRejoin(f, rejoinOptions{clone: true})
+	require.False(t, plan.Refused)
+	w.r = newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, f, plan)
 	w.r.Every = 10 * time.Millisecond
 	w.r.askSource = func(context.Context) (remote.Source, error) { return f.Upstream, nil }
 	w.r.tryBackup = func(context.Context) error { return nil }
 	w.r.tryFiles = func(context.Context) ([]pgrejoin.Obstacle, error) { return nil, nil }
 	w.r.readBackup = func(context.Context) error { return nil }
 	w.r.look = func(context.Context) (survey.Survey, error) { return w.r.found.Survey, nil }
-	w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) { return w.r.found, w.r.v.rejoinPlan, nil }
+	w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) { return w.r.found, w.r.plan, nil }
 	return w
 }
 
@@ -164,13 +165,13 @@ func TestRejoinPutsNewDataInPlace(t *testing.T) {
 	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome, w.out.String())
-	require.True(t, w.r.v.Placed)
+	require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome, w.out.String())
+	require.True(t, w.r.result.Placed)
 	require.Contains(t, w.out.String(), "n1 has new data, and Pacemaker starts it")
 	require.NotContains(t, w.out.String(), "is unchanged")
 	w.requireBanRemoved()
 	require.Contains(t, w.Calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
-	require.FileExists(t, filepath.Join(w.r.v.Kept, "base/1/1"), "the old data is kept")
+	require.FileExists(t, filepath.Join(w.r.result.Kept, "base/1/1"), "the old data is kept")
 	for file, want := range map[string]bool{
 		"base/1": true, "base/1/1": false, "standby.signal": true, "conf.d/mine.conf": true, "postgresql.auto.conf": true, "theirs.conf": false,
 	} {
@@ -185,12 +186,12 @@ func TestRejoinPutsNewDataInPlace(t *testing.T) {
 
 func TestRejoinDiscardsOldData(t *testing.T) {
 	w := newRejoinFixture(t)
-	w.r.v.Keep, w.r.v.NoRoom = false, true
+	w.r.plan.Keep, w.r.plan.NoRoom = false, true
 	ctx, cancel := context.WithCancel(t.Context())
 	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
-	require.Empty(t, w.r.v.Kept)
+	require.Empty(t, w.r.result.Kept)
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
 	require.NoFileExists(t, filepath.Join(w.data, "base/1/1"))
 	left, err := filepath.Glob(w.data + "?*")
@@ -201,14 +202,15 @@ func TestRejoinDiscardsOldData(t *testing.T) {
 // Old data are not removed for a copy that the primary would not give.
 func TestRejoinDropsNothingForNoCopy(t *testing.T) {
 	w := newRejoinFixture(t)
-	w.r.v.Keep, w.r.v.NoRoom = false, true
+	w.r.plan.Keep, w.r.plan.NoRoom = false, true
 	w.r.tryBackup = func(context.Context) error {
 		return fmt.Errorf("a second connection for replication: %w", serverError{errors.New("too many clients"), "53300"})
 	}
 	code, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Contains(t, w.r.v.Reason, "n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second connection for replication: too many clients")
+	require.Contains(t, w.r.result.Reason,
+		"n3 would not give pg_basebackup what it needs, and the old data were not removed for it: a second connection for replication: too many clients")
 	require.NotContains(t, w.Calls(), "pg_basebackup")
 	w.requireBanRemoved()
 	w.requireDataUnchanged()
@@ -226,7 +228,7 @@ func TestRejoinLeavesAllAsItWas(t *testing.T) {
 			stop()
 			require.NoError(t, err)
 			require.Equal(t, cli.ExitUnknown, code)
-			require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
+			require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome)
 			require.Contains(t, w.out.String(), "the data of n1 is unchanged")
 			w.requireBanRemoved()
 			w.requireDataUnchanged()
@@ -379,13 +381,13 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 		w.r.replan = func(context.Context) (assess.Facts, rejoinPlan, error) {
 			_, err := w.r.found.Instance.LockRejoin()
 			require.ErrorIs(t, err, pgrejoin.ErrRejoining, "nobody else begins meanwhile")
-			p := w.r.v.rejoinPlan
+			p := w.r.plan
 			err = c.now(&p)
 			return w.r.found, p, err
 		}
 		code, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
-		require.Equal(t, c.outcome, w.r.v.Outcome, name)
+		require.Equal(t, c.outcome, w.r.result.Outcome, name)
 		require.Equal(t, c.code, code, name)
 		require.Contains(t, strings.Join(strings.Fields(w.out.String()), " "), c.says, name)
 		require.NoFileExists(t, filepath.Join(w.Dir, "calls"), name)
@@ -396,7 +398,7 @@ func TestRejoinLooksAgainAfterTheQuestion(t *testing.T) {
 	cancel()
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
-	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
+	require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome)
 	require.NoFileExists(t, filepath.Join(w.Dir, "calls"))
 }
 
@@ -406,7 +408,8 @@ func TestRejoinLooksAgainAtAll(t *testing.T) {
 	c := &cli.Call{Process: cli.Process{Environ: []string{"HA_SBIN_DIR=" + w.Dir}}, Output: cli.OutputText, Now: time.Now}
 	w.Tool("crm_node", "echo n1")
 	w.Tool("cibadmin", `echo '<cib><configuration><resources/></configuration></cib>'`)
-	_, _, err := newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, w.r.found, w.r.v).replan(t.Context())
+	_, _, err := newRejoiner(c, localSystem(survey.NewSurveyor(c.Environ, c.Resource)), rejoinOptions{}, w.r.found,
+		w.r.plan).replan(t.Context())
 	require.ErrorContains(t, err, "the cluster has no resource")
 }
 
@@ -502,7 +505,7 @@ func TestRejoinReleases(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.Write("constraint", "")
 	w.running()
-	w.r.v.Way, w.r.v.OnlyRelease = assess.BySweep, true
+	w.r.plan.Way, w.r.plan.OnlyRelease = assess.BySweep, true
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
 	defer cancel()
 	w.WhenFileExists("cleaned", cancel)
@@ -529,7 +532,7 @@ func TestRejoinForgetsFailuresWhenInterrupted(t *testing.T) {
 	code, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
 	require.Equal(t, cli.ExitUnknown, code)
-	require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome, w.out.String())
+	require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome, w.out.String())
 	require.Contains(t, w.Calls(), "crm_resource --cleanup --resource pgsqld --node n1\n")
 	require.NoDirExists(t, w.data+".pgsqlms-rejoin")
 }
@@ -556,7 +559,7 @@ func TestRejoinGivesNoPassphraseAway(t *testing.T) {
 // the next one.
 func TestRejoinHalfDone(t *testing.T) {
 	w := newRejoinFixture(t)
-	w.r.v.Keep, w.r.v.NoRoom = false, true
+	w.r.plan.Keep, w.r.plan.NoRoom = false, true
 	w.Tool("pg_basebackup", `exit 1`)
 	_, err := w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
@@ -570,7 +573,8 @@ func TestRejoinHalfDone(t *testing.T) {
 	w.Tool("pg_basebackup", `for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; echo 15 > "$t/PG_VERSION"`)
 	ctx, cancel := context.WithCancel(t.Context())
 	w.WhenFileExists("cleaned", cancel)
-	again := newRejoiner(w.r.Call, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")), rejoinOptions{}, w.r.found, w.r.v)
+	again := newRejoiner(w.r.Call, localSystem(survey.NewSurveyor(w.r.Call.Environ, "")), rejoinOptions{}, w.r.found,
+		w.r.plan)
 	again.askSource, again.tryBackup, again.tryFiles, again.replan = w.r.askSource, w.r.tryBackup, w.r.tryFiles, w.r.replan
 	_, err = again.execute(ctx, nil)
 	require.NoError(t, err)
@@ -582,7 +586,7 @@ func TestRejoinHalfDone(t *testing.T) {
 func TestRejoinSweeps(t *testing.T) {
 	w := newRejoinFixture(t)
 	require.NoError(t, os.MkdirAll(w.data+".pgsqlms-rejoin/old/base", 0o700))
-	w.r.v.Way = assess.BySweep
+	w.r.plan.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
 	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
@@ -595,7 +599,7 @@ func TestRejoinSweeps(t *testing.T) {
 	require.NoError(t, os.Remove(filepath.Join(w.data, "global/pg_control")))
 	require.NoError(t, os.Mkdir(w.data+".pgsqlms-rejoin", 0o700))
 	require.NoError(t, os.WriteFile(w.data+".pgsqlms-rejoin/own.complete", nil, 0o600))
-	w.r.v.Way = assess.BySweep
+	w.r.plan.Way = assess.BySweep
 	_, err = w.r.execute(t.Context(), nil)
 	require.NoError(t, err)
 	require.Contains(t, w.out.String(), "the data are not whole")

@@ -99,8 +99,8 @@ func RepairOn(ctx context.Context, s RepairSystem, show nodereport.StatusWriter)
 func runRepair(ctx context.Context, c *cli.Call, s RepairSystem) cli.ExitCode {
 	c.Stdout = logLines{s.Log}
 	r := &repairer{c: c, s: s.System, join: s.Join, log: s.Log, journal: s.Journal, resource: s.Request.Instance, node: s.Request.Node(), began: c.Now()}
-	r.rejoin = func(found repairSurvey, v View) *rejoiner {
-		return newRejoiner(c, r.s, found.options, found.Facts, v)
+	r.rejoin = func(found repairSurvey) *rejoiner {
+		return newRejoiner(c, r.s, found.options, found.Facts, found.plan)
 	}
 	stop := r.showLife(ctx)
 	code := r.run(ctx)
@@ -150,7 +150,7 @@ type repairer struct {
 
 	patience time.Duration // for the queries of the next survey, and of the repair that follows it
 
-	rejoin func(repairSurvey, View) *rejoiner // tests replace it
+	rejoin func(repairSurvey) *rejoiner // tests replace it
 }
 
 // run surveys and repairs until the standby streams, the process gives up, or ctx ends.
@@ -311,32 +311,34 @@ func (r *repairer) attempt(ctx context.Context, found repairSurvey) repair.Verdi
 		return repair.Verdict{Reason: "the journal cannot be written: " + console.FirstLine(err)}
 	}
 	r.setStatus(ctx, found, election.StatusRepair.Text(fmt.Sprintf(" since %s (%s)", console.Time(entry.Time), found.plan.Way)))
-	v := View{rejoinPlan: found.plan, Taken: found.Taken, Resource: found.Resource.Clone, primitive: found.Resource.Name}
-	w := r.rejoin(found, v)
+	w := r.rejoin(found)
 	_, err := w.execute(ctx, found.lock)
 	if err != nil {
 		r.log.Infof("repair: %v", err)
 	}
-	entry.Took, entry.Text = r.c.Now().Sub(entry.Time), w.v.Reason
-	if w.v.unchanged || w.v.prevented && w.v.Way == found.plan.Way { // the plan changed, or another rejoin was faster: this does not count as an attempt
+	entry.Took, entry.Text = r.c.Now().Sub(entry.Time), w.result.Reason
+	if w.result.unchanged || w.result.prevented && w.plan.Way == found.plan.Way {
+		// The plan changed, or another rejoin was faster: this does not count as an attempt.
 		entry.Repair, entry.Diverged = nil, nil
 	} else {
 		// While the work directory of an interrupted repair is left, that repair has not ended. The next attempt would
 		// otherwise take the directory for that of a person's rejoin, and leave the node alone.
 		stillInterrupted := found.DataDirState.Unfinished && !w.begun
-		ended := ctx.Err() == nil && w.v.Cleared && !stillInterrupted
+		ended := ctx.Err() == nil && w.result.Cleared && !stillInterrupted
 		entry.Repair = &past.Repair{
-			Way: string(cmp.Or(w.v.Used, found.plan.Way)), Ended: ended, Streams: w.v.Outcome == procedure.OutcomeDone,
-			Kept: w.v.kept(), OnlyWAL: w.v.KeptWAL != "", Timeline: found.Upstream.End.Timeline, SourceLost: w.v.sourceLost,
+			Way: string(cmp.Or(w.result.Used, found.plan.Way)), Ended: ended,
+			Streams: w.result.Outcome == procedure.OutcomeDone,
+			Kept:    w.result.kept(), OnlyWAL: w.result.KeptWAL != "", Timeline: found.Upstream.End.Timeline,
+			SourceLost: w.result.sourceLost,
 		}
 	}
-	if w.v.Outcome == procedure.OutcomeDone {
+	if w.result.Outcome == procedure.OutcomeDone {
 		r.shown = "" // the rejoin has cleared it
 		r.releaseSafetyCopies(found, entry.Repair)
 	}
 	r.record(ctx, found, entry)
-	if w.v.Outcome != procedure.OutcomeDone {
-		return repair.Verdict{Reason: cmp.Or(w.v.Reason, string(w.v.Outcome))}
+	if w.result.Outcome != procedure.OutcomeDone {
+		return repair.Verdict{Reason: cmp.Or(w.result.Reason, string(w.result.Outcome))}
 	}
 	r.log.Warnf("this node's standby was repaired automatically (%s): %s", entry.Repair.Way, repairText(entry))
 	r.runHooks(ctx, found, repairEvent{kind: eventRepaired, entry: entry})

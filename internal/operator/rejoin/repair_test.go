@@ -137,9 +137,9 @@ func newRepairFixture(t *testing.T) (w *rejoinFixture, r *repairer, found repair
 	journal := filepath.Join(t.TempDir(), "pgsqld.journal") // whose directory is locked, as that of the data is
 	r = &repairer{
 		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
-		journal: journalFiles{journal, journal + ".recent"}, rejoin: func(repairSurvey, View) *rejoiner { return w.r },
+		journal: journalFiles{journal, journal + ".recent"}, rejoin: func(repairSurvey) *rejoiner { return w.r },
 	}
-	return w, r, repairSurvey{Situation: repair.Situation{Facts: w.r.found}, plan: w.r.v.rejoinPlan}
+	return w, r, repairSurvey{Situation: repair.Situation{Facts: w.r.found}, plan: w.r.plan}
 }
 
 func TestRepairMakesNewData(t *testing.T) {
@@ -151,10 +151,13 @@ func TestRepairMakesNewData(t *testing.T) {
 	require.NoError(t, err)
 	all := past.Repairs(journal)
 	require.Len(t, all, 1)
-	require.Equal(t, past.Repair{Way: "clone", Ended: true, Streams: true, Kept: w.r.v.Kept, Timeline: 3}, *all[0].Repair)
+	require.Equal(t, past.Repair{Way: "clone", Ended: true, Streams: true, Kept: w.r.result.Kept, Timeline: 3},
+		*all[0].Repair)
 	require.Equal(t, uint64(162472), all[0].Diverged.Bytes)
-	require.FileExists(t, filepath.Join(w.r.v.Kept, "base/1/1"), "what only this node had")
-	require.Contains(t, w.out.String(), "162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data is kept in "+w.r.v.Kept)
+	require.FileExists(t, filepath.Join(w.r.result.Kept, "base/1/1"), "what only this node had")
+	require.Contains(t, w.out.String(),
+		"162472 bytes of WAL after 0/1742228 on timeline 2 are not the primary's; the old data is kept in "+
+			w.r.result.Kept)
 }
 
 // The constraint of a rejoin that cannot be resumed is removed, unless its process lives.
@@ -216,7 +219,8 @@ func TestRepairIsNotedInTheCIB(t *testing.T) {
 	v := explain.HistoryOf(f)
 	require.Len(t, v.Repairs, 2)
 	lost := uint64(162472)
-	require.Equal(t, explain.RepairView{At: v.Repairs[1].At, Node: "n1", Way: "clone", Streams: true, Left: "0/1742228", LostBytes: &lost, Kept: w.r.v.Kept}, v.Repairs[1])
+	require.Equal(t, explain.RepairView{At: v.Repairs[1].At, Node: "n1", Way: "clone", Streams: true, Left: "0/1742228",
+		LostBytes: &lost, Kept: w.r.result.Kept}, v.Repairs[1])
 	require.Regexp(t, `n1: 2020-01-0.*, rewind: failed: no room`, v.Text(console.Style{Columns: console.LeastColumns}))
 
 	f.Journal, err = r.journal.Read()
@@ -298,7 +302,7 @@ func TestRepairKeepsAsManyAsItIsTold(t *testing.T) {
 		there, err := pgrejoin.Of(found.Instance.Instance).OldData()
 		require.NoError(t, err)
 		require.Len(t, there, left, "repair_keep=%s", keep)
-		require.Contains(t, there, w.r.v.Kept)
+		require.Contains(t, there, w.r.result.Kept)
 	}
 }
 

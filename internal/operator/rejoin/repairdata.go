@@ -89,7 +89,7 @@ func (r *repairer) lastingCloneFailure(ctx context.Context, found repairSurvey) 
 		return ""
 	}
 	found.lock.release()
-	if err := r.rejoin(found, View{}).readBackup(ctx); err != nil {
+	if err := r.rejoin(found).readBackup(ctx); err != nil {
 		return "pg_basebackup would fail: " + console.FirstLine(err)
 	}
 	return ""

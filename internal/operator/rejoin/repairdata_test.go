@@ -139,8 +139,8 @@ func newSoleCopy(t *testing.T, mode string) soleCopy {
 	return soleCopy{w, &repairer{
 		c: w.r.Call, s: localSystem(survey.NewSurveyor(w.r.Call.Environ, "pgsqld")), log: ocf.NewLogger("pgsqlms", "pgsqld", nil, &w.out, true),
 		journal: journalFiles{journal, journal + ".recent"},
-		rejoin: func(found repairSurvey, v View) *rejoiner {
-			w.r.found, w.r.v, w.r.ready = found.Facts, v, false
+		rejoin: func(found repairSurvey) *rejoiner {
+			w.r.found, w.r.plan, w.r.result, w.r.ready = found.Facts, found.plan, rejoinResult{}, false
 			return w.r
 		},
 	}, mode}
@@ -184,16 +184,16 @@ func TestAWayBackIsKeptUntilTheNodeStreams(t *testing.T) {
 			w.setRewindScript(requireSafetyCopy + script)
 			ask := w.r.askSelf
 			w.r.askSelf = func(ctx context.Context) (query.Report, error) {
-				w.requireOldData(w.r.v.Kept)
+				w.requireOldData(w.r.result.Kept)
 				return ask(ctx)
 			}
 			require.Equal(t, repair.Verdict{Final: true}, w.attempt(t.Context()), w.out.String())
 			require.NotContains(t, w.out.String(), "exit code 9")
 			require.NotContains(t, w.out.String(), "the old data is kept")
-			w.r.v.KeptWAL = w.r.v.Kept
+			w.r.result.KeptWAL = w.r.result.Kept
 			w.requireRepairedInPlace()
 			last := past.Repairs(w.survey().Journal)[0].Repair
-			require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
+			require.True(t, last.OnlyWAL && last.Kept == w.r.result.Kept)
 			f := check.Facts{Survey: operatortest.Situation(t, "healthy")}
 			f.OldData = probe.Of(pgrejoin.Of(w.r.found.Instance.Instance).KeptData())
 			require.Contains(t, fmt.Sprint(operatortest.NotOK(check.ViewOf(f).Findings)), "the WAL that only this node had before a rejoin")
@@ -216,7 +216,7 @@ func TestACloneFinishesAHalfDoneRewind(t *testing.T) {
 		w.setRewindScript(c.script)
 		w.r.tryBackup = func(context.Context) error { return c.trial }
 		require.Equal(t, c.clones, w.attempt(t.Context()).Final, "%s: %s", name, w.out.String())
-		require.Equal(t, c.clones, w.r.v.Used == assess.ByClone, name)
+		require.Equal(t, c.clones, w.r.result.Used == assess.ByClone, name)
 		if !c.clones {
 			w.requireOldData(w.data)
 		}
@@ -241,16 +241,16 @@ func TestAWayBackOutlastsItsRepair(t *testing.T) {
 	found := w.survey()
 	found.Disk.State = datadir.StateArchiveRecovery
 	w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{})
-	w.requireOldData(w.r.v.Kept)
+	w.requireOldData(w.r.result.Kept)
 
 	found.plan.Nothing = true
 	forced := found
 	forced.Upstream.History.Ancestors = forced.Upstream.History.Ancestors[:1]
 	w.repairer.withoutAttempt(t.Context(), forced, repair.Verdict{Final: true})
-	w.requireOldData(w.r.v.Kept) // that primary lacks the WAL up to the fork
+	w.requireOldData(w.r.result.Kept) // that primary lacks the WAL up to the fork
 
 	w.repairer.withoutAttempt(t.Context(), found, repair.Verdict{Final: true})
-	require.NoDirExists(t, filepath.Join(w.r.v.Kept, "base"))
+	require.NoDirExists(t, filepath.Join(w.r.result.Kept, "base"))
 	require.True(t, past.Repairs(w.survey().Journal)[0].Repair.OnlyWAL)
 }
 
@@ -276,7 +276,7 @@ func TestAWayBackOutlastsNoLaterRepair(t *testing.T) {
 	w.repairer.withoutAttempt(t.Context(), w.survey(), waits)
 	require.False(t, dir.HasSafetyCopy())
 	last := past.Repairs(w.survey().Journal)[0].Repair
-	require.True(t, last.OnlyWAL && last.Kept == w.r.v.Kept)
+	require.True(t, last.OnlyWAL && last.Kept == w.r.result.Kept)
 }
 
 func TestTheDataArePutBackIfThePrimaryIsLost(t *testing.T) {

@@ -123,7 +123,7 @@ func TestWhichDataAreRecoveredBeforeARewind(t *testing.T) {
 		"diverged WAL that was received": {standby, true, true},
 	} {
 		r, recovered := newRejoinFixture(t).r, false
-		r.node, r.v.Unreplayed = controlledNode{control: c.control}, c.unreplayed
+		r.node, r.plan.Unreplayed = controlledNode{control: c.control}, c.unreplayed
 		require.NoError(t, r.readClean(t.Context()))
 		require.NoError(t, r.recover(t.Context(), func(context.Context) error { recovered = true; return nil }))
 		assert.Equal(t, c.recover, recovered, name)
@@ -288,7 +288,7 @@ func (s showing) State(context.Context) (crm.State, error) { return s.state, nil
 func TestARejoinRemovesItsConstraintAgainIfThatComesBack(t *testing.T) {
 	w := newRejoinFixture(t)
 	w.Write("constraint", "")
-	back := showing{w.r.crm, crm.State{Bans: []crm.Ban{{ID: w.r.v.constraint()}}}}
+	back := showing{w.r.crm, crm.State{Bans: []crm.Ban{{ID: w.r.constraint()}}}}
 	w.r.crm = back
 	require.NoError(t, w.r.superviseStart(t.Context()))
 	require.FileExists(t, filepath.Join(w.Dir, "constraint"), "in a minority")

@@ -28,7 +28,7 @@ func (r *rejoiner) beforeRewind(ctx context.Context) error {
 // readClean finds out whether pg_rewind can take the stopped data as they are.
 func (r *rejoiner) readClean(ctx context.Context) error {
 	control, err := r.queries().RejoinControl(ctx)
-	r.clean = err == nil && !control.NeedsRecovery() && !r.v.Unreplayed
+	r.clean = err == nil && !control.NeedsRecovery() && !r.plan.Unreplayed
 	return err
 }
 
@@ -43,21 +43,21 @@ func (r *rejoiner) cloneInstead(ctx context.Context, why error) error {
 	if ctx.Err() != nil || errors.Is(why, pgrejoin.ErrConnectionLost) || errors.Is(why, pgrejoin.ErrStalled) || errors.Is(why, errPrevented) {
 		return why
 	}
-	if r.v.NoClone != "" {
-		return fmt.Errorf("%w; and a new copy cannot take its place: %s", why, r.v.NoClone)
+	if r.plan.NoClone != "" {
+		return fmt.Errorf("%w; and a new copy cannot take its place: %s", why, r.plan.NoClone)
 	}
 	if err := r.verifySource(ctx); err != nil {
 		return fmt.Errorf("%w; and no new copy takes its place: %w", why, err)
 	}
 	r.say("pg_rewind cannot: %s", console.FirstLine(why))
-	r.v.Way, r.v.WhyClone, r.v.NoCopy = assess.ByClone, console.FirstLine(why), r.v.InPlace
+	r.plan.Way, r.plan.WhyClone, r.plan.NoCopy = assess.ByClone, console.FirstLine(why), r.plan.InPlace
 	return nil
 }
 
 // rewind runs pg_rewind on a copy of the data, or on the data themselves.
 func (r *rejoiner) rewind(ctx context.Context) error {
 	prepare := r.copyToRewind
-	if r.v.NoCopy {
+	if r.plan.NoCopy {
 		prepare = r.takeToRewind
 	}
 	if err := prepare(ctx); err != nil {
@@ -68,12 +68,12 @@ func (r *rejoiner) rewind(ctx context.Context) error {
 
 // runRewind shows the progress of pg_rewind, and notes what it has fetched.
 func (r *rejoiner) runRewind(run func() error) error {
-	r.say("pg_rewind makes the data follow %s", r.v.Primary)
+	r.say("pg_rewind makes the data follow %s", r.plan.Primary)
 	r.meter.Start("rewound")
 	if err := run(); err != nil {
 		return err
 	}
-	r.v.Copied += r.meter.Done
+	r.result.Copied += r.meter.Done
 	r.meter.End()
 	return nil
 }
@@ -85,7 +85,7 @@ func (r *rejoiner) copyToRewind(ctx context.Context) error {
 	if err := r.work.Beside().Copy(ctx, func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return err
 	}
-	r.v.Copied += r.meter.Done
+	r.result.Copied += r.meter.Done
 	r.meter.End()
 	return r.recover(ctx, r.work.Beside().Recover)
 }

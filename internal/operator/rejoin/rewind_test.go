@@ -45,8 +45,8 @@ END`)
 *) echo;;
 esac`)
 	w.setRewindScript(`echo "pg_rewind: Done!"`)
-	w.r.v = View{rejoinPlan: planRejoin(w.r.found, rejoinOptions{discard: true}), Resource: "pgsqld-clone", primitive: "pgsqld"}
-	require.True(t, w.r.v.NoCopy)
+	w.r.plan, w.r.result = planRejoin(w.r.found, rejoinOptions{discard: true}), rejoinResult{}
+	require.True(t, w.r.plan.NoCopy)
 	w.r.askRewind = func(context.Context) (remote.RewindSource, error) { return w.r.found.UpstreamSQL, nil }
 	return w
 }
@@ -68,7 +68,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		w.WhenFileExists("hanging", func() { _ = syscall.Kill(syscall.Getpid(), syscall.SIGINT) })
 		_, err := w.r.execute(ctx, nil)
 		require.NoError(t, err)
-		require.Equal(t, procedure.OutcomeInterrupted, w.r.v.Outcome)
+		require.Equal(t, procedure.OutcomeInterrupted, w.r.result.Outcome)
 		require.Contains(t, w.out.String(), "the data of n1 is unchanged")
 		w.requireBanRemoved()
 		w.requireDataUnchanged()
@@ -76,11 +76,11 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 	})
 	t.Run("when pg_rewind cannot connect", func(t *testing.T) {
 		w := newNoCopyFixture(t)
-		w.r.v.NoRoom = true
+		w.r.plan.NoRoom = true
 		w.setRewindScript(`echo "pg_rewind: error: could not connect to server: Connection refused" >&2; exit 1`)
 		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
-		require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
+		require.Equal(t, procedure.OutcomeFailed, w.r.result.Outcome)
 		require.Contains(t, w.out.String(), "could not connect to server")
 		require.NotContains(t, w.Calls(), "pg_basebackup")
 		w.requireBanRemoved()
@@ -88,7 +88,7 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 	})
 	t.Run("when pg_rewind cannot, and the primary is gone", func(t *testing.T) {
 		w := newNoCopyFixture(t)
-		w.r.v.NoRoom = true
+		w.r.plan.NoRoom = true
 		asked := 0
 		w.r.askSource = func(context.Context) (remote.Source, error) {
 			if asked++; asked > 1 { // it was there before the data were taken
@@ -99,7 +99,8 @@ func TestRejoinWithoutACopyLeavesAllAsItWas(t *testing.T) {
 		w.setRewindScript(`echo "pg_rewind: error: could not find previous WAL record" >&2; exit 1`)
 		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
-		require.Contains(t, w.r.v.Reason, "could not find previous WAL record; and no new copy takes its place: n3 cannot be asked any more")
+		require.Contains(t, w.r.result.Reason,
+			"could not find previous WAL record; and no new copy takes its place: n3 cannot be asked any more")
 		require.NotContains(t, w.Calls(), "pg_basebackup")
 		w.requireBanRemoved()
 		w.requireDataUnchanged()
@@ -130,7 +131,7 @@ for a; do case "$a" in --pgdata=*) t=${a#--pgdata=};; esac; done; mkdir "$t"; ec
 	w.WhenFileExists("cleaned", cancel)
 	_, err := w.r.execute(ctx, nil)
 	require.NoError(t, err)
-	require.Equal(t, assess.ByClone, w.r.v.Used, w.out.String())
+	require.Equal(t, assess.ByClone, w.r.result.Used, w.out.String())
 	require.FileExists(t, filepath.Join(w.data, "conf.d/mine.conf"))
 	require.NoFileExists(t, filepath.Join(w.data, "base/1/1"))
 	require.NoDirExists(t, w.data+".pgsqlms-rejoin")
@@ -142,7 +143,7 @@ func TestRejoinRecoversInPlaceWithFsync(t *testing.T) {
 		w := newNoCopyFixture(t)
 		w.setRewindScript("exit 1")
 		w.Tool("pg_basebackup", "exit 1")
-		w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{discard: discard})
+		w.r.plan = planRejoin(w.r.found, rejoinOptions{discard: discard})
 		_, err := w.r.execute(t.Context(), nil)
 		require.NoError(t, err)
 		dir := w.data
@@ -193,7 +194,7 @@ func TestRejoinMovesDataBack(t *testing.T) {
 	_, err = w.r.found.Instance.Instance.WithDataDir(p.Aside).RejoinVersion()
 	require.NoError(t, err)
 
-	w.r.v.Way = assess.BySweep
+	w.r.plan.Way = assess.BySweep
 	ctx, cancel := context.WithCancel(t.Context())
 	w.WhenFileExists("cleaned", cancel)
 	_, err = w.r.execute(ctx, nil)
@@ -272,7 +273,7 @@ func TestRejoinWaitsForNoPrimaryThatIsGone(t *testing.T) {
 			}
 			_, err := w.r.execute(t.Context(), nil)
 			require.NoError(t, err)
-			require.Equal(t, procedure.OutcomeFailed, w.r.v.Outcome)
+			require.Equal(t, procedure.OutcomeFailed, w.r.result.Outcome)
 			require.Contains(t, w.out.String(), c.says)
 			require.NotContains(t, w.Calls(), "pg_rewind")
 			w.requireBanRemoved()

@@ -7,6 +7,7 @@ import (
 
 	"pgsqlms/internal/console"
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/operator/rejoin/assess"
@@ -36,7 +37,10 @@ type rejoiner struct {
 	crm   Cluster
 	node  Node
 	found assess.Facts
-	v     View
+
+	plan      rejoinPlan
+	plannedAt time.Time // of the first survey; found may be a later one
+	result    rejoinResult
 
 	checkpoint bool // request an immediate checkpoint of the primary
 	automatic  bool // the repair process runs it
@@ -68,8 +72,11 @@ type rejoiner struct {
 	replan func(context.Context) (assess.Facts, rejoinPlan, error)
 }
 
-func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, v View) *rejoiner {
-	r := &rejoiner{Runner: procedure.NewRunner(c), crm: s.Cluster, node: s.Node, checkpoint: o.checkpoint, automatic: o.automatic, found: found, v: v}
+func newRejoiner(c *cli.Call, s System, o rejoinOptions, found assess.Facts, plan rejoinPlan) *rejoiner {
+	r := &rejoiner{
+		Runner: procedure.NewRunner(c), crm: s.Cluster, node: s.Node, checkpoint: o.checkpoint, automatic: o.automatic,
+		found: found, plan: plan, plannedAt: found.Taken,
+	}
 	r.askSource = func(ctx context.Context) (remote.Source, error) {
 		return r.queries().AskSource(ctx, r.found.From, wal.Position{}, wal.Position{})
 	}
@@ -107,22 +114,24 @@ func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode
 	}
 	current, err := r.lock(ctx, planned)
 	if err != nil {
-		return r.v.endUnchanged(r.Call, procedure.OutcomeFailed, err.Error())
+		return r.endUnchanged(procedure.OutcomeFailed, err.Error())
 	}
 	defer r.work.Close()
 	if !current {
 		if o := r.recheckLocked(ctx); o != procedure.Proceed {
-			return r.v.endUnchanged(r.Call, o, r.v.Reason)
+			return r.endUnchanged(o, r.result.Reason)
 		}
 	}
 	uninterrupted := context.WithoutCancel(ctx)
 	forget := func() {}
 	if !r.automatic { // the agents resume the repair process instead
-		forget = r.NoteConstraint(ctx, r.crm, crm.CommandNote{Constraint: r.v.constraint(), Node: r.v.Node, On: r.v.Node})
+		forget = r.NoteConstraint(ctx, r.crm,
+			crm.CommandNote{Constraint: r.constraint(), Node: r.plan.Node, On: r.plan.Node})
 	}
-	r.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: r.v.constraint(), Remove: r.unbanOnce, ByHand: r.v.clearByHand(), Rest: "whatever it has made in " + r.work.Dir() +
-		" is left, and keeps PostgreSQL from being started; to do: pgsqlms rejoin, which takes it over"})
-	if r.v.OnlyRelease {
+	r.Call.Constraint.Store(&cli.ActiveConstraint{Constraint: r.constraint(), Remove: r.unbanOnce,
+		ByHand: diagnosis.Deletion(r.constraint()), Rest: "whatever it has made in " + r.work.Dir() +
+			" is left, and keeps PostgreSQL from being started; to do: pgsqlms rejoin, which takes it over"})
+	if r.plan.OnlyRelease {
 		r.ready = true
 	} else if err = r.ban(uninterrupted); err == nil {
 		err = r.rebuild(ctx)
@@ -131,23 +140,37 @@ func (r *rejoiner) execute(ctx context.Context, planned *planLock) (cli.ExitCode
 	r.unban(uninterrupted)
 	forget()
 	o := r.conclude(ctx, err)
-	r.v.Seconds = r.Seconds()
-	return r.v.end(r.Call, o)
+	r.result.Seconds = r.Seconds()
+	return r.end(o)
+}
+
+// end completes the result, shows it, and returns the exit code.
+func (r *rejoiner) end(o procedure.Outcome) (cli.ExitCode, error) {
+	r.result.Outcome = o
+	v := View{Taken: r.plannedAt, Resource: r.found.Resource.Clone, rejoinPlan: r.plan, rejoinResult: r.result}
+	return v.end(r.Call)
+}
+
+// endUnchanged ends a rejoin that has changed nothing, with the reason.
+func (r *rejoiner) endUnchanged(o procedure.Outcome, why string) (cli.ExitCode, error) {
+	r.result.unchanged, r.result.Reason = true, why
+	return r.end(o)
 }
 
 // conclude returns the outcome. If the new data are in place, it first has them started and waits until they stream.
 func (r *rejoiner) conclude(ctx context.Context, err error) procedure.Outcome {
-	r.v.Left = r.work.Left()
+	r.result.Left = r.work.Left()
 	switch {
 	case ctx.Err() != nil && !r.ready:
-		r.v.Reason = "interrupted"
+		r.result.Reason = "interrupted"
 		return procedure.OutcomeInterrupted
 	case err != nil:
-		r.v.Reason, r.v.prevented = err.Error(), errors.Is(err, errPrevented) && r.v.Cleared && r.v.HalfDone == ""
-		r.v.sourceLost = isSourceLost(err)
+		r.result.Reason, r.result.prevented = err.Error(), errors.Is(err, errPrevented) && r.result.Cleared &&
+			r.result.HalfDone == ""
+		r.result.sourceLost = isSourceLost(err)
 		return procedure.OutcomeFailed
-	case !r.v.Cleared:
-		r.v.Reason = "the constraint keeps Pacemaker from starting it"
+	case !r.result.Cleared:
+		r.result.Reason = "the constraint keeps Pacemaker from starting it"
 		return procedure.OutcomeNotStreaming
 	}
 	err = r.bringUp(ctx)
@@ -155,10 +178,10 @@ func (r *rejoiner) conclude(ctx context.Context, err error) procedure.Outcome {
 	case err == nil:
 		return procedure.OutcomeDone
 	case ctx.Err() != nil:
-		r.v.Reason, r.v.Placed = "interrupted", r.v.Used != ""
+		r.result.Reason, r.result.Placed = "interrupted", r.result.Used != ""
 		return procedure.OutcomeInterrupted
 	}
-	r.v.Reason = err.Error()
+	r.result.Reason = err.Error()
 	return procedure.OutcomeNotStreaming
 }
 
@@ -166,22 +189,22 @@ func (r *rejoiner) conclude(ctx context.Context, err error) procedure.Outcome {
 // hours after the prompt, and another rejoin may have run meanwhile.
 func (r *rejoiner) recheckLocked(ctx context.Context) procedure.Outcome {
 	r.say("checks again that nothing has changed")
-	was := r.v.rejoinPlan
+	was := r.plan
 	found, now, err := r.replan(ctx)
 	switch {
 	case ctx.Err() != nil:
-		r.v.Reason = "interrupted"
+		r.result.Reason = "interrupted"
 		return procedure.OutcomeInterrupted
 	case err != nil:
-		r.v.Reason = err.Error()
+		r.result.Reason = err.Error()
 		return procedure.OutcomeFailed
 	}
-	r.found, r.v.rejoinPlan = found, now
+	r.found, r.plan = found, now
 	switch changed := was.changedTo(now); {
 	case now.Nothing:
 		return procedure.OutcomeNothing
 	case changed != "":
-		r.v.Reason = "by now " + changed + "; run it again"
+		r.result.Reason = "by now " + changed + "; run it again"
 		return procedure.OutcomeRefused
 	}
 	return procedure.Proceed

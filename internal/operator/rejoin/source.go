@@ -23,9 +23,9 @@ import (
 func (r *rejoiner) stillPrimary(state crm.State) error {
 	now := r.found.Survey
 	now.State = state
-	if assess.SourceNode(&now) != r.v.Primary {
+	if assess.SourceNode(&now) != r.plan.Primary {
 		who := assess.WhoIsPromoted(diagnosis.Of(now))
-		return sourceError{fmt.Errorf("%s is no longer the primary: promoted is %s", r.v.Primary, who)}
+		return sourceError{fmt.Errorf("%s is no longer the primary: promoted is %s", r.plan.Primary, who)}
 	}
 	return nil
 }
@@ -54,11 +54,11 @@ func (r *rejoiner) verifySource(ctx context.Context) error {
 	was := r.found.Upstream
 	switch {
 	case err != nil:
-		return sourceError{fmt.Errorf("%s cannot be asked any more: %w", r.v.Primary, err)}
+		return sourceError{fmt.Errorf("%s cannot be asked any more: %w", r.plan.Primary, err)}
 	case s.Standby:
-		return fmt.Errorf("%s is a standby now", r.v.Primary)
+		return fmt.Errorf("%s is a standby now", r.plan.Primary)
 	case s.System != was.System:
-		return fmt.Errorf("%s has system identifier %s, expected %s", r.v.Primary, s.System, was.System)
+		return fmt.Errorf("%s has system identifier %s, expected %s", r.plan.Primary, s.System, was.System)
 	case s.End.Timeline != was.End.Timeline:
 		return r.promotedAgain(s.End.Timeline)
 	}
@@ -106,14 +106,16 @@ func (r *rejoiner) awaitCheckpoint(ctx context.Context, stage checkpointStage) e
 	wait := r.checkpointWait()
 	missing, err := r.Eagerly().Await(ctx, wait, check)
 	if missing != nil {
-		return r.withCheckpointHint(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.v.Primary, console.Duration(wait)))
+		return r.withCheckpointHint(fmt.Errorf("%s has made no checkpoint on its timeline within %s", r.plan.Primary,
+			console.Duration(wait)))
 	}
 	return err
 }
 
 // promotedAgain returns the error for a primary that is on another timeline than in the plan.
 func (r *rejoiner) promotedAgain(timeline wal.Timeline) error {
-	return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.v.Primary, timeline, r.found.Upstream.End.Timeline)
+	return fmt.Errorf("%s writes timeline %d, expected %d: it was promoted again", r.plan.Primary, timeline,
+		r.found.Upstream.End.Timeline)
 }
 
 // checkpointWait returns the timeout for the primary's checkpoint. One may be running, and the next begins after it; each is
@@ -148,7 +150,7 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 	if since < primaryWait || ctx.Err() != nil {
 		return nil
 	}
-	return sourceError{fmt.Errorf("%s has not answered for %s: %w", r.v.Primary, console.Duration(primaryWait), why)}
+	return sourceError{fmt.Errorf("%s has not answered for %s: %w", r.plan.Primary, console.Duration(primaryWait), why)}
 }
 
 // askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without
@@ -157,19 +159,20 @@ func (r *rejoiner) askCheckpoint(ctx context.Context, source remote.RewindSource
 	hint := checkpointHint
 	switch {
 	case r.checkpoint && source.MayCheckpoint:
-		r.say("asks %s for a checkpoint", r.v.Primary)
+		r.say("asks %s for a checkpoint", r.plan.Primary)
 		return true, r.queries().CheckpointAt(ctx, r.found.From)
 	case r.checkpoint && r.found.Site.Host != "":
 		hint = "the role in primary_conninfo may not ask for it"
 	case r.checkpoint:
 		ctx, cancel := command.WithTimeout(ctx, cli.ConstraintWait)
 		defer cancel()
-		if err := r.crm.SetPrivate(ctx, r.v.Node, crm.CheckpointAttribute(r.found.Resource.Name), source.Timeline.String()); err != nil {
+		if err := r.crm.SetPrivate(ctx, r.plan.Node, crm.CheckpointAttribute(r.found.Resource.Name),
+			source.Timeline.String()); err != nil {
 			hint = "the agent there cannot be asked for it: " + console.FirstLine(err)
 			break
 		}
 		r.stage, hint = checkpointRequested, "the agent there is asked for it"
 	}
-	r.say("waits for %s's first checkpoint on timeline %d (%s)", r.v.Primary, source.Timeline, hint)
+	r.say("waits for %s's first checkpoint on timeline %d (%s)", r.plan.Primary, source.Timeline, hint)
 	return false, nil
 }

@@ -33,7 +33,7 @@ func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 	}
 	ctx, cancel := command.WithTimeout(ctx, survey.ToolWait)
 	defer cancel()
-	_ = r.crm.Cleanup(ctx, r.found.Resource.Name, r.v.Node)
+	_ = r.crm.Cleanup(ctx, r.found.Resource.Name, r.plan.Node)
 }
 
 // bringUp clears the resource's failures on this node, and waits until the instance streams. It clears them even after ctx
@@ -41,10 +41,11 @@ func (r *rejoiner) clearFailuresEarly(ctx context.Context) {
 func (r *rejoiner) bringUp(ctx context.Context) error {
 	resource := r.found.Resource
 	bounded, cancel := command.WithTimeout(context.WithoutCancel(ctx), cli.ConstraintWait)
-	err := r.crm.Cleanup(bounded, resource.Name, r.v.Node)
+	err := r.crm.Cleanup(bounded, resource.Name, r.plan.Node)
 	cancel()
 	if err != nil {
-		return fmt.Errorf("Pacemaker did not forget the failures of %s here: %w; to do: %s", resource.Name, err, diagnosis.Cleanup(resource.Name, r.v.Node)) //nolint:staticcheck // a name
+		return fmt.Errorf("Pacemaker did not forget the failures of %s here: %w; to do: %s", resource.Name, err,
+			diagnosis.Cleanup(resource.Name, r.plan.Node)) //nolint:staticcheck // a name
 	}
 	r.say("Pacemaker clears the failures here, and starts PostgreSQL")
 	if err := r.awaitStreaming(ctx); err != nil {
@@ -53,7 +54,7 @@ func (r *rejoiner) bringUp(ctx context.Context) error {
 	// Clear the status now. Until the next monitor does, the node would still be shown as diverged.
 	bounded, cancel = command.WithTimeout(context.WithoutCancel(ctx), survey.ToolWait)
 	defer cancel()
-	_ = r.Call.ShowStatus(bounded, r.v.Node, resource.Name, nodereport.Status{})
+	_ = r.Call.ShowStatus(bounded, r.plan.Node, resource.Name, nodereport.Status{})
 	return nil
 }
 
@@ -69,7 +70,7 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 	missing, err := r.Eagerly().Poll(bounded, func(ctx context.Context) (missing, fatal error) {
 		doubt, missing := r.checkStreaming(ctx)
 		// Replay from the archive may take hours, so progress extends the wait.
-		if last := r.last.Report; r.v.Backup != "" && r.last.OK() && last.Replay > replayed {
+		if last := r.last.Report; r.plan.Backup != "" && r.last.OK() && last.Replay > replayed {
 			replayed = last.Replay
 			over.Reset(wait)
 		}
@@ -77,8 +78,8 @@ func (r *rejoiner) awaitStreaming(ctx context.Context) error {
 			r.say("%s", strings.TrimSuffix("it streams; "+doubt, "; "))
 			return nil, nil
 		}
-		if r.v.promoted = r.wasPromoted(ctx); r.v.promoted {
-			r.say("it has taken over from %s", r.v.Primary)
+		if r.result.promoted = r.wasPromoted(ctx); r.result.promoted {
+			r.say("it has taken over from %s", r.plan.Primary)
 			return nil, nil
 		}
 		if r.awaitsOnlyDelay(ctx) {
@@ -110,17 +111,18 @@ func (r *rejoiner) superviseStart(ctx context.Context) error {
 	if err != nil {
 		return nil //nolint:nilerr // the next check asks again
 	}
-	if state.Quorum && slices.ContainsFunc(state.Bans, func(b crm.Ban) bool { return b.ID == r.v.constraint() }) && r.unbanOnce(ctx) == nil {
+	if state.Quorum && slices.ContainsFunc(state.Bans, func(b crm.Ban) bool { return b.ID == r.constraint() }) &&
+		r.unbanOnce(ctx) == nil {
 		r.say("the constraint has come back with another node's CIB, and is removed again")
 	}
-	if f, failed := state.NewFailure(crm.State{}, r.v.Node, r.found.Resource.Name); failed {
+	if f, failed := state.NewFailure(crm.State{}, r.plan.Node, r.found.Resource.Name); failed {
 		return fmt.Errorf("%s failed: %s", f.Operation, cmp.Or(f.Reason, f.Text))
 	}
 	// A fail count goes through attrd, and can arrive after the cleanup that has removed its failed action.
-	if name := r.found.Resource.Name; state.IsBannedByFailures(name, r.v.Node) {
+	if name := r.found.Resource.Name; state.IsBannedByFailures(name, r.plan.Node) {
 		bounded, cancel := command.WithTimeout(ctx, cli.ConstraintWait)
 		defer cancel()
-		if r.crm.Cleanup(bounded, name, r.v.Node) == nil {
+		if r.crm.Cleanup(bounded, name, r.plan.Node) == nil {
 			r.say("a failure was counted after the cleanup, and is cleared, too")
 		}
 	}
@@ -153,7 +155,7 @@ func (r *rejoiner) wasPromoted(ctx context.Context) bool {
 		return false
 	}
 	state, err := r.state(ctx)
-	return err == nil && slices.Equal(state.Promoted(r.found.Resource.Name), []string{r.v.Node})
+	return err == nil && slices.Equal(state.Promoted(r.found.Resource.Name), []string{r.plan.Node})
 }
 
 // awaitsOnlyDelay reports whether nothing but its delay keeps the standby from streaming.

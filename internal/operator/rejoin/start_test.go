@@ -25,7 +25,7 @@ func TestRewindInPlaceClearsFailuresEarly(t *testing.T) {
 			w := newNoCopyFixture(t)
 			w.r.automatic, w.r.found.Resource.Params[metadata.Repair] = c.automatic, c.repair
 			w.r.found.Disk.State = datadir.StateInProduction
-			w.r.v.rejoinPlan = planRejoin(w.r.found, rejoinOptions{inPlace: true})
+			w.r.plan = planRejoin(w.r.found, rejoinOptions{inPlace: true})
 			w.setRewindScript(`touch "$d/rewinds"; echo "pg_rewind: error: could not connect to server" >&2; exit 1`)
 			w.Tool("crm_resource", `until [ -e "$d/rewinds" ]; do sleep 0.01; done; touch "$d/cleaned"`) // until its timeout
 			_, err := w.r.execute(t.Context(), nil)

@@ -1,7 +1,6 @@
 package rejoin
 
 import (
-	"cmp"
 	"fmt"
 	"strings"
 	"time"
@@ -15,37 +14,14 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// View is the result of `pgsqlms rejoin`, and its JSON.
+// View is what `pgsqlms rejoin` shows of its plan and its result, and its JSON.
 type View struct {
 	Taken    time.Time `json:"time"`
 	Resource string    `json:"resource"` // the clone's name
 	rejoinPlan
-	primitive  string
-	DryRun     bool              `json:"dry_run"`
-	Outcome    procedure.Outcome `json:"outcome"` // `done`, `nothing`, `dry run`, `refused`, `declined`, `interrupted`, `failed`, `not streaming`
-	Reason     string            `json:"reason,omitempty"`
-	Seconds    float64           `json:"seconds,omitempty"`                // from the request to the end
-	Used       assess.Way        `json:"used,omitempty"`                   // how the data was made in the end: `rewind` or `clone`
-	Copied     uint64            `json:"bytes_copied,omitempty"`           // or fetched
-	Kept       string            `json:"old_data_kept,omitempty"`          // where the old data is
-	KeptWAL    string            `json:"diverged_wal_kept,omitempty"`      // after a rejoin in place: the directory whose pg_wal has what only this node had
-	Archived   int               `json:"wal_files_archived,omitempty"`     // that this node had not archived as the primary
-	Unarchived []string          `json:"wal_files_not_archived,omitempty"` // those that archive_command did not take; the archive may have them
-	Withheld   []string          `json:"wal_files_diverged,omitempty"`     // past the fork: not archived, because a restore would follow them
-	Partial    string            `json:"last_wal_file,omitempty"`          // of the old data: it is not complete, and in no archive
-	Left       string            `json:"old_data_left,omitempty"`          // where what could not be removed of the old data is
-	HalfDone   string            `json:"half_done,omitempty"`              // where work was left that keeps the instance from starting
-	Placed     bool              `json:"new_data_in_place"`                // set only with the outcomes `failed` and `interrupted`; false after a success
-	Cleared    bool              `json:"constraint_removed"`               // the command has removed its own constraint; false if it made none
-	ClearError string            `json:"constraint_error,omitempty"`
-	ToDo       string            `json:"to_do,omitempty"`
-
-	keptSafetyCopy bool // Kept is a way back, which the repair process cuts down once the node streams
-
-	promoted   bool // the instance has become the primary before it streamed
-	unchanged  bool // the rejoin ended before it changed anything
-	prevented  bool // it has begun, and met an obstacle before its first change; see errPrevented
-	sourceLost bool // it has failed because the primary was gone
+	DryRun bool `json:"dry_run"`
+	rejoinResult
+	ToDo string `json:"to_do,omitempty"`
 }
 
 // planText returns the plan as it is shown before the confirmation prompt.
@@ -77,16 +53,9 @@ func (v View) planText(s console.Style) string {
 }
 
 // end shows the outcome and returns the exit code.
-func (v *View) end(c *cli.Call, o procedure.Outcome) (cli.ExitCode, error) {
-	v.Outcome = o
+func (v View) end(c *cli.Call) (cli.ExitCode, error) {
 	v.ToDo = v.todo()
-	return procedure.PrintOutcome(c, o, v)
-}
-
-// endUnchanged ends a rejoin that has changed nothing, with the reason.
-func (v *View) endUnchanged(c *cli.Call, o procedure.Outcome, why string) (cli.ExitCode, error) {
-	v.unchanged, v.Reason = true, why
-	return v.end(c, o)
+	return procedure.PrintOutcome(c, v.Outcome, v)
 }
 
 func (v View) todo() string {
@@ -103,14 +72,6 @@ func (v View) todo() string {
 		return "rm -r " + shell.Word(v.kept()) + ", when you do not need it"
 	}
 	return ""
-}
-
-// kept returns the directory with what is kept of the old data; empty if there is none.
-func (v View) kept() string { return cmp.Or(v.Kept, v.KeptWAL) }
-
-// clearByHand returns the command that removes the constraint manually.
-func (v View) clearByHand() string {
-	return diagnosis.Deletion(v.constraint())
 }
 
 func (v View) EndText(s console.Style) string {
@@ -136,7 +97,7 @@ func (v View) EndText(s console.Style) string {
 	v.archiveText(e)
 	if v.ClearError != "" && !v.Cleared {
 		e.Line("the constraint could not be removed: %s", v.ClearError)
-		e.ToDo(v.clearByHand())
+		e.ToDo(diagnosis.Deletion(crm.RejoinID(v.Resource, v.Node)))
 	}
 	e.ToDo(v.ToDo)
 	return e.String()
@@ -182,5 +143,3 @@ func (v View) used() string {
 	}
 	return ""
 }
-
-func (v View) constraint() string { return crm.RejoinID(v.Resource, v.Node) }

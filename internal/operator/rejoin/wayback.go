@@ -19,19 +19,20 @@ var errPrevented = errors.New("nothing was changed")
 // keepSafetyCopy copies the data before an automatic repair makes them unusable, unless two other nodes hold their WAL. It counts
 // anew, because the plan may be hours old, and a standby may have come or gone.
 func (r *rejoiner) keepSafetyCopy(ctx context.Context, work InPlaceWork) error {
-	if !r.automatic || !r.v.Destroys || work.SafetyCopy() != "" || work.Changed() {
+	if !r.automatic || !r.plan.Destroys || work.SafetyCopy() != "" || work.Changed() {
 		return nil
 	}
-	if now, err := r.look(ctx); err == nil && len(assess.StandbysWith(&now, r.found.Upstream, r.v.Fork.LSN)) > 0 {
+	if now, err := r.look(ctx); err == nil && len(assess.StandbysWith(&now, r.found.Upstream, r.plan.Fork.LSN)) > 0 {
 		return nil
 	}
-	if r.v.NoSafetyCopy != "" {
-		return fmt.Errorf("%s: %w", assess.NoSafetyCopyText(r.v.NoSafetyCopy, r.v.Primary), errPrevented)
+	if r.plan.NoSafetyCopy != "" {
+		return fmt.Errorf("%s: %w", assess.NoSafetyCopyText(r.plan.NoSafetyCopy, r.plan.Primary), errPrevented)
 	}
-	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.v.Primary)
+	r.say("copies the data as a way back, since no node but %s is known to hold its commits", r.plan.Primary)
 	r.meter.Start("copied")
 	total := r.found.DataDirState.Files.Bytes
-	if err := work.KeepSafetyCopy(ctx, r.Call.Now(), r.v.Fork, r.walToSave(), func(done uint64) { r.meter.Update(done, total) }); err != nil {
+	if err := work.KeepSafetyCopy(ctx, r.Call.Now(), r.plan.Fork, r.walToSave(),
+		func(done uint64) { r.meter.Update(done, total) }); err != nil {
 		return fmt.Errorf("the data cannot be copied as a way back: %w", err)
 	}
 	r.say("the way back is in %s", work.SafetyCopy())
@@ -69,13 +70,14 @@ func (r *rejoiner) trySourceFiles(ctx context.Context) (all []pgrejoin.Obstacle,
 		return nil, false, nil
 	}
 	if all, err = r.tryFiles(ctx); err != nil {
-		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", r.v.Primary, err)
+		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", r.plan.Primary, err)
 	}
 	return all, true, nil
 }
 
 func (r *rejoiner) preventedBy(all []pgrejoin.Obstacle) error {
-	return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.v.Primary, r.found.Instance.User.Name), errPrevented)
+	return fmt.Errorf("%s: %w", diagnosis.SourceObstaclesText(all, r.plan.Primary, r.found.Instance.User.Name),
+		errPrevented)
 }
 
 // sourcePolls is how many pauses of a wait lie between two questions of whileSourceLasts.
