@@ -234,15 +234,6 @@ func (p *adoptPlanner) finish(ctx context.Context) {
 	p.addRebuilds(ctx, rebuilt)
 }
 
-// addFunctionUpdate appends that step in a cluster that init has made. Restored or upgraded data has the function that it had before.
-func (p *adoptPlanner) addFunctionUpdate() {
-	if p.cib.NeedsJoin(p.resource) {
-		s := p.updateFunction()
-		s.text += ", if it is another release's"
-		p.addRoleStep(s)
-	}
-}
-
 // addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.
 func (p *adoptPlanner) addWaitForRecord() {
 	p.addWaitForPrimary(p.resource.Params, p.cib.MandatoryFollowers(p.resource))

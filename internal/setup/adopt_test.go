@@ -14,16 +14,6 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
-	for options, want := range map[string]string{
-		"": "", "-c 'config_file=/a b'": "", "-N 5 --config-file=/a -i": "-N 5 -i", "-cconfig_file=/a -c 'x=1 2'": "-c 'x=1 2'",
-	} {
-		got, err := withoutConfigFile(options)
-		require.NoError(t, err)
-		assert.Equal(t, want, got)
-	}
-}
-
 func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 	for line, want := range map[string]bool{
 		"barman-wal-restore -P -U barman h main %f %p": true, "/usr/bin/barman-wal-restore -U b --partial h main %f %p": true,
@@ -61,19 +51,6 @@ func TestAdoptChecksAgainBeforeItBans(t *testing.T) {
 	require.ErrorContains(t, firstStep(adoptionCIB("Started", "old", "")), "was enabled")
 	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "new", "")), "record has changed")
 	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "old", rebuildOfA)), "bans have changed")
-}
-
-func TestWeakFencingDoesNotStopARestore(t *testing.T) {
-	refuses := func(adopts, fencing bool, constraints string) bool {
-		p := adopting(t, constraints)
-		p.adopts, p.state.Fencing = adopts, fencing
-		p.checkFencing()
-		return p.Refused()
-	}
-	assert.True(t, refuses(false, true, ""), "an ordinary join")
-	assert.False(t, refuses(false, true, rebuildOfA))
-	assert.False(t, refuses(true, true, ""))
-	assert.True(t, refuses(true, false, ""), "fencing is off")
 }
 
 func TestAdoptOnTheLastNodeSaysThatCommitsMayWait(t *testing.T) {

@@ -15,7 +15,6 @@ import (
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
-	"pgsqlms/internal/shell"
 	"pgsqlms/metadata"
 )
 
@@ -47,21 +46,6 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 			"change the paths yourself, and leave out --pgdata and --bindir")
 	}
 	return nil
-}
-
-// withoutConfigFile returns start_opts without the option that names postgresql.conf.
-func withoutConfigFile(startOpts string) (string, error) {
-	words, err := datadir.SplitOptions(startOpts)
-	var kept []string
-	for n, word := range words {
-		name, _, _ := strings.Cut(strings.ReplaceAll(word, "-", "_"), "=")
-		if !slices.Contains([]string{"config_file", "_cconfig_file", "__config_file"}, name) {
-			kept = append(kept, word)
-		} else if n > 0 && words[n-1] == "-c" {
-			kept = kept[:len(kept)-1]
-		}
-	}
-	return shell.Exact(kept...), err
 }
 
 // checkNewData checks that the data can be the primary's. It also looks for signs of the wrong node or directory.

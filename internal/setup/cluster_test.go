@@ -41,3 +41,16 @@ func TestAClusterThatCannotRunTheResourceIsRefused(t *testing.T) {
 		assert.Contains(t, plan.Checks[0].Found, found)
 	}
 }
+
+func TestWeakFencingDoesNotStopARestore(t *testing.T) {
+	refuses := func(adopts, fencing bool, constraints string) bool {
+		p := adopting(t, constraints)
+		p.adopts, p.state.Fencing = adopts, fencing
+		p.checkFencing()
+		return p.Refused()
+	}
+	assert.True(t, refuses(false, true, ""), "an ordinary join")
+	assert.False(t, refuses(false, true, rebuildOfA))
+	assert.False(t, refuses(true, true, ""))
+	assert.True(t, refuses(true, false, ""), "fencing is off")
+}

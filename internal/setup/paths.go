@@ -3,9 +3,12 @@ package setup
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"pgsqlms/internal/console"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/shell"
 )
 
 // checkPaths refuses a layout, or more paths of the instance, that could be taken for something else: for an option, or for a further
@@ -26,4 +29,19 @@ func (p *planner) checkPaths(more ...string) bool {
 		fine = false
 	}
 	return fine
+}
+
+// withoutConfigFile returns start_opts without the option that names postgresql.conf.
+func withoutConfigFile(startOpts string) (string, error) {
+	words, err := datadir.SplitOptions(startOpts)
+	var kept []string
+	for n, word := range words {
+		name, _, _ := strings.Cut(strings.ReplaceAll(word, "-", "_"), "=")
+		if !slices.Contains([]string{"config_file", "_cconfig_file", "__config_file"}, name) {
+			kept = append(kept, word)
+		} else if n > 0 && words[n-1] == "-c" {
+			kept = kept[:len(kept)-1]
+		}
+	}
+	return shell.Exact(kept...), err
 }

@@ -256,3 +256,13 @@ func TestNewPasswordsSuitTheRulesForTheClients(t *testing.T) {
 	assert.Equal(t, hba.SCRAM, changes(have, needs{scram: true})[encryptionSetting])
 	assert.NotContains(t, changes(have, needs{}), encryptionSetting)
 }
+
+func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
+	for options, want := range map[string]string{
+		"": "", "-c 'config_file=/a b'": "", "-N 5 --config-file=/a -i": "-N 5 -i", "-cconfig_file=/a -c 'x=1 2'": "-c 'x=1 2'",
+	} {
+		got, err := withoutConfigFile(options)
+		require.NoError(t, err)
+		assert.Equal(t, want, got)
+	}
+}

@@ -124,3 +124,12 @@ func (p *planner) sqlByHand(sql string) string {
 	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User}
 	return plan.ByHand(psql) + " " + shell.Input(sql)
 }
+
+// addFunctionUpdate appends that step in a cluster that init has made. Restored or upgraded data has the function that it had before.
+func (p *adoptPlanner) addFunctionUpdate() {
+	if p.cib.NeedsJoin(p.resource) {
+		s := p.updateFunction()
+		s.text += ", if it is another release's"
+		p.addRoleStep(s)
+	}
+}

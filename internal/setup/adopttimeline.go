@@ -1,0 +1,146 @@
+package setup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pgsqlms/internal/election"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/datadir"
+	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/wal"
+)
+
+// leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest timeline. The agent
+// starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
+func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
+	record, found := p.recordOfData()
+	if !found && !p.cib.HasOldData(p.resource.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
+		return nil
+	}
+	h, end, err := p.lineage(ctx, p.data.control)
+	s, unread := p.settingsAtStart(ctx, "restore_command")
+	if err := errors.Join(err, unread); err != nil {
+		return err
+	}
+	last := end.Timeline
+	if found {
+		at := record.History.Shared(h, end)
+		p.reportFork(at, record.History.Timeline)
+		p.compareWAL(record, at, p.walEnds(ctx))
+		last = election.HighestTimeline(election.Vote{}, nil, &record)
+	}
+	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {
+		return nil
+	}
+	if exist, err := unlogged.Exist(ctx, p.db); exist || err != nil {
+		p.Checks.Warn("unlogged", "", "the new timeline empties all unlogged tables", "none whose rows are needed",
+			"docs/operations.md, Unlogged tables")
+	}
+	p.addRecheck()
+	p.Steps = append(p.Steps, plan.Step{
+		Text: fmt.Sprintf("begin a timeline after %d, unless the data has one by then", last), Timeout: plan.ShutdownWait,
+		ByHand: "# start PostgreSQL as a standby with " + isolated + "current, promote it, and stop it",
+		Do:     plan.WithoutProgress(func(ctx context.Context) error { return p.beginTimeline(ctx, last) }),
+	})
+	return nil
+}
+
+func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
+	const expected, todo = "that you do not need those commits", "otherwise choose another node, or restore with another target timeline"
+	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
+	switch at.Timeline {
+	case latest:
+		p.Checks.Pass(checkHistory, "", fork+", the latest one")
+	case 0:
+		p.Checks.Warn(checkHistory, "",
+			fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest),
+			expected, todo)
+	default:
+		p.Checks.Warn(checkHistory, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
+			expected, todo)
+	}
+}
+
+// isolated are the options of a server that neither listens on the network nor replicates. Its timeline follows.
+const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_replication_workers=0 -c hot_standby=off -c recovery_target_timeline="
+
+// beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
+// after last, and after those in the archive.
+func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) error {
+	control, err := p.db.Control(ctx)
+	if err != nil {
+		return err
+	}
+	_, end, err := p.lineage(ctx, control)
+	if err != nil || end.Timeline > last {
+		return err
+	}
+	if command, set := p.clusterSettings()["restore_command"]; set { // it was removed with the recovery target
+		err = settings.Write(ctx, p.db.Config(), "restore_command", command)
+	}
+	if err := errors.Join(err, p.db.SetStandby(ctx)); err != nil {
+		return err
+	}
+	config := p.db.Config()
+	config.StartOpts += fmt.Sprintf(" %s%d", isolated, end.Timeline)
+	server, err := pg.New(config).Launch(ctx)
+	if err != nil {
+		return err
+	}
+	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.db.Shutdown(ctx, pg.Fast))
+	select {
+	case <-server.Done():
+		return err
+	case <-ctx.Done():
+		return errors.Join(err, ctx.Err())
+	}
+}
+
+func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
+	err := awaitWhileRunning(ctx, server, func() error { return p.checkPromotable(ctx) })
+	for t := own + 1; t <= last && err == nil; t++ {
+		err = p.db.SkipTimeline(ctx, t)
+	}
+	if err == nil {
+		err = p.db.Promote(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return awaitWhileRunning(ctx, server, func() error { return p.withStatus(ctx, isInRecovery) })
+}
+
+// checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a standby may
+// accept none without a primary.
+func (p *adoptPlanner) checkPromotable(ctx context.Context) error {
+	started := p.db.PostmasterStatus() == pg.StatusStandby
+	control, err := p.db.Control(ctx)
+	if err == nil && (!started || control.State != datadir.StateArchiveRecovery) {
+		return errors.New("PostgreSQL is not in standby mode yet")
+	}
+	return err
+}
+
+// awaitWhileRunning waits until check returns no error, or the server exits.
+func awaitWhileRunning(ctx context.Context, server *pg.Launched, check func() error) error {
+	const every = 200 * time.Millisecond
+	for {
+		missing := check()
+		if missing == nil {
+			return nil
+		}
+		select {
+		case <-server.Done():
+			_, how := server.Exited()
+			return errors.Join(how, errors.New("PostgreSQL has exited"))
+		case <-ctx.Done():
+			return errors.Join(missing, ctx.Err())
+		case <-time.After(every):
+		}
+	}
+}
