@@ -55,7 +55,7 @@ func ReadPassword(path string) (string, error) {
 
 // derivedLogin returns the login whose password every node can compute from Corosync's key, so that nobody has to carry one
 // from node to node. The password does not reveal the key.
-func (p *planner) derivedLogin() (login, error) {
+func (p *Planner) derivedLogin() (login, error) {
 	key, err := safefile.Read(safefile.Resolve(p.Root+authKey), safefile.MaxSmall)
 	const shortestKey = 16
 	if err == nil && len(key) < shortestKey {
@@ -67,24 +67,24 @@ func (p *planner) derivedLogin() (login, error) {
 }
 
 // storedLogin returns the login of the replication role that .pgpass has. It reports whether there is one.
-func (p *planner) storedLogin() (login, bool) {
-	text, _ := p.Read(plan.Edit{Path: p.passFile()}) // the edit of that file reports its errors
+func (p *Planner) storedLogin() (login, bool) {
+	text, _ := p.Read(plan.Edit{Path: p.PassFile()}) // the edit of that file reports its errors
 	for line := range strings.Lines(text) {
-		if entry, is := p.entryOf(query.ReplicationRole, line); is {
-			return login{user: entry.User, password: entry.Password, from: "in " + p.passFile()}, true
+		if entry, is := p.EntryOf(query.ReplicationRole, line); is {
+			return login{user: entry.User, password: entry.Password, from: "in " + p.PassFile()}, true
 		}
 	}
 	return login{}, false
 }
 
-// entryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and databases.
-func (p *planner) entryOf(user, line string) (libpq.PassEntry, bool) {
+// EntryOf reads a line of .pgpass. It reports whether that is for a user of this instance, at whatever hosts and databases.
+func (p *Planner) EntryOf(user, line string) (libpq.PassEntry, bool) {
 	entry, is := libpq.ParsePassEntry(line)
 	return entry, is && entry.User == user && (entry.Port == p.Layout.PortText() || entry.Port == "*")
 }
 
 // chooseLogin takes the given password of the replication role, or else the stored one if keep is set, or else derives one.
-func (p *planner) chooseLogin(given string, keep bool) {
+func (p *Planner) chooseLogin(given string, keep bool) {
 	var err error
 	switch stored, has := p.storedLogin(); {
 	case given != "":
@@ -101,23 +101,23 @@ func (p *planner) chooseLogin(given string, keep bool) {
 }
 
 // loginAt returns the settings for a connection to a node, with the encryption of an existing primary_conninfo.
-func (p *planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
+func (p *Planner) loginAt(node string, like pg.Conninfo) pg.Conninfo {
 	keywords := like.Shared()
 	keywords["port"], keywords["user"], keywords["password"] = p.Layout.PortText(), p.login.user, p.login.password
 	maps.DeleteFunc(keywords, func(_, value string) bool { return value == "" })
 	return conninfo.New(keywords).ForMajor(p.Layout.Major).At(node)
 }
 
-func (p *planner) passFile() string { return filepath.Join(p.Layout.User.Home, ".pgpass") }
+func (p *Planner) PassFile() string { return filepath.Join(p.Layout.User.Home, ".pgpass") }
 
 // passwordEdit returns the edit that stores the password. The lines for other instances stay in the block, and the role's own
 // keep their hosts and databases.
-func (p *planner) passwordEdit() plan.Edit {
+func (p *Planner) passwordEdit() plan.Edit {
 	usual := libpq.PassEntry{Host: "*", Port: p.Layout.PortText(), Database: "*", User: p.login.user, Password: secret.Mask}
 	shown, _ := usual.Line() // the change reports the error
 	return plan.Edit{
-		Text: "store the password of " + p.login.user, Path: p.passFile(), Mode: 0o600,
-		Shown: plan.ShowBlock(p.passFile(), conftext.Cluster, conftext.Top, []string{shown}) +
+		Text: "store the password of " + p.login.user, Path: p.PassFile(), Mode: 0o600,
+		Shown: plan.ShowBlock(p.PassFile(), conftext.Cluster, conftext.Top, []string{shown}) +
 			"# with mode 0600; by hand, choose a password, and give it to pgsqlms with --password-file from then on",
 		Change: func(old string) (string, error) {
 			found, err := conftext.Cluster.Find(old)
@@ -129,7 +129,7 @@ func (p *planner) passwordEdit() plan.Edit {
 				return line
 			}
 			for n := range lines {
-				if entry, is := p.entryOf(p.login.user, lines[n]); is {
+				if entry, is := p.EntryOf(p.login.user, lines[n]); is {
 					lines[n] = store(entry)
 				}
 			}
@@ -142,12 +142,12 @@ func (p *planner) passwordEdit() plan.Edit {
 }
 
 // checkPassFile refuses a .pgpass that libpq would ignore.
-func (p *planner) checkPassFile() {
+func (p *Planner) checkPassFile() {
 	_ = p.AsUser(func() error {
-		if info, err := os.Stat(p.passFile()); err == nil && info.Mode().Perm()&0o077 != 0 {
+		if info, err := os.Stat(p.PassFile()); err == nil && info.Mode().Perm()&0o077 != 0 {
 			p.Checks.Fail("password", "",
-				fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.passFile(), info.Mode().Perm()), "0600",
-				shell.As(p.Layout.User.Name, "chmod", "0600", p.passFile()))
+				fmt.Sprintf("%s has mode %04o, so libpq ignores it", p.PassFile(), info.Mode().Perm()), "0600",
+				shell.As(p.Layout.User.Name, "chmod", "0600", p.PassFile()))
 		}
 		return nil
 	})

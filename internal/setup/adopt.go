@@ -30,7 +30,7 @@ type AdoptOptions struct {
 
 // adoptPlanner plans `pgsqlms adopt`.
 type adoptPlanner struct {
-	planner
+	Planner
 	o AdoptOptions
 
 	oldDataDir string            // the resource's
@@ -41,29 +41,32 @@ const targetRole = "target-role"
 
 // Adopt plans what makes this node's data the primary, in place of the data that the cluster has had.
 func Adopt(ctx context.Context, m local.Machine, o AdoptOptions) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, planWait)
+	ctx, cancel := context.WithTimeout(ctx, PlanWait)
 	defer cancel()
 	p := &adoptPlanner{o: o}
-	p.Machine, p.Resource, p.adopts = m, o.Resource, true
-	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkVersions, p.chooseWay))
+	p.Machine, p.Resource, p.Adopts = m, o.Resource, true
+	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, p.ChooseResource, p.TakeResourcesInstance,
+		p.checkVersions, p.chooseWay))
 }
 
 // chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be repeated.
 func (p *adoptPlanner) chooseWay(ctx context.Context) error {
-	if err := p.Run(ctx, p.checkNodes, p.locate, p.checkPrograms); err != nil || p.Refused() {
+	if err := p.Run(ctx, p.checkNodes, p.locate, p.CheckPrograms); err != nil || p.Refused() {
 		return err
 	}
-	switch disabled := isDisabled(p.resource); {
-	case disabled && !p.runsAnywhere(p.state):
-		return p.Run(ctx, p.lookAtData, p.checkNewData, p.warnOfOtherSystem, p.warnOfLostSlots, p.checkPort, p.endRecovery, p.prepareInstance,
+	switch disabled := isDisabled(p.Primitive); {
+	case disabled && !p.runsAnywhere(p.State):
+		return p.Run(ctx, p.LookAtData, p.checkNewData, p.warnOfOtherSystem, p.warnOfLostSlots, p.CheckPort,
+			p.endRecovery, p.prepareInstance,
 			p.leaveHistory, p.handOver)
-	case !disabled && len(p.changed) == 0 && (p.primary() == p.Node || p.isOnlyAdmitted()):
+	case !disabled && len(p.changed) == 0 && (p.Primary() == p.Node || p.isOnlyAdmitted()):
 		p.finish(ctx)
 	case disabled:
-		p.RefuseForNow("resource", p.resource.Clone+" has not stopped yet", "PostgreSQL to be stopped on all nodes", "crm_resource --wait")
+		p.RefuseForNow("resource", p.Primitive.Clone+" has not stopped yet", "PostgreSQL to be stopped on all nodes",
+			"crm_resource --wait")
 	default:
-		p.Checks.Fail("resource", "", p.resource.Clone+" is enabled", "PostgreSQL to be stopped on all nodes",
-			shell.Line("pcs", "resource", "disable", p.resource.Clone)+"; crm_resource --wait")
+		p.Checks.Fail("resource", "", p.Primitive.Clone+" is enabled", "PostgreSQL to be stopped on all nodes",
+			shell.Line("pcs", "resource", "disable", p.Primitive.Clone)+"; crm_resource --wait")
 	}
 	return nil
 }
@@ -73,13 +76,13 @@ func isDisabled(r crm.Resource) bool {
 }
 
 func (p *adoptPlanner) runsAnywhere(s crm.State) bool {
-	return slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return runsOn(s, p.Resource, node) })
+	return slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return RunsOn(s, p.Resource, node) })
 }
 
 // addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The consent does not cover
 // later commits.
 func (p *adoptPlanner) addRecheck() {
-	p.Add("check that "+p.resource.Clone+" is still disabled and stopped", "pgsqlms status", p.recheck)
+	p.Add("check that "+p.Primitive.Clone+" is still disabled and stopped", "pgsqlms status", p.recheck)
 }
 
 func (p *adoptPlanner) recheck(ctx context.Context) error {
@@ -88,13 +91,14 @@ func (p *adoptPlanner) recheck(ctx context.Context) error {
 	if err := errors.Join(err, unread); err != nil {
 		return err
 	}
-	clone := p.resource.Clone
+	clone := p.Primitive.Clone
 	switch now, _ := cib.Resource(p.Resource); {
 	case !isDisabled(now) || p.runsAnywhere(state):
 		return errors.New("it was enabled or started since the plan")
-	case cib.Record(p.Resource) != p.cib.Record(p.Resource):
+	case cib.Record(p.Resource) != p.CIB.Record(p.Resource):
 		return errors.New("the promotion record has changed since the plan, so another node may have new commits")
-	case slices.ContainsFunc(p.cib.NodeNames, func(node string) bool { return cib.HasOldData(clone, node) != p.cib.HasOldData(clone, node) }):
+	case slices.ContainsFunc(p.CIB.NodeNames,
+		func(node string) bool { return cib.HasOldData(clone, node) != p.CIB.HasOldData(clone, node) }):
 		return errors.New("the bans have changed since the plan, as by pgsqlms adopt on another node")
 	}
 	return nil
@@ -114,16 +118,17 @@ func (p *adoptPlanner) checkVersions(ctx context.Context) error {
 
 // standbys returns the other nodes that may have data.
 func (p *adoptPlanner) standbys() []string {
-	return slices.DeleteFunc(p.cib.DatabaseNodes(p.Resource), func(node string) bool { return node == p.Node })
+	return slices.DeleteFunc(p.CIB.DatabaseNodes(p.Resource), func(node string) bool { return node == p.Node })
 }
 
 func (p *adoptPlanner) isOnlyAdmitted() bool {
-	return p.isAdmitted() && !slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.cib.HasOldData(p.resource.Clone, node) })
+	return p.IsAdmitted() &&
+		!slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.CIB.HasOldData(p.Primitive.Clone, node) })
 }
 
 // checkNodes checks that Pacemaker knows what runs on each node, and may promote this one.
 func (p *adoptPlanner) checkNodes(context.Context) error {
-	for _, n := range p.state.Nodes {
+	for _, n := range p.State.Nodes {
 		if !n.IsKnown() || n.Maintenance {
 			p.Checks.Fail("nodes", "", "PostgreSQL may run on "+n.Name+", which is unclean, pending or in maintenance",
 				"each node to be managed or fenced", "pgsqlms status")
@@ -135,11 +140,11 @@ func (p *adoptPlanner) checkNodes(context.Context) error {
 				"some of "+strings.Join(p.standbys(), ", "), "correct the name")
 		}
 	}
-	if site := p.cib.FollowedSite(p.resource); site != "" {
+	if site := p.CIB.FollowedSite(p.Primitive); site != "" {
 		p.Checks.Fail("resource", "", "this cluster is the standby of the site at "+site, "the active site",
 			"run the command there")
 	}
-	if p.cib.IsLeftOut(p.resource, p.Node) {
+	if p.CIB.IsLeftOut(p.Primitive, p.Node) {
 		p.Checks.Fail("nodes", "", p.Node+" has not joined", "a node that may be the primary",
 			"use a node that has joined")
 	}
@@ -152,7 +157,7 @@ func (p *adoptPlanner) checkNodes(context.Context) error {
 
 // otherBan returns a constraint that keeps a role off a node, and that join does not remove; empty if there is none.
 func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
-	for _, l := range p.cib.InEffect(p.state, p.resource) {
+	for _, l := range p.CIB.InEffect(p.State, p.Primitive) {
 		if l.Node == node && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
 			return l.ID
 		}
@@ -164,9 +169,9 @@ func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 // admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
 func (p *adoptPlanner) handOver(ctx context.Context) error {
 	p.addRecheck()
-	p.addAdminEpoch()
-	repairs := parametersOf(p.resource.Params).Repair != metadata.RepairOff
-	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.cib.KeepsOldData(p.resource.Clone, node) })
+	p.AddAdminEpoch()
+	repairs := ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff
+	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.CIB.KeepsOldData(p.Primitive.Clone, node) })
 	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
 		value := p.changed[name]
 		p.Add(fmt.Sprintf("set the parameter %s to %q", name, value), shell.Line("pcs", "resource", "update", p.Resource, name+"="+value),
@@ -175,15 +180,16 @@ func (p *adoptPlanner) handOver(ctx context.Context) error {
 	p.addNote()
 	p.Add("reset the promotion record", shell.Line("crm_attribute", "--delete", "--name", crm.PropertyName(p.Resource)),
 		func(ctx context.Context) error { return p.Cluster.DeleteRecord(ctx, p.Resource) })
-	p.addAdminEpoch()
-	for _, change := range p.cib.LiftJoinBans(p.resource.Clone, p.Node) {
+	p.AddAdminEpoch()
+	for _, change := range p.CIB.LiftJoinBans(p.Primitive.Clone, p.Node) {
 		p.AddChange("lift the ban of "+p.Node, change)
 	}
-	p.addOwnProbe()
+	p.AddOwnProbe()
 	p.addOnlyScore()
-	p.Add("enable "+p.resource.Clone, p.resource.UnsetCommand(targetRole), func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.resource, targetRole) })
+	p.Add("enable "+p.Primitive.Clone, p.Primitive.UnsetCommand(targetRole),
+		func(ctx context.Context) error { return p.Cluster.Unset(ctx, p.Primitive, targetRole) })
 	p.addWaitForRecord()
-	p.addFunctionUpdate()
+	p.AddFunctionUpdate()
 	p.addRebuilds(ctx, rebuilt)
 	p.Downtime = p.downtime()
 	p.Next = append(p.Next, "take a backup")
@@ -193,7 +199,8 @@ func (p *adoptPlanner) handOver(ctx context.Context) error {
 // addNote appends the step by which pgsqlms history can name this run.
 func (p *adoptPlanner) addNote() {
 	notes := func() string {
-		return past.AdoptionNotes(append(past.Adoptions(p.cib, p.Resource), past.Adoption{Node: p.Node, Time: time.Now()}))
+		return past.AdoptionNotes(append(past.Adoptions(p.CIB, p.Resource),
+			past.Adoption{Node: p.Node, Time: time.Now()}))
 	}
 	p.Add("note the adoption for pgsqlms history", shell.Line("crm_attribute", "--name", crm.AdoptionsProperty(p.Resource), "--update", notes()),
 		func(ctx context.Context) error { return p.Cluster.SetAdoptions(ctx, p.Resource, notes()) })
@@ -203,9 +210,9 @@ func (p *adoptPlanner) addNote() {
 func (p *adoptPlanner) downtime() string {
 	connect := "Clients can connect once " + p.Node + " is promoted. "
 	switch {
-	case parametersOf(p.resource.Params).Sync != metadata.SyncPrefer:
+	case ParametersOf(p.Primitive.Params).Sync != metadata.SyncPrefer:
 		return connect + "With synchronous replication, their commits wait until a standby streams."
-	case 2*len(p.online(p.cib.NodeNames)) < len(p.cib.NodeNames):
+	case 2*len(p.online(p.CIB.NodeNames)) < len(p.CIB.NodeNames):
 		return connect + "Most nodes are offline, so their commits may wait until another node is back."
 	}
 	return "Clients can write once " + p.Node + " is promoted. Until a standby streams, only this node has their commits."
@@ -213,30 +220,31 @@ func (p *adoptPlanner) downtime() string {
 
 // finish plans what may be left once the resource is enabled.
 func (p *adoptPlanner) finish(ctx context.Context) {
-	if p.cib.NeedsJoin(p.resource) && p.readPlaces(ctx) {
-		p.Remember = p.copyBlocks
+	if p.CIB.NeedsJoin(p.Primitive) && p.ReadPlaces(ctx) {
+		p.Remember = p.CopyBlocks
 	}
 	for _, node := range p.o.Keep {
-		if !p.cib.HasOldData(p.resource.Clone, node) || election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusRepair {
+		if !p.CIB.HasOldData(p.Primitive.Clone, node) ||
+			election.StatusCodeOf(p.CIB.Status(node, p.Resource)) == election.StatusRepair {
 			p.Ignore("standbys", "the old data on "+node+" may be deleted already", "--keep in the first run", "")
 		}
 	}
-	rebuilt := p.banStandbys(func(node string) bool { return p.cib.AwaitsRebuild(p.resource.Clone, node) })
-	if p.primary() == "" {
-		if p.cib.Record(p.Resource) == "" { // a reboot has removed the score
+	rebuilt := p.banStandbys(func(node string) bool { return p.CIB.AwaitsRebuild(p.Primitive.Clone, node) })
+	if p.Primary() == "" {
+		if p.CIB.Record(p.Resource) == "" { // a reboot has removed the score
 			p.addOnlyScore()
 		}
 		p.addWaitForRecord()
 	}
-	if p.primary() == "" || len(rebuilt) > 0 {
-		p.addFunctionUpdate()
+	if p.Primary() == "" || len(rebuilt) > 0 {
+		p.AddFunctionUpdate()
 	}
 	p.addRebuilds(ctx, rebuilt)
 }
 
 // addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.
 func (p *adoptPlanner) addWaitForRecord() {
-	p.addWaitForPrimary(p.resource.Params, p.cib.MandatoryFollowers(p.resource))
+	p.AddWaitForPrimary(p.Primitive.Params, p.CIB.MandatoryFollowers(p.Primitive))
 	until := func(ctx context.Context) (missing, fatal error) {
 		_, written, err := p.Cluster.Property(ctx, p.Resource)
 		if err == nil && !written {
@@ -244,13 +252,14 @@ func (p *adoptPlanner) addWaitForRecord() {
 		}
 		return err, nil
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait for the new promotion record", ByHand: "pgsqlms history", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait for the new promotion record", ByHand: "pgsqlms history",
+		Until: until, Timeout: StartWait})
 }
 
 // banStandbys appends the steps that ban the nodes with old data, and returns those that are to be rebuilt.
 func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt []string) {
 	for _, node := range p.standbys() {
-		if p.primary() != "" && !p.cib.HasOldData(p.resource.Clone, node) { // it has the new data
+		if p.Primary() != "" && !p.CIB.HasOldData(p.Primitive.Clone, node) { // it has the new data
 			continue
 		}
 		rebuild := mayRebuild(node) && !slices.Contains(p.o.Keep, node) && p.otherBan(node, crm.RoleUnpromoted) == ""
@@ -258,7 +267,7 @@ func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt [
 		if rebuild {
 			text = "keep PostgreSQL off " + node + " until it has the new data"
 		}
-		for _, change := range p.cib.BanOldData(p.resource.Clone, node, rebuild) {
+		for _, change := range p.CIB.BanOldData(p.Primitive.Clone, node, rebuild) {
 			p.AddChange(text, change)
 		}
 		if rebuild {
@@ -282,8 +291,8 @@ func (p *adoptPlanner) addOnlyScore() {
 		shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart)) +
 		"\n# on each other node, delete that attribute"
 	p.Add("clear the failures, and give "+p.Node+" the only promotion score", byHand, func(ctx context.Context) (err error) {
-		for _, node := range p.online(p.cib.DatabaseNodes(p.Resource)) {
-			if p.cib.FailCount(node, p.Resource) > 0 {
+		for _, node := range p.online(p.CIB.DatabaseNodes(p.Resource)) {
+			if p.CIB.FailCount(node, p.Resource) > 0 {
 				err = errors.Join(err, p.Cluster.Cleanup(ctx, p.Resource, node))
 			}
 			err = errors.Join(err, p.Cluster.DeleteScore(ctx, node, p.Resource))
@@ -293,5 +302,6 @@ func (p *adoptPlanner) addOnlyScore() {
 }
 
 func (p *adoptPlanner) online(nodes []string) []string {
-	return slices.DeleteFunc(slices.Clone(nodes), func(name string) bool { n, _ := p.state.Node(name); return !n.Online })
+	return slices.DeleteFunc(slices.Clone(nodes),
+		func(name string) bool { n, _ := p.State.Node(name); return !n.Online })
 }

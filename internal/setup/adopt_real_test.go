@@ -16,31 +16,30 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
-	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 // withTable returns the stopped instance of node a, with user data.
 func withTable(t *testing.T) *instance {
 	i := newInstance(t)
-	i.ctl("start")
-	i.sql("postgres", "create table t ()")
-	i.ctl("stop")
+	i.CreateTable("t")
 	cib, err := crm.ParseCIB("<cib/>")
 	require.NoError(t, err)
-	i.Node, i.cib = "a", cib
+	i.Node, i.CIB = "a", cib
 	return i
 }
 
 // adoption returns the plan for a disabled resource, with c offline.
 func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
-	p := &adoptPlanner{planner: i.planner}
+	p := &adoptPlanner{Planner: i.Planner}
 	p.Cluster = crm.New(i.t.TempDir(), nil) // without tools, so no other node has published anything
-	p.resource = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"}, Meta: map[string]string{targetRole: "Stopped"}}
-	p.cib.NodeNames, p.cib.Resources = []string{"a", "b", "c"}, []crm.Resource{p.resource}
-	p.state = crm.State{Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c"}}}
+	p.Primitive = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"},
+		Meta: map[string]string{targetRole: "Stopped"}}
+	p.CIB.NodeNames, p.CIB.Resources = []string{"a", "b", "c"}, []crm.Resource{p.Primitive}
+	p.State = crm.State{Nodes: []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}, {Name: "c"}}}
 	if change != nil {
 		change(p)
 	}
@@ -49,83 +48,68 @@ func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
 	return made
 }
 
-func refusalsIn(p plan.Plan) (text string) {
-	for _, found := range p.Checks {
-		if found.Level == diagnosis.LevelError {
-			text += found.Found + "\n"
-		}
-	}
-	return text
-}
-
-func commandsIn(p plan.Plan) (text string) {
-	for _, s := range p.Steps {
-		text += s.ByHand + "\n"
-	}
-	return text
-}
-
-func banOf(kind, node string) crm.Location {
-	return crm.Location{ID: "pgsqlms-" + kind + "-db-on-" + node, Resource: "db", Node: node, Score: -crm.Infinity}
-}
-
 func TestRealAdoptRefuses(t *testing.T) {
 	i := withTable(t)
 	for found, change := range map[string]func(*adoptPlanner){
-		"is enabled": func(p *adoptPlanner) { clear(p.resource.Meta) },
+		"is enabled": func(p *adoptPlanner) { clear(p.Primitive.Meta) },
 		"has not stopped": func(p *adoptPlanner) {
-			p.state.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
+			p.State.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
 		},
-		"may run on c":     func(p *adoptPlanner) { p.state.Nodes[2].Unclean = true },
+		"may run on c":     func(p *adoptPlanner) { p.State.Nodes[2].Unclean = true },
 		`--keep names "a"`: func(p *adoptPlanner) { p.o.Keep = []string{"a"} },
-		"bans a":           func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("rejoin", "a")} },
+		"bans a":           func(p *adoptPlanner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("rejoin", "a")} },
 		"by-rule bans a": func(p *adoptPlanner) {
-			p.state.Bans = []crm.Ban{{ID: "by-rule", Resource: "db", Node: "a", Score: -crm.Infinity}}
+			p.State.Bans = []crm.Ban{{ID: "by-rule", Resource: "db", Node: "a", Score: -crm.Infinity}}
 		},
 		"apply_delay":       func(p *adoptPlanner) { p.Layout.StartOpts = "-c recovery_min_apply_delay=1h" },
 		"has no PG_VERSION": func(p *adoptPlanner) { p.o.DataDir = p.Root },
 		"has port":          func(p *adoptPlanner) { p.Layout.Port++ },
 		"without user data": func(p *adoptPlanner) { p.Layout = newInstance(t).Layout },
 	} {
-		assert.Contains(t, refusalsIn(i.adoption(change)), found)
+		assert.Contains(t, setuptest.RefusalsIn(i.adoption(change)), found)
 	}
-	require.NoError(t, os.Remove(i.db.Path("global/pg_control"))) // as after pg_upgrade --link
-	assert.Contains(t, refusalsIn(i.adoption(nil)), "no usable data")
+	require.NoError(t, os.Remove(i.DB.Path("global/pg_control"))) // as after pg_upgrade --link
+	assert.Contains(t, setuptest.RefusalsIn(i.adoption(nil)), "no usable data")
 }
 
 func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 	i := withTable(t)
 	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
-		commandsIn(i.adoption(nil)))
-	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`, commandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
-	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { clear(p.resource.Params) })), "rebuild-db")
-	assert.NotContains(t, commandsIn(i.adoption(func(p *adoptPlanner) { p.cib.Locations = []crm.Location{banOf("kept", "b")} })), "db-on-b", "it stays kept")
+		setuptest.CommandsIn(i.adoption(nil)))
+	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`,
+		setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
+	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { clear(p.Primitive.Params) })),
+		"rebuild-db")
+	assert.NotContains(t,
+		setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")} })), "db-on-b", "it stays kept")
 }
 
 func TestRealAdoptContinues(t *testing.T) {
 	i := withTable(t)
 	enabled := func(role crm.Role, bans ...crm.Location) string {
 		made := i.adoption(func(p *adoptPlanner) {
-			clear(p.resource.Meta)
-			p.cib.Locations, p.state.Instances = bans, []crm.Instance{{Resource: "pgsqld", Node: "a", Role: role}}
+			clear(p.Primitive.Meta)
+			p.CIB.Locations, p.State.Instances = bans, []crm.Instance{{Resource: "pgsqld", Node: "a", Role: role}}
 		})
-		require.Empty(t, refusalsIn(made))
-		assert.NotContains(t, commandsIn(made), "--delete")
-		return commandsIn(made)
+		require.Empty(t, setuptest.RefusalsIn(made))
+		assert.NotContains(t, setuptest.CommandsIn(made), "--delete")
+		return setuptest.CommandsIn(made)
 	}
-	assert.Contains(t, enabled(crm.RoleUnpromoted, banOf("rebuild", "b"), banOf("kept", "c")), "attrd_updater")
-	assert.Contains(t, enabled(crm.RolePromoted, banOf("rebuild", "b")), "--refresh")
-	assert.Empty(t, enabled(crm.RolePromoted, banOf("kept", "b")))
+	assert.Contains(t, enabled(crm.RoleUnpromoted, setuptest.BanOf("rebuild", "b"), setuptest.BanOf("kept", "c")),
+		"attrd_updater")
+	assert.Contains(t, enabled(crm.RolePromoted, setuptest.BanOf("rebuild", "b")), "--refresh")
+	assert.Empty(t, enabled(crm.RolePromoted, setuptest.BanOf("kept", "b")))
 
-	i.cib = adopting(t, crm.Join("db", "a").XML).cib
-	assert.NotNil(t, i.adoption(func(p *adoptPlanner) { clear(p.resource.Meta) }).Remember, "the copy of the blocks")
+	i.CIB = adopting(t, crm.Join("db", "a").XML).CIB
+	assert.NotNil(t, i.adoption(func(p *adoptPlanner) { clear(p.Primitive.Meta) }).Remember, "the copy of the blocks")
 }
 
 func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
 	i, p := newInstance(t), adopting(t, crm.Join("db", "a").XML)
-	p.db, p.resource.Params = i.db, map[string]string{"repair": "rewind"}
-	p.cib.NodeNames, p.state.Nodes = []string{"a", "b"}, []crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}}
-	p.cib.Locations = append(p.cib.Locations, adopting(t, crm.Join("db", "b").XML).cib.Locations...)
+	p.DB, p.Primitive.Params = i.DB, map[string]string{"repair": "rewind"}
+	p.CIB.NodeNames, p.State.Nodes = []string{"a", "b"},
+		[]crm.Node{{Name: "a", Online: true}, {Name: "b", Online: true}}
+	p.CIB.Locations = append(p.CIB.Locations, adopting(t, crm.Join("db", "b").XML).CIB.Locations...)
 	require.NoError(t, p.handOver(t.Context()))
 	steps := p.Steps
 	index := func(text string) int {
@@ -135,46 +119,47 @@ func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
 	require.Less(t, index("update the function"), index("have b replace"))
 	updated := func() (role query.RoleState) {
 		require.NoError(t, steps[index("update the function")].Do(t.Context(), nil))
-		require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) (err error) {
+		require.NoError(t, i.WithConn(t.Context(), func(conn *query.Conn) (err error) {
 			role, err = conn.ReplicationRoleState(t.Context(), "")
 			return err
 		}))
 		return role
 	}
-	i.ctl("start")
+	i.Ctl("start")
 	assert.Zero(t, updated(), "data from before init")
-	i.createRole()
-	i.sql("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* another release's */", 1))
+	i.CreateRole()
+	i.SQL("postgres", strings.Replace(query.FilesFunctionSQL, "AS $$", "AS $$ /* another release's */", 1))
 	assert.Equal(t, query.RoleState{Exists: true, HasFunction: true}, updated())
 }
 
 func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 	i := withTable(t)
-	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))
-	assert.Contains(t, commandsIn(i.adoption(nil)), "recovery_target_name or restore_command", "the recovery has ended")
-	require.NoError(t, i.db.SetStandby(t.Context()))
-	assert.Contains(t, refusalsIn(i.adoption(nil)), "is not finished")
-	i.ctl("start")
-	assert.Contains(t, refusalsIn(i.adoption(nil)), "is not finished")
+	require.NoError(t,
+		here.Configure(i.DB.Path(AutoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))
+	assert.Contains(t, setuptest.CommandsIn(i.adoption(nil)), "recovery_target_name or restore_command",
+		"the recovery has ended")
+	require.NoError(t, i.DB.SetStandby(t.Context()))
+	assert.Contains(t, setuptest.RefusalsIn(i.adoption(nil)), "is not finished")
+	i.Ctl("start")
+	assert.Contains(t, setuptest.RefusalsIn(i.adoption(nil)), "is not finished")
 }
 
 func TestRealAdoptRemovesTheSlotNameOfAnotherNode(t *testing.T) {
 	i := withTable(t)
 	for slot, removed := range map[string]bool{"pgsqlms_c": true, "pgsqlms_a": false, "by_hand": false} {
-		require.NoError(t, os.WriteFile(i.db.Path(autoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
-		assert.Equal(t, removed, strings.Contains(commandsIn(i.adoption(nil)), "sets primary_slot_name"), slot)
+		require.NoError(t, os.WriteFile(i.DB.Path(AutoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
+		assert.Equal(t, removed, strings.Contains(setuptest.CommandsIn(i.adoption(nil)), "sets primary_slot_name"),
+			slot)
 	}
 }
 
 // keptAfterRestore returns an instance with a row that the cluster has given up: its timeline 3 forks before that.
 func keptAfterRestore(t *testing.T) (i *instance, fork string) {
 	i = withTable(t)
-	require.NoError(t, i.lookAtData(t.Context()))
-	fork = i.data.control.Checkpoint.String()
-	i.ctl("start")
-	i.sql("postgres", "create table later ()")
-	i.ctl("stop")
-	i.cib.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@" + fork + " node=b"}
+	require.NoError(t, i.LookAtData(t.Context()))
+	fork = i.Data.Control.Checkpoint.String()
+	i.CreateTable("later")
+	i.CIB.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@" + fork + " node=b"}
 	return i, fork
 }
 
@@ -185,7 +170,7 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 			require.NoError(t, os.WriteFile(fmt.Sprintf("%s/%08X.history", i.Root, timeline), []byte("1\t"+fork+"\trestore\n"), 0o644))
 		}
 		require.NoError(t, here.Configure(i.Layout.ConfigFile, "restore_command = 'cp "+i.Root+"/%f %p'"))
-		require.NoError(t, i.db.SetStandby(t.Context()))
+		require.NoError(t, i.DB.SetStandby(t.Context()))
 		if archived != nil {
 			require.Error(t, here.Tool("pg_ctl", "start", "-D", i.Layout.DataDir, "-l", i.Root+"/log"), "it cannot follow the archive")
 		}
@@ -195,33 +180,34 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 		require.Positive(t, n)
 		for range 2 { // the second run changes nothing
 			require.NoError(t, made.Steps[n].Do(t.Context(), nil))
-			require.NoError(t, i.lookAtData(t.Context()))
-			assert.EqualValues(t, want, i.data.control.Timeline)
+			require.NoError(t, i.LookAtData(t.Context()))
+			assert.EqualValues(t, want, i.Data.Control.Timeline)
 		}
-		require.NoError(t, i.db.SetStandby(t.Context()))
-		i.ctl("start")
-		i.sql("postgres", "table later")
-		i.ctl("stop")
+		require.NoError(t, i.DB.SetStandby(t.Context()))
+		i.Ctl("start")
+		i.SQL("postgres", "table later")
+		i.Ctl("stop")
 	}
 }
 
 // The recovery has replayed a promotion, but has written no page since, so pg_control still has the backup's timeline.
 func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
 	from, i := withTable(t), newInstance(t)
-	require.NoError(t, from.db.SetStandby(t.Context()))
+	require.NoError(t, from.DB.SetStandby(t.Context()))
 	require.NoError(t, os.RemoveAll(i.Layout.DataDir))
 	require.NoError(t, exec.Command("cp", "-a", from.Layout.DataDir, i.Layout.DataDir).Run())
-	from.ctl("start")
-	from.ctl("promote")
-	from.sql("postgres", "select pg_create_restore_point('target')")
-	from.ctl("stop")
+	from.Ctl("start")
+	from.Ctl("promote")
+	from.SQL("postgres", "select pg_create_restore_point('target')")
+	from.Ctl("stop")
 	require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'", "recovery_target_name = 'target'",
-		"restore_command = 'cp "+from.db.Path("pg_wal")+"/%f %p'"))
-	i.ctl("start")
-	i.sql("postgres", "set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); end loop; end$$")
-	control, err := i.db.Control(t.Context())
+		"restore_command = 'cp "+from.DB.Path("pg_wal")+"/%f %p'"))
+	i.Ctl("start")
+	i.SQL("postgres",
+		"set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); end loop; end$$")
+	control, err := i.DB.Control(t.Context())
 	require.NoError(t, err)
-	_, end, err := i.lineage(t.Context(), control)
+	_, end, err := i.Lineage(t.Context(), control)
 	require.NoError(t, err)
 	assert.EqualValues(t, 2, end.Timeline)
 }
@@ -230,43 +216,43 @@ func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
 func TestRealAdoptUsesTheArchiveOfTheClustersSettings(t *testing.T) {
 	i, fork := keptAfterRestore(t)
 	require.NoError(t, os.WriteFile(i.Root+"/00000004.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
-	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "archive_mode = on", "archive_command = false"))
+	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "archive_mode = on", "archive_command = false"))
 	assert.Contains(t, fmt.Sprint(i.adoption(nil).Checks), "as Barman leaves it")
 	made := i.adoption(func(p *adoptPlanner) {
-		p.resource.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
+		p.Primitive.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
 	})
 	assert.NotContains(t, fmt.Sprint(made.Checks), "as Barman leaves it")
 	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
 	require.Positive(t, n)
 	require.NoError(t, made.Steps[n].Do(t.Context(), nil))
-	require.NoError(t, i.lookAtData(t.Context()))
-	assert.EqualValues(t, 5, i.data.control.Timeline)
+	require.NoError(t, i.LookAtData(t.Context()))
+	assert.EqualValues(t, 5, i.Data.Control.Timeline)
 }
 
 // Another node's adopt has deleted the record. The subtransactions keep this standby from accepting connections.
 func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	i, fork := keptAfterRestore(t)
-	clear(i.cib.Properties)
-	i.cib.Locations = []crm.Location{banOf("kept", "a")}
+	clear(i.CIB.Properties)
+	i.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "a")}
 	require.NoError(t, os.WriteFile(i.Root+"/00000002.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
 	require.NoError(t, here.Configure(i.Layout.ConfigFile, "max_prepared_transactions = 1\nrestore_command = 'cp "+i.Root+"/%f %p'"))
-	i.ctl("start")
-	i.sql("postgres", "create unlogged table cache ()")
-	i.sql("postgres", `begin; do $$begin for n in 1..100 loop begin insert into t default values; exception when others then null; end; end loop; end$$;
+	i.Ctl("start")
+	i.SQL("postgres", "create unlogged table cache ()")
+	i.SQL("postgres", `begin; do $$begin for n in 1..100 loop begin insert into t default values; exception when others then null; end; end loop; end$$;
 		prepare transaction 'job'`)
-	i.sql("postgres", "checkpoint")
-	i.ctl("stop", "-m", "immediate")
-	require.NoError(t, i.db.SetStandby(t.Context()))
+	i.SQL("postgres", "checkpoint")
+	i.Ctl("stop", "-m", "immediate")
+	require.NoError(t, i.DB.SetStandby(t.Context()))
 
 	made := i.adoption(nil)
 	assert.Contains(t, fmt.Sprint(made.Checks), "empties all unlogged tables")
 	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 1") })
-	require.Positive(t, n, refusalsIn(made))
+	require.Positive(t, n, setuptest.RefusalsIn(made))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	require.NoError(t, made.Steps[n].Do(ctx, nil))
-	require.NoError(t, i.lookAtData(t.Context()))
-	assert.EqualValues(t, 3, i.data.control.Timeline)
+	require.NoError(t, i.LookAtData(t.Context()))
+	assert.EqualValues(t, 3, i.Data.Control.Timeline)
 }
 
 // This follows "Restore without an archive" in docs/backups.md, with an idle source.
@@ -274,28 +260,28 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 	for _, ofStandby := range []bool{false, true} {
 		from, i := withTable(t), newInstance(t)
 		if ofStandby {
-			require.NoError(t, from.db.SetStandby(t.Context()))
+			require.NoError(t, from.DB.SetStandby(t.Context()))
 		}
-		from.ctl("start")
+		from.Ctl("start")
 		require.NoError(t, os.RemoveAll(i.Layout.DataDir))
 		require.NoError(t, here.Tool("pg_basebackup", "-h", from.Root, "-D", i.Layout.DataDir, "-c", "fast", "--no-sync"))
 		if here.Major >= 13 {
 			require.NoError(t, here.Tool("pg_verifybackup", i.Layout.DataDir))
 		}
 		require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'"))
-		require.NoError(t, i.db.SetStandby(t.Context()))
-		i.Node, i.cib = from.Node, from.cib
-		i.cib.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@1/0 node=b"}
-		assert.NotEmpty(t, refusalsIn(i.adoption(nil)), "it is not consistent yet")
-		i.ctl("start")
+		require.NoError(t, i.DB.SetStandby(t.Context()))
+		i.Node, i.CIB = from.Node, from.CIB
+		i.CIB.Properties = map[string]string{"pgsqlms-pgsqld": "serial=1 timeline=3 from=1@1/0 node=b"}
+		assert.NotEmpty(t, setuptest.RefusalsIn(i.adoption(nil)), "it is not consistent yet")
+		i.Ctl("start")
 		made := i.adoption(nil)
-		require.Empty(t, refusalsIn(made))
-		i.ctl("stop")
+		require.Empty(t, setuptest.RefusalsIn(made))
+		i.Ctl("stop")
 		n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
 		require.Positive(t, n)
 		require.NoError(t, made.Steps[n].Do(t.Context(), nil))
-		i.ctl("start")
-		i.sql("postgres", "insert into t default values")
+		i.Ctl("start")
+		i.SQL("postgres", "insert into t default values")
 	}
 }
 
@@ -304,14 +290,15 @@ func restoredBefore(t *testing.T) *instance {
 	i := withTable(t)
 	backup := i.Layout.DataDir + ".backup"
 	require.NoError(t, exec.Command("cp", "-a", i.Layout.DataDir, backup).Run())
-	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "max_connections = 150", "wal_level = replica"))
-	i.ctl("start")
-	i.sql("postgres", "select pg_create_restore_point('target')")
-	i.sql("postgres", "insert into t default values") // its commit flushes the restore point
-	require.NoError(t, i.db.Shutdown(t.Context(), pg.Immediate))
+	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "max_connections = 150", "wal_level = replica"))
+	i.Ctl("start")
+	i.SQL("postgres", "select pg_create_restore_point('target')")
+	i.SQL("postgres", "insert into t default values") // its commit flushes the restore point
+	require.NoError(t, i.DB.Shutdown(t.Context(), pg.Immediate))
 	script := `cp -a "$1"/pg_wal/0* "$2"/pg_wal/ && rm -r "$1" && mv "$2" "$1" && touch "$1"/recovery.signal`
 	require.NoError(t, exec.Command("sh", "-c", script, "sh", i.Layout.DataDir, backup).Run())
-	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "recovery_target_name = 'target'", "restore_command = 'false'"))
+	require.NoError(t,
+		here.Configure(i.DB.Path(AutoConfigName), "recovery_target_name = 'target'", "restore_command = 'false'"))
 	return i
 }
 
@@ -321,31 +308,34 @@ func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 		t.Skip("this version exits instead of pausing")
 	}
 	pauses := func() {
-		i.ctl("start")
-		require.Eventually(t, func() bool { report, err := i.db.Report(t.Context()); return err == nil && report.ReplayPaused }, time.Minute, 10*time.Millisecond)
+		i.Ctl("start")
+		require.Eventually(t,
+			func() bool { report, err := i.DB.Report(t.Context()); return err == nil && report.ReplayPaused },
+			time.Minute, 10*time.Millisecond)
 	}
 	pauses()
-	assert.Contains(t, refusalsIn(i.adoption(nil)), "max_connections=150")
-	p := &adoptPlanner{planner: i.planner}
+	assert.Contains(t, setuptest.RefusalsIn(i.adoption(nil)), "max_connections=150")
+	p := &adoptPlanner{Planner: i.Planner}
 	_, fatal := p.resumeRecovery(t.Context())
 	require.ErrorContains(t, fatal, "max_connections=150")
-	i.ctl("stop")
+	i.Ctl("stop")
 	_, fatal = p.resumeRecovery(t.Context())
 	require.ErrorContains(t, fatal, "has exited")
 
-	require.NoError(t, here.Configure(i.db.Path(autoConfigName), "max_connections = 150"))
+	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "max_connections = 150"))
 	pauses()
-	require.Empty(t, refusalsIn(i.adoption(nil)))
+	require.Empty(t, setuptest.RefusalsIn(i.adoption(nil)))
 	require.Eventually(t, func() bool { missing, _ := p.resumeRecovery(t.Context()); return missing == nil }, time.Minute, 10*time.Millisecond)
 }
 
 func TestRealAdoptNamesTheLogicalSlotsThatAnUpgradeLoses(t *testing.T) {
 	old := newInstance(t)
-	require.NoError(t, here.Configure(old.db.Path(autoConfigName), "wal_level = logical"))
-	old.ctl("start")
-	old.sql("postgres", "select pg_create_logical_replication_slot('feed', 'pgoutput'), pg_create_physical_replication_slot('standby')")
-	old.ctl("stop")
-	p := &adoptPlanner{planner: newInstance(t).planner, oldDataDir: old.Layout.DataDir}
+	require.NoError(t, here.Configure(old.DB.Path(AutoConfigName), "wal_level = logical"))
+	old.Ctl("start")
+	old.SQL("postgres",
+		"select pg_create_logical_replication_slot('feed', 'pgoutput'), pg_create_physical_replication_slot('standby')")
+	old.Ctl("stop")
+	p := &adoptPlanner{Planner: newInstance(t).Planner, oldDataDir: old.Layout.DataDir}
 	require.NoError(t, p.warnOfLostSlots(t.Context()))
 	require.Len(t, p.Checks, 1)
 	assert.Contains(t, p.Checks[0].Found, `are lost: ["feed"]`)

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/internal/wal"
 )
 
@@ -23,20 +24,10 @@ func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 	}
 }
 
-// adoptionCIB returns the CIB of the nodes a and b.
-func adoptionCIB(role, record, constraints string) string {
-	return `<cib><configuration><crm_config><cluster_property_set id="pgsqlms"><nvpair id="r" name="pgsqlms-pgsqld" value="` + record + `"/>
-		</cluster_property_set></crm_config><nodes><node id="1" uname="a"/><node id="2" uname="b"/></nodes><resources><clone id="db">
-		<meta_attributes id="m"><nvpair id="p" name="promotable" value="true"/><nvpair id="t" name="target-role" value="` + role + `"/></meta_attributes>
-		<primitive id="pgsqld" class="ocf" provider="heartbeat" type="pgsqlms"/></clone></resources><constraints>` + constraints + `</constraints></configuration></cib>`
-}
-
-const rebuildOfA = `<rsc_location id="pgsqlms-rebuild-db-on-a" rsc="db" node="a" score="-INFINITY"/>`
-
 func adopting(t *testing.T, constraints string) *adoptPlanner {
-	cib, err := crm.ParseCIB(adoptionCIB("Stopped", "old", constraints))
+	cib, err := crm.ParseCIB(setuptest.AdoptionCIB("Stopped", "old", constraints))
 	require.NoError(t, err)
-	p := &adoptPlanner{planner: planner{cib: cib, resource: cib.Resources[0]}}
+	p := &adoptPlanner{Planner: Planner{CIB: cib, Primitive: cib.Resources[0]}}
 	p.Root, p.Node, p.Resource = t.TempDir(), "a", "pgsqld"
 	p.Cluster = crm.New(p.Root, nil)
 	return p
@@ -45,26 +36,31 @@ func adopting(t *testing.T, constraints string) *adoptPlanner {
 func TestAdoptChecksAgainBeforeItBans(t *testing.T) {
 	p := adopting(t, "")
 	require.NoError(t, p.handOver(t.Context()))
-	fakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
-	firstStep := func(cib string) error { fakeTool(t, p.Root+"/cibadmin", cib); return p.Steps[0].Do(t.Context(), nil) }
-	require.NoError(t, firstStep(adoptionCIB("Stopped", "old", "")))
-	require.ErrorContains(t, firstStep(adoptionCIB("Started", "old", "")), "was enabled")
-	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "new", "")), "record has changed")
-	require.ErrorContains(t, firstStep(adoptionCIB("Stopped", "old", rebuildOfA)), "bans have changed")
+	setuptest.FakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
+	firstStep := func(cib string) error {
+		setuptest.FakeTool(t, p.Root+"/cibadmin", cib)
+		return p.Steps[0].Do(t.Context(), nil)
+	}
+	require.NoError(t, firstStep(setuptest.AdoptionCIB("Stopped", "old", "")))
+	require.ErrorContains(t, firstStep(setuptest.AdoptionCIB("Started", "old", "")), "was enabled")
+	require.ErrorContains(t, firstStep(setuptest.AdoptionCIB("Stopped", "new", "")), "record has changed")
+	require.ErrorContains(t, firstStep(setuptest.AdoptionCIB("Stopped", "old", setuptest.RebuildOfA)),
+		"bans have changed")
 }
 
 func TestAdoptOnTheLastNodeSaysThatCommitsMayWait(t *testing.T) {
 	p := adopting(t, "")
-	p.resource.Params = map[string]string{"sync": "prefer"}
-	p.state.Nodes = []crm.Node{{Name: "a", Online: true}}
+	p.Primitive.Params = map[string]string{"sync": "prefer"}
+	p.State.Nodes = []crm.Node{{Name: "a", Online: true}}
 	assert.Contains(t, p.downtime(), "Clients can write")
-	p.cib.NodeNames = append(p.cib.NodeNames, "c")
+	p.CIB.NodeNames = append(p.CIB.NodeNames, "c")
 	assert.Contains(t, p.downtime(), "commits may wait")
 }
 
 func TestAdoptWarnsOfAnotherVersion(t *testing.T) {
 	p := adopting(t, "")
-	fakeTool(t, p.Root+"/attrd_updater", `name="version-pgsqld" host="a" value="2"`+"\n"+`name="version-pgsqld" host="b" value="1"`)
+	setuptest.FakeTool(t, p.Root+"/attrd_updater",
+		`name="version-pgsqld" host="a" value="2"`+"\n"+`name="version-pgsqld" host="b" value="1"`)
 	require.NoError(t, p.checkVersions(t.Context()))
 	require.Len(t, p.Checks, 1)
 	assert.Equal(t, "b has run pgsqlms 1", p.Checks[0].Found)
@@ -80,7 +76,7 @@ func TestAdoptNamesTheNodesThatHoldMoreWAL(t *testing.T) {
 		"warning c has diverged":                           {"b": at(100), "c": {Timeline: 2, LSN: 50}},
 	} {
 		p := adopting(t, "")
-		p.cib.NodeNames = append(p.cib.NodeNames, "c")
+		p.CIB.NodeNames = append(p.CIB.NodeNames, "c")
 		p.compareWAL(record, at(100), ends)
 		assert.Contains(t, string(p.Checks[0].Level)+" "+p.Checks[0].Found, want)
 	}
@@ -90,7 +86,8 @@ func TestAdoptWarnsOfAnotherDatabase(t *testing.T) {
 	for system, warns := range map[string]bool{"7": false, "8": true} {
 		p := adopting(t, "")
 		p.Environ = []string{recordfile.DirVariable + "=" + p.Root, "HA_RSCTMP=" + p.Root}
-		p.cib.Properties[crm.PropertyName("pgsqld")], p.data.control.SystemIdentifier = "serial=1 timeline=1 node=b system=7", system
+		p.CIB.Properties[crm.PropertyName("pgsqld")],
+			p.Data.Control.SystemIdentifier = "serial=1 timeline=1 node=b system=7", system
 		require.NoError(t, p.warnOfOtherSystem(t.Context()))
 		assert.Equal(t, warns, len(p.Checks) > 0)
 	}
@@ -100,7 +97,7 @@ func TestAdoptWaitsForNoRebuildThatWillNotSucceed(t *testing.T) {
 	p := adopting(t, "")
 	report := func(code nodereport.Code, second int) {
 		value := fmt.Sprintf("{'text':'not rebuilt: why','code':'%s','time':'2027-01-01T00:00:0%dZ'}", code, second)
-		fakeTool(t, p.Root+"/attrd_updater", `name="status-pgsqld" host="b" value="`+value+`"`)
+		setuptest.FakeTool(t, p.Root+"/attrd_updater", `name="status-pgsqld" host="b" value="`+value+`"`)
 	}
 	report(nodereport.RebuildRefused, 1)
 	watch := func() *rebuildWatch {

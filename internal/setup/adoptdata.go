@@ -27,21 +27,21 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 	}
 	if p.o.DataDir != "" {
 		if !local.Exists(old.User, filepath.Join(p.o.DataDir, "PG_VERSION")) {
-			p.Checks.Fail(checkData, "", p.o.DataDir+" has no PG_VERSION", "a data directory",
+			p.Checks.Fail(DataCheck, "", p.o.DataDir+" has no PG_VERSION", "a data directory",
 				"correct --pgdata, or run the command on the node with the new data")
 			return nil
 		}
-		p.chooseInstance(ctx, old.User, p.o.DataDir, p.o.BinDir)
+		p.ChooseInstance(ctx, old.User, p.o.DataDir, p.o.BinDir)
 		l := &p.Layout
-		others, err := withoutConfigFile(old.StartOpts)
+		others, err := WithoutConfigFile(old.StartOpts)
 		if err != nil {
 			return err
 		}
 		l.Host, l.Port, l.StartOpts = old.Host, old.Port, strings.TrimSpace(l.StartOpts+" "+others)
 		p.changed = map[string]string{metadata.BinDir: l.BinDir, metadata.PGData: l.DataDir, metadata.DataDir: "", metadata.StartOpts: l.StartOpts}
 	}
-	maps.DeleteFunc(p.changed, func(name, value string) bool { return p.resource.Params[name] == value })
-	if len(p.changed) > 0 && p.resource.ByRule {
+	maps.DeleteFunc(p.changed, func(name, value string) bool { return p.Primitive.Params[name] == value })
+	if len(p.changed) > 0 && p.Primitive.ByRule {
 		p.Checks.Fail("resource", "", "a rule sets parameters of "+p.Resource, "the same on all nodes",
 			"change the paths yourself, and leave out --pgdata and --bindir")
 	}
@@ -52,19 +52,19 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an upgrade, add --pgdata DIRECTORY"
 	dir := p.Layout.DataDir
-	switch d := p.data; {
-	case d.isVacant() || d.contents == foreign:
-		p.Checks.Fail(checkData, "", dir+" has no usable data: "+cmp.Or(d.why, "it is empty, or an unfinished copy"),
+	switch d := p.Data; {
+	case d.IsVacant() || d.Contents == ForeignData:
+		p.Checks.Fail(DataCheck, "", dir+" has no usable data: "+cmp.Or(d.Why, "it is empty, or an unfinished copy"),
 			expected, todo)
-	case d.contents == unused:
-		p.Checks.Fail(checkData, "", dir+" has an instance without user data", expected, todo)
-	case d.standby:
-		p.Checks.Warn(checkData, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
+	case d.Contents == UnusedData:
+		p.Checks.Fail(DataCheck, "", dir+" has an instance without user data", expected, todo)
+	case d.Standby:
+		p.Checks.Warn(DataCheck, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
 			expected, "make sure that this is the right node")
 	default:
-		p.Checks.Pass(checkData, "", dir+" becomes the primary's data")
+		p.Checks.Pass(DataCheck, "", dir+" becomes the primary's data")
 	}
-	if p.Refused() || !p.readPlaces(ctx) {
+	if p.Refused() || !p.ReadPlaces(ctx) {
 		return nil
 	}
 	s, err := p.settingsAtStart(ctx, "port", "archive_command", "restore_command", "recovery_min_apply_delay")
@@ -72,8 +72,8 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 		p.Checks.Fail("port", "", "the instance has port "+s["port"], p.Layout.PortText()+", as the resource has",
 			"correct it in "+p.Layout.ConfigFile)
 	}
-	if s.number("recovery_min_apply_delay") > 0 {
-		p.Checks.Fail(checkData, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
+	if s.Number("recovery_min_apply_delay") > 0 {
+		p.Checks.Fail(DataCheck, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
 			"remove that setting; the instance then replays all its WAL")
 	}
 	if err == nil {
@@ -84,23 +84,23 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 
 // clusterSettings returns those of `pgsqlms config`. The agent writes them before it starts the new data, unless it cannot parse them.
 func (p *adoptPlanner) clusterSettings() settings.List {
-	list, _ := settings.Parse(p.resource.Params[metadata.Settings])
+	list, _ := settings.Parse(p.Primitive.Params[metadata.Settings])
 	return list
 }
 
 // settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its files.
-func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (values, error) {
-	s, err := p.db.Settings(ctx, names...)
+func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (Values, error) {
+	s, err := p.DB.Settings(ctx, names...)
 	if err == nil {
 		maps.Copy(s, p.clusterSettings())
 	}
 	return s, err
 }
 
-func (p *adoptPlanner) warnOfArchive(s values) {
-	record, _ := p.promotionRecord()
+func (p *adoptPlanner) warnOfArchive(s Values) {
+	record, _ := p.PromotionRecord()
 	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
-	if record.IsOfOtherSystem(p.data.control.SystemIdentifier) && (archives || s["restore_command"] != "") {
+	if record.IsOfOtherSystem(p.Data.Control.SystemIdentifier) && (archives || s["restore_command"] != "") {
 		p.Checks.Warn("archive", "", "the data has another system identifier than before, and uses a WAL archive",
 			"an archive without the other system's WAL",
 			"check archive_command and restore_command first")
@@ -113,7 +113,7 @@ func (p *adoptPlanner) warnOfArchive(s values) {
 
 // prepareInstance appends the steps that stop the instance, and make it one that the agent can start.
 func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
-	if err := p.host().TakeFromService(ctx); err != nil {
+	if err := p.Host().TakeFromService(ctx); err != nil {
 		return err
 	}
 	p.addTargetRemoval()
@@ -122,31 +122,31 @@ func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
 		p.addLogName(major, name)
 	}
 	params := map[string]string{}
-	maps.Copy(params, p.resource.Params)
+	maps.Copy(params, p.Primitive.Params)
 	maps.Copy(params, p.changed)
 	maps.DeleteFunc(params, func(_, value string) bool { return value == "" })
-	err := p.refresh(ctx, "", nil, false)
-	p.addValidation(params)
+	err := p.Refresh(ctx, "", nil, false)
+	p.AddValidation(params)
 	return err
 }
 
 // addTargetRemoval appends the step that removes what a backup tool has written for the recovery. Barman's restore_command
 // delivers partial segments, which would replace a standby's own WAL.
 func (p *adoptPlanner) addTargetRemoval() {
-	text, _ := p.Read(p.resetEdit()) // the validation reports that error
+	text, _ := p.Read(p.ResetEdit()) // the validation reports that error
 	set := func(names ...string) []string {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
 	}
 	names := append(set(datadir.RecoveryTargets...), set("recovery_target_timeline", "recovery_target_action", "recovery_target_inclusive")...)
 	if len(names) > 0 || fetchesPartialWAL(conftext.ValueIn(strings.Split(text, "\n"), "restore_command")) {
-		p.AddEdit(p.resetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
+		p.AddEdit(p.ResetEdit(append(names, set("restore_command", "recovery_end_command")...)...))
 	}
 }
 
 // addSlotRemoval appends the step that removes the slot name which the agent has set on the node that was backed up. After a demotion,
 // two standbys would otherwise compete for that slot.
 func (p *adoptPlanner) addSlotRemoval() {
-	reset := p.resetEdit(diagnosis.SlotSetting)
+	reset := p.ResetEdit(diagnosis.SlotSetting)
 	text, _ := p.Read(reset) // the validation reports that error
 	if slot := conftext.ValueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
 		p.AddEdit(reset)
@@ -164,8 +164,8 @@ func fetchesPartialWAL(restoreCommand string) bool {
 func (p *adoptPlanner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)
-	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), debianLogName(major, name)
-	if isInits, _ := filepath.Match(debianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
-		p.AddEdit(p.settingsEdit([]conftext.Setting{{Name: "log_filename", Value: wanted}}))
+	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), DebianLogName(major, name)
+	if isInits, _ := filepath.Match(DebianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
+		p.AddEdit(p.SettingsEdit([]conftext.Setting{{Name: "log_filename", Value: wanted}}))
 	}
 }

@@ -27,12 +27,12 @@ const rebuildWait = 24 * time.Hour
 func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
 	var nodes []string
 	for _, node := range all {
-		if n, _ := p.state.Node(node); !n.Online || n.Standby {
+		if n, _ := p.State.Node(node); !n.Online || n.Standby {
 			p.Next = append(p.Next, "bring "+node+" back, which is then rebuilt automatically")
 			continue
 		}
 		nodes = append(nodes, node)
-		p.addProbe(node, "have "+node+" replace its data by a clone")
+		p.AddProbe(node, "have "+node+" replace its data by a clone")
 	}
 	if len(nodes) == 0 {
 		return
@@ -83,7 +83,7 @@ func (w *rebuildWatch) newFailure(ctx context.Context) error {
 	return nil
 }
 
-// notRebuilt is the condition that the nodes have joined and stream. It also gives up if none has been under repair for startWait.
+// notRebuilt is the condition that the nodes have joined and stream. It also gives up if none has been under repair for StartWait.
 func (w *rebuildWatch) notRebuilt(ctx context.Context) (missing, fatal error) {
 	cib, err := w.Cluster.CIB(ctx)
 	if err != nil {
@@ -94,13 +94,13 @@ func (w *rebuildWatch) notRebuilt(ctx context.Context) (missing, fatal error) {
 		if election.StatusCodeOf(status) == election.StatusRepair {
 			w.active = time.Now()
 		}
-		if cib.HasJoinBan(w.resource.Clone, node) {
+		if cib.HasJoinBan(w.Primitive.Clone, node) {
 			missing = fmt.Errorf("on %s: %s", node, cmp.Or(status, "no repair process runs"))
 		} else if missing == nil {
-			missing = w.withStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
+			missing = w.WithStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
 		}
 	}
-	if missing == nil || time.Since(w.active) > startWait {
+	if missing == nil || time.Since(w.active) > StartWait {
 		return nil, missing
 	}
 	return missing, w.newFailure(ctx)

@@ -18,11 +18,11 @@ import (
 // leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest timeline. The agent
 // starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
 func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
-	record, found := p.recordOfData()
-	if !found && !p.cib.HasOldData(p.resource.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
+	record, found := p.RecordOfData()
+	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
 		return nil
 	}
-	h, end, err := p.lineage(ctx, p.data.control)
+	h, end, err := p.Lineage(ctx, p.Data.Control)
 	s, unread := p.settingsAtStart(ctx, "restore_command")
 	if err := errors.Join(err, unread); err != nil {
 		return err
@@ -37,7 +37,7 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	if end.Timeline > last || end.Timeline == last && s["restore_command"] == "" {
 		return nil
 	}
-	if exist, err := unlogged.Exist(ctx, p.db); exist || err != nil {
+	if exist, err := unlogged.Exist(ctx, p.DB); exist || err != nil {
 		p.Checks.Warn("unlogged", "", "the new timeline empties all unlogged tables", "none whose rows are needed",
 			"docs/operations.md, Unlogged tables")
 	}
@@ -55,13 +55,13 @@ func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
 	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
 	switch at.Timeline {
 	case latest:
-		p.Checks.Pass(checkHistory, "", fork+", the latest one")
+		p.Checks.Pass(HistoryCheck, "", fork+", the latest one")
 	case 0:
-		p.Checks.Warn(checkHistory, "",
+		p.Checks.Warn(HistoryCheck, "",
 			fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest),
 			expected, todo)
 	default:
-		p.Checks.Warn(checkHistory, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
+		p.Checks.Warn(HistoryCheck, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
 			expected, todo)
 	}
 }
@@ -72,27 +72,27 @@ const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_repli
 // beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
 // after last, and after those in the archive.
 func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) error {
-	control, err := p.db.Control(ctx)
+	control, err := p.DB.Control(ctx)
 	if err != nil {
 		return err
 	}
-	_, end, err := p.lineage(ctx, control)
+	_, end, err := p.Lineage(ctx, control)
 	if err != nil || end.Timeline > last {
 		return err
 	}
 	if command, set := p.clusterSettings()["restore_command"]; set { // it was removed with the recovery target
-		err = settings.Write(ctx, p.db.Config(), "restore_command", command)
+		err = settings.Write(ctx, p.DB.Config(), "restore_command", command)
 	}
-	if err := errors.Join(err, p.db.SetStandby(ctx)); err != nil {
+	if err := errors.Join(err, p.DB.SetStandby(ctx)); err != nil {
 		return err
 	}
-	config := p.db.Config()
+	config := p.DB.Config()
 	config.StartOpts += fmt.Sprintf(" %s%d", isolated, end.Timeline)
 	server, err := pg.New(config).Launch(ctx)
 	if err != nil {
 		return err
 	}
-	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.db.Shutdown(ctx, pg.Fast))
+	err = errors.Join(p.promotePast(ctx, server, end.Timeline, last), p.DB.Shutdown(ctx, pg.Fast))
 	select {
 	case <-server.Done():
 		return err
@@ -104,22 +104,22 @@ func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) err
 func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
 	err := awaitWhileRunning(ctx, server, func() error { return p.checkPromotable(ctx) })
 	for t := own + 1; t <= last && err == nil; t++ {
-		err = p.db.SkipTimeline(ctx, t)
+		err = p.DB.SkipTimeline(ctx, t)
 	}
 	if err == nil {
-		err = p.db.Promote(ctx)
+		err = p.DB.Promote(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	return awaitWhileRunning(ctx, server, func() error { return p.withStatus(ctx, isInRecovery) })
+	return awaitWhileRunning(ctx, server, func() error { return p.WithStatus(ctx, isInRecovery) })
 }
 
 // checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a standby may
 // accept none without a primary.
 func (p *adoptPlanner) checkPromotable(ctx context.Context) error {
-	started := p.db.PostmasterStatus() == pg.StatusStandby
-	control, err := p.db.Control(ctx)
+	started := p.DB.PostmasterStatus() == pg.StatusStandby
+	control, err := p.DB.Control(ctx)
 	if err == nil && (!started || control.State != datadir.StateArchiveRecovery) {
 		return errors.New("PostgreSQL is not in standby mode yet")
 	}

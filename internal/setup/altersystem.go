@@ -13,14 +13,14 @@ const (
 )
 
 // checkAlterSystem refuses this node's configuration if it forbids ALTER SYSTEM. A node that has joined only gets a warning.
-func (p *planner) checkAlterSystem(ctx context.Context) error {
+func (p *Planner) checkAlterSystem(ctx context.Context) error {
 	if p.Layout.Major < alterSystemMajor {
 		return nil
 	}
-	s, err := p.db.Settings(ctx, alterSystemSetting)
+	s, err := p.DB.Settings(ctx, alterSystemSetting)
 	if s[alterSystemSetting] == "off" {
 		report := p.Checks.Fail
-		if p.resource.Name != "" && p.isAdmitted() {
+		if p.Primitive.Name != "" && p.IsAdmitted() {
 			report = p.Checks.Warn
 		}
 		p.reportAlterSystem(report, p.Node)
@@ -28,9 +28,9 @@ func (p *planner) checkAlterSystem(ctx context.Context) error {
 	return err
 }
 
-func (p *planner) reportAlterSystem(report func(check, node, found, expected, todo string), node string) {
+func (p *Planner) reportAlterSystem(report func(check, node, found, expected, todo string), node string) {
 	todo := "remove that setting from the files of " + node + ", and reload PostgreSQL"
-	if p.resource.Name != "" {
+	if p.Primitive.Name != "" {
 		todo = "if it is set for all nodes: pgsqlms config unset allow_alter_system; otherwise " + todo
 	}
 	report(checkConfiguration, "", alterSystemSetting+" is off on "+node, "on: otherwise "+settings.WithoutAlterSystem,

@@ -25,18 +25,18 @@ const (
 
 // streamByName appends the steps after which no standby streams through the virtual IP.
 func (p *initPlanner) streamByName(ctx context.Context, followers []string) error {
-	own, _ := p.db.ConfiguredConninfo(ctx) // refresh reports that error
-	address, nodes := p.streamingThrough(ctx, own, p.cib.Addresses(followers))
+	own, _ := p.DB.ConfiguredConninfo(ctx) // refresh reports that error
+	address, nodes := p.streamingThrough(ctx, own, p.CIB.Addresses(followers))
 	if len(nodes) == 0 {
 		return nil
 	}
 	found := "it names the virtual IP on " + strings.Join(nodes, ", ") + ", so commits depend on that address"
-	asked, reloads := p.resource.Meta[crm.ReplacedHost] == address, p.Layout.Major >= pg.ReloadsConninfoMajor
+	asked, reloads := p.Primitive.Meta[crm.ReplacedHost] == address, p.Layout.Major >= pg.ReloadsConninfoMajor
 	switch {
 	case asked && !reloads:
-		p.Checks.Warn(conninfoSetting, "", found, "the nodes' names", restartForHosts)
+		p.Checks.Warn(ConninfoSetting, "", found, "the nodes' names", restartForHosts)
 	case asked, slices.Contains(nodes, p.Node) && !slices.Equal(hostlist.In(p.blockConninfo()), []string{address}):
-		p.Checks.Warn(conninfoSetting, "", found, "the nodes' names", whyNotByName)
+		p.Checks.Warn(ConninfoSetting, "", found, "the nodes' names", whyNotByName)
 	case reloads:
 		p.addReplacement(address)
 		return p.addWaitForNames(ctx, own, address, nodes)
@@ -48,8 +48,9 @@ func (p *initPlanner) streamByName(ctx context.Context, followers []string) erro
 }
 
 func (p *initPlanner) addReplacement(address string) {
-	clone := p.resource.Clone
-	p.Add("have each node's agent replace "+address+" in "+conninfoSetting+" with the other nodes' names; a standby then connects again",
+	clone := p.Primitive.Clone
+	p.Add("have each node's agent replace "+address+" in "+ConninfoSetting+
+		" with the other nodes' names; a standby then connects again",
 		"crm_resource "+shell.Line(crm.SetMetaArgs(clone, crm.ReplacedHost, address)...),
 		func(ctx context.Context) error { return p.Cluster.SetMeta(ctx, clone, crm.ReplacedHost, address) })
 }
@@ -61,17 +62,18 @@ func (p *initPlanner) addWaitForNames(ctx context.Context, own pg.Conninfo, addr
 	for _, node := range nodes {
 		if differs(node) {
 			p.Checks.Warn("versions", "",
-				node+" has last run another version of pgsqlms, which may keep the virtual IP in "+conninfoSetting,
+				node+" has last run another version of pgsqlms, which may keep the virtual IP in "+ConninfoSetting,
 				"the same as here",
 				"install this version there, unless that is done by now")
 		}
 	}
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "wait until the nodes that run have taken that", ByHand: "pgsqlms check", Timeout: startWait,
+		Text: "wait until the nodes that run have taken that", ByHand: "pgsqlms check", Timeout: StartWait,
 		Until: func(ctx context.Context) (missing, fatal error) {
 			_, left := p.streamingThrough(ctx, own, []string{address})
 			if left = slices.DeleteFunc(left, differs); len(left) > 0 {
-				missing = fmt.Errorf("%s still names %s on %s: %s", conninfoSetting, address, strings.Join(left, ", "), whyNotByName)
+				missing = fmt.Errorf("%s still names %s on %s: %s", ConninfoSetting, address, strings.Join(left, ", "),
+					whyNotByName)
 			}
 			return missing, nil
 		},
@@ -86,8 +88,8 @@ func (p *initPlanner) streamingThrough(ctx context.Context, own pg.Conninfo, add
 		return "", nil
 	}
 	now, _ := p.Cluster.State(ctx) // it only saves the wait for a node that is down
-	for _, node := range p.cib.DatabaseNodes(p.Resource) {
-		if len(now.Nodes) > 0 && !runsOn(now, p.Resource, node) {
+	for _, node := range p.CIB.DatabaseNodes(p.Resource) {
+		if len(now.Nodes) > 0 && !RunsOn(now, p.Resource, node) {
 			continue
 		}
 		if host := p.hostOn(ctx, node, own); slices.Contains(addresses, host) {
@@ -102,10 +104,10 @@ func (p *initPlanner) hostOn(ctx context.Context, node string, own pg.Conninfo) 
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
 	connect := func(ctx context.Context) (*query.Conn, error) {
-		return p.db.ConnectRemote(ctx, p.withStoredPassword(own).At(node))
+		return p.DB.ConnectRemote(ctx, p.withStoredPassword(own).At(node))
 	}
 	if node == p.Node {
-		connect = p.db.Connect
+		connect = p.DB.Connect
 	} else if own.Empty() {
 		return ""
 	}
@@ -114,7 +116,7 @@ func (p *initPlanner) hostOn(ctx context.Context, node string, own pg.Conninfo) 
 		return ""
 	}
 	defer conn.Close()
-	text, _ := conn.CurrentSetting(ctx, conninfoSetting)
-	c, _ := p.db.ReadConninfo(ctx, conninfo.WithoutRoute(text))
+	text, _ := conn.CurrentSetting(ctx, ConninfoSetting)
+	c, _ := p.DB.ReadConninfo(ctx, conninfo.WithoutRoute(text))
 	return c.Host()
 }

@@ -21,8 +21,8 @@ import (
 
 const checkInstance = "instance"
 
-// systemUser looks up the owner of the data. It reports whether there is one.
-func (p *planner) systemUser(ctx context.Context, name string) (command.User, bool) {
+// SystemUser looks up the owner of the data. It reports whether there is one.
+func (p *Planner) SystemUser(ctx context.Context, name string) (command.User, bool) {
 	user, err := command.LookupUser(ctx, name)
 	if err == nil && user.UID == 0 && p.Root == "" {
 		err = fmt.Errorf("%q is root", name)
@@ -34,9 +34,9 @@ func (p *planner) systemUser(ctx context.Context, name string) (command.User, bo
 	return user, err == nil
 }
 
-// chooseInstance finds the instance that init takes, or the place for a new one. dataDir and binDir are what the
+// ChooseInstance finds the instance that init takes, or the place for a new one. dataDir and binDir are what the
 // administrator has named; either may be empty.
-func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
+func (p *Planner) ChooseInstance(ctx context.Context, user command.User, dataDir, binDir string) {
 	known := p.Instances(ctx, user)
 	matching := slices.DeleteFunc(slices.Clone(known), func(l local.Layout) bool {
 		named := func(dir string) bool { return safefile.Resolve(dir) == safefile.Resolve(dataDir) }
@@ -58,8 +58,8 @@ func (p *planner) chooseInstance(ctx context.Context, user command.User, dataDir
 	}
 }
 
-// chooseUnknown is chooseInstance for a directory that no package knows of, or for a node without an instance.
-func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir, binDir string) {
+// chooseUnknown is ChooseInstance for a directory that no package knows of, or for a node without an instance.
+func (p *Planner) chooseUnknown(ctx context.Context, user command.User, dataDir, binDir string) {
 	major, err := pg.New(pg.Config{User: user, PGData: dataDir}).Version()
 	hasData := dataDir != "" && err == nil
 	if binDir == "" {
@@ -88,9 +88,9 @@ func (p *planner) chooseUnknown(ctx context.Context, user command.User, dataDir,
 }
 
 // refuseOtherInstance refuses a configuration that belongs to an instance with another data directory.
-func (p *planner) refuseOtherInstance() {
+func (p *Planner) refuseOtherInstance() {
 	todo := "move that file away"
-	inUse := slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
+	inUse := slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 	if major, name := p.DebianName(p.Layout); inUse {
 		todo = "create the instance with pg_createcluster and a name of its own first"
 	} else if major != "" {
@@ -100,29 +100,29 @@ func (p *planner) refuseOtherInstance() {
 		p.Layout.ConfigFile+" belongs to an instance whose data is not in "+p.Layout.DataDir, "no such instance", todo)
 }
 
-// takeResourcesInstance takes the layout from the resource's parameters.
-func (p *planner) takeResourcesInstance(ctx context.Context) error {
-	params := parametersOf(p.resource.Params)
+// TakeResourcesInstance takes the layout from the resource's parameters.
+func (p *Planner) TakeResourcesInstance(ctx context.Context) error {
+	params := ParametersOf(p.Primitive.Params)
 	for _, w := range params.Wrong {
 		p.Checks.Fail("resource", "", fmt.Sprintf("parameter %s is %q", w.Name, w.Value), parameters.Expected(w.Name),
 			"pgsqlms check, on the primary")
 	}
-	if len(p.resource.Undecided) > 0 || !p.resource.Promotable() {
+	if len(p.Primitive.Undecided) > 0 || !p.Primitive.Promotable() {
 		p.Checks.Fail("resource", "", p.Resource+" is not a promotable clone, or a rule leaves its parameters open",
 			"a working resource", "pgsqlms check, on the primary")
 	}
-	if user, found := p.systemUser(ctx, params.SystemUser); found {
+	if user, found := p.SystemUser(ctx, params.SystemUser); found {
 		p.Layout = local.LayoutOf(user, params)
 	}
 	return nil
 }
 
-// checkPrograms checks that the layout's programs are installed, and finds their version.
-func (p *planner) checkPrograms(ctx context.Context) error {
-	p.db = pg.New(p.Layout.Config)
-	err := p.db.CheckBinaries()
+// CheckPrograms checks that the layout's programs are installed, and finds their version.
+func (p *Planner) CheckPrograms(ctx context.Context) error {
+	p.DB = pg.New(p.Layout.Config)
+	err := p.DB.CheckBinaries()
 	if err == nil {
-		p.Layout.Major, err = p.db.ProgramVersion(ctx)
+		p.Layout.Major, err = p.DB.ProgramVersion(ctx)
 	}
 	if err != nil {
 		p.Checks.Fail(checkInstance, "", console.FirstLine(err), "PostgreSQL 12 or newer in "+p.Layout.BinDir,
@@ -131,9 +131,9 @@ func (p *planner) checkPrograms(ctx context.Context) error {
 	return nil
 }
 
-// readPlaces completes the layout from the instance's configuration. It reports whether that can be read.
-func (p *planner) readPlaces(ctx context.Context) bool {
-	s, err := p.db.Settings(ctx, "config_file", "hba_file", "port", "ssl", "unix_socket_directories")
+// ReadPlaces completes the layout from the instance's configuration. It reports whether that can be read.
+func (p *Planner) ReadPlaces(ctx context.Context) bool {
+	s, err := p.DB.Settings(ctx, "config_file", "hba_file", "port", "ssl", "unix_socket_directories")
 	if err != nil {
 		p.Checks.Fail(checkInstance, "", "its configuration cannot be read: "+console.FirstLine(err),
 			"one with which PostgreSQL starts", "correct it")
@@ -154,6 +154,6 @@ func (p *planner) readPlaces(ctx context.Context) bool {
 			"set it to /var/run/postgresql, and restart PostgreSQL")
 		return false
 	}
-	p.db = pg.New(l.Config)
+	p.DB = pg.New(l.Config)
 	return p.checkPaths(named...)
 }

@@ -27,27 +27,27 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 	dir := p.Layout.DataDir
 	const expected = "an empty directory, or an instance without user data"
 	todo := "to delete the data, add --discard-data; to keep it: " + p.moveDataAway()
-	switch d := p.data; {
-	case d.contents == nothing:
-		p.Checks.Pass(checkData, "", dir+" is empty")
-	case d.contents == unfinished:
-		p.Checks.Pass(checkData, "", dir+" has what an interrupted run has left, which is removed")
-	case d.contents == unused:
-		p.Checks.Pass(checkData, "",
+	switch d := p.Data; {
+	case d.Contents == NoData:
+		p.Checks.Pass(DataCheck, "", dir+" is empty")
+	case d.Contents == UnfinishedData:
+		p.Checks.Pass(DataCheck, "", dir+" has what an interrupted run has left, which is removed")
+	case d.Contents == UnusedData:
+		p.Checks.Pass(DataCheck, "",
 			dir+" has an instance without user data, which is removed with all files in that directory")
-	case d.contents == foreign && !local.Exists(p.Layout.User, filepath.Join(dir, "PG_VERSION")):
-		p.Checks.Fail(checkData, "", dir+" has files, and is no data directory", "an empty directory, or an instance",
+	case d.Contents == ForeignData && !local.Exists(p.Layout.User, filepath.Join(dir, "PG_VERSION")):
+		p.Checks.Fail(DataCheck, "", dir+" has files, and is no data directory", "an empty directory, or an instance",
 			"move those files away")
 	case p.o.DiscardData:
-		p.Checks.Warn(checkData, "", "everything in "+dir+" is deleted, as --discard-data asks",
+		p.Checks.Warn(DataCheck, "", "everything in "+dir+" is deleted, as --discard-data asks",
 			"that you do not need those data", "")
-	case d.contents == foreign:
-		p.Checks.Fail(checkData, "", dir+" has data that cannot be read: "+d.why, expected, todo)
-	case d.contents == undecided:
-		p.Checks.Fail(checkData, "", dir+
+	case d.Contents == ForeignData:
+		p.Checks.Fail(DataCheck, "", dir+" has data that cannot be read: "+d.Why, expected, todo)
+	case d.Contents == UndecidedData:
+		p.Checks.Fail(DataCheck, "", dir+
 			" has an instance that may have user data: it is a standby, or was not shut down cleanly", expected, todo)
 	default:
-		p.Checks.Fail(checkData, "", dir+" has an instance with user data, or files that are not PostgreSQL's",
+		p.Checks.Fail(DataCheck, "", dir+" has an instance with user data, or files that are not PostgreSQL's",
 			expected, todo)
 	}
 	return nil
@@ -55,7 +55,7 @@ func (p *joinPlanner) checkDisposable(context.Context) error {
 
 // moveDataAway returns the steps that empty the data directory without a running instance in it.
 func (p *joinPlanner) moveDataAway() string {
-	if p.isAdmitted() || p.isActive() {
+	if p.IsAdmitted() || p.isActive() {
 		return diagnosis.MoveDataAway(p.Node, p.Layout.DataDir)
 	}
 	return "stop PostgreSQL if it runs, then move all that is in " + p.Layout.DataDir + " away, and leave the empty directory"
@@ -71,7 +71,8 @@ func (p *joinPlanner) checkPlaces(ctx context.Context) error {
 	if err := p.checkVolumes(); err != nil {
 		return err
 	}
-	if own, err := p.db.Settings(ctx, "data_directory"); err == nil && filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
+	if own, err := p.DB.Settings(ctx, "data_directory"); err == nil &&
+		filepath.Clean(own["data_directory"]) != filepath.Clean(l.DataDir) {
 		p.refuseOtherInstance()
 	}
 	p.checkTLSFiles(ctx)
@@ -103,7 +104,7 @@ func (p *joinPlanner) checkTablespaces() {
 			names = slices.DeleteFunc(names, p.isTablespaceEntry)
 		}
 		if err != nil || len(names) > 0 {
-			p.Checks.Fail(checkData, "", dir+" is not empty, or cannot be read",
+			p.Checks.Fail(DataCheck, "", dir+" is not empty, or cannot be read",
 				"an empty directory for that tablespace of "+p.source.node,
 				"if that directory is meant for PostgreSQL alone, move its files away; otherwise move the tablespace on "+p.source.node)
 		}
@@ -123,14 +124,14 @@ func (p *joinPlanner) checkVolumes() error {
 		if p.o.Rebuild { // no person reads a warning
 			report = p.Checks.Fail
 		}
-		report(checkData, "", "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory",
+		report(DataCheck, "", "pg_wal is a link to "+walDir+", and the clone has its WAL in the data directory",
 			"disk space for the WAL there",
 			"to keep the link: clone by hand with pg_basebackup --waldir, create standby.signal, and run pgsqlms join then")
 	}
 	mounts, err := volumes.Mounted("/proc")
 	for _, point := range mounts {
 		if isBelow(point, dir) {
-			p.Checks.Fail(checkData, "", point+" is a mount point inside the data directory",
+			p.Checks.Fail(DataCheck, "", point+" is a mount point inside the data directory",
 				"none: pg_basebackup needs an empty directory", "mount that volume elsewhere")
 		}
 	}
@@ -151,7 +152,7 @@ func (p *joinPlanner) isOwnTablespace(dir string) (own bool) {
 // checkRoom compares the primary's size with the free space. Too little is an error only if that is certain.
 func (p *joinPlanner) checkRoom(ctx context.Context) error {
 	s := p.source
-	size, err := p.db.AskSize(ctx, s.sql)
+	size, err := p.DB.AskSize(ctx, s.sql)
 	if err != nil {
 		return fmt.Errorf("the size of the data on %s: %w", s.node, err)
 	}
@@ -162,7 +163,7 @@ func (p *joinPlanner) checkRoom(ctx context.Context) error {
 		return err
 	}
 	report := p.Checks.Fail
-	if len(s.tablespaces) > 0 || p.data.contents != nothing && p.data.contents != unused {
+	if len(s.tablespaces) > 0 || p.Data.Contents != NoData && p.Data.Contents != UnusedData {
 		report = p.Checks.Warn
 	}
 	report("free space", "", console.Bytes(free)+" for "+p.Layout.DataDir, "more than "+console.Bytes(size),
@@ -173,11 +174,11 @@ func (p *joinPlanner) checkRoom(ctx context.Context) error {
 // clone appends the steps that replace the node's instance by a copy of the primary.
 func (p *joinPlanner) clone(ctx context.Context) error {
 	p.keepPacemakerOff()
-	if err := p.Run(ctx, p.prepareNode, p.host().TakeFromService); err != nil {
+	if err := p.Run(ctx, p.prepareNode, p.Host().TakeFromService); err != nil {
 		return err
 	}
-	if p.IsDebian() && p.data.isVacant() {
-		p.AddEdit(p.host().ManualStartEdit())
+	if p.IsDebian() && p.Data.IsVacant() {
+		p.AddEdit(p.Host().ManualStartEdit())
 	}
 	p.addConfigurationCopy()
 	p.addBaseBackup()
@@ -195,14 +196,14 @@ func (p *joinPlanner) clone(ctx context.Context) error {
 // addBaseBackup appends the step that removes the old contents and copies the primary's data.
 func (p *joinPlanner) addBaseBackup() {
 	l, s := p.Layout, p.source
-	reset := p.resetEdit(conninfoSetting, "primary_slot_name") // they are the primary's
+	reset := p.ResetEdit(ConninfoSetting, "primary_slot_name") // they are the primary's
 	backup := command.Cmd{Path: l.Program("pg_basebackup"), User: &l.User, Args: []string{
 		"-D", l.DataDir, "-h", s.node, "-p", l.PortText(), "-U", p.login.user, "--wal-method=stream", "--checkpoint=fast", "--progress",
 	}}
 	f := filling{DataDir: l.DataDir, System: s.report.System, Tablespaces: s.tablespaces}
 	signal := command.Cmd{Path: "touch", Args: []string{filepath.Join(l.DataDir, datadir.StandbySignalFile)}, User: &l.User}
 	text := "clone " + s.node + " into " + l.DataDir + " with pg_basebackup"
-	if p.data.contents != nothing {
+	if p.Data.Contents != NoData {
 		text += "; all files in that directory are deleted first"
 	}
 	p.Steps = append(p.Steps, plan.Step{
@@ -216,10 +217,10 @@ func (p *joinPlanner) addBaseBackup() {
 				return err
 			}
 			return p.refill(f, func() error {
-				if err := rejoin.Of(p.db).Clone(ctx, s.at, stallWait, progress); err != nil {
+				if err := rejoin.Of(p.DB).Clone(ctx, s.at, stallWait, progress); err != nil {
 					return err
 				}
-				return errors.Join(p.db.SetStandby(ctx), p.copyLinked(), p.Apply(reset), p.markUncompared())
+				return errors.Join(p.DB.SetStandby(ctx), p.copyLinked(), p.Apply(reset), p.markUncompared())
 			})
 		},
 	})
@@ -229,7 +230,7 @@ func (p *joinPlanner) addBaseBackup() {
 func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
-	processes, err := p.db.Processes()
+	processes, err := p.DB.Processes()
 	if err == nil && processes.Running() {
 		err = host.ErrStillRuns
 	}
@@ -237,7 +238,8 @@ func (p *joinPlanner) checkStillDisposable(ctx context.Context) error {
 		return err
 	}
 	now, err := p.readData(ctx)
-	if err == nil && !p.o.DiscardData && !slices.Contains([]contents{nothing, unfinished, unused}, now.contents) {
+	if err == nil && !p.o.DiscardData &&
+		!slices.Contains([]Contents{NoData, UnfinishedData, UnusedData}, now.Contents) {
 		err = fmt.Errorf("%s may have got user data since the plan was made, and was not removed", shell.Word(p.Layout.DataDir))
 	}
 	return err

@@ -9,7 +9,7 @@ import (
 
 func TestDataAreMovedOnlyAfterPacemakerHasStoppedThem(t *testing.T) {
 	var p joinPlanner
-	p.Node, p.Layout.DataDir, p.data.contents = "n2", "/data", undecided
+	p.Node, p.Layout.DataDir, p.Data.Contents = "n2", "/data", UndecidedData
 	require.NoError(t, p.checkDisposable(t.Context()))
 	require.Regexp(t, "--discard-data.*pcs node standby n2.*move all that is in /data away, and leave the empty directory", fmt.Sprint(p.Checks))
 }

@@ -27,9 +27,9 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 	s := &p.source
 	bounded, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	rights, err := p.db.AskRewindSource(bounded, s.sql)
+	rights, err := p.DB.AskRewindSource(bounded, s.sql)
 	if err == nil && rights.Allowed {
-		all, err = s.trial.Run(ctx, p.db, s.sql)
+		all, err = s.trial.Run(ctx, p.DB, s.sql)
 	}
 	if err != nil && !query.IsNoPrivilege(err) {
 		return nil, false, fmt.Errorf("the files of %s could not be tried: %w", s.node, err)
@@ -41,13 +41,13 @@ func (p *joinPlanner) trySourceFiles(ctx context.Context) (all []rejoin.Obstacle
 func (p *joinPlanner) verifySource(ctx context.Context) error {
 	s := &p.source
 	all, err := rejoin.CloneTrial{
-		Connect: func(ctx context.Context) error { return p.db.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
+		Connect: func(ctx context.Context) error { return p.DB.TryBackup(ctx, s.at) }, ConnectWait: connectWait,
 		Files: p.trySourceFiles,
 		Backup: func(ctx context.Context) error {
-			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.db.Client, s.at)
+			_, err := remote.BackupTrial{Whole: true, Stall: stallWait}.Run(ctx, p.DB.Client, s.at)
 			return err
 		},
-		HasData: !p.data.isVacant(),
+		HasData: !p.Data.IsVacant(),
 	}.Run(ctx)
 	if len(all) > 0 {
 		return fmt.Errorf("%s, and nothing was removed", diagnosis.SourceObstaclesText(all, s.node, p.Layout.User.Name))

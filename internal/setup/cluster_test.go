@@ -11,6 +11,7 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 // clusterOfOne returns a cluster with one node, whose tools print what a new one has.
@@ -44,13 +45,16 @@ func TestAClusterThatCannotRunTheResourceIsRefused(t *testing.T) {
 
 func TestWeakFencingDoesNotStopARestore(t *testing.T) {
 	refuses := func(adopts, fencing bool, constraints string) bool {
-		p := adopting(t, constraints)
-		p.adopts, p.state.Fencing = adopts, fencing
+		cib, err := crm.ParseCIB(setuptest.AdoptionCIB("Stopped", "old", constraints))
+		require.NoError(t, err)
+		p := newPlanner(t)
+		p.CIB, p.Node = cib, "a"
+		p.Adopts, p.State.Fencing = adopts, fencing
 		p.checkFencing()
 		return p.Refused()
 	}
 	assert.True(t, refuses(false, true, ""), "an ordinary join")
-	assert.False(t, refuses(false, true, rebuildOfA))
+	assert.False(t, refuses(false, true, setuptest.RebuildOfA))
 	assert.False(t, refuses(true, true, ""))
 	assert.True(t, refuses(true, false, ""), "fencing is off")
 }

@@ -39,7 +39,7 @@ func (p *joinPlanner) afterClone() conftext.Files {
 
 // compareStandby warns of what differs on a standby that keeps its configuration. It refuses a clone that has yet to pass.
 func (p *joinPlanner) compareStandby(ctx context.Context, edits []plan.Edit) error {
-	places, err := p.db.Settings(ctx, rootSettings...)
+	places, err := p.DB.Settings(ctx, rootSettings...)
 	if err != nil {
 		return err
 	}
@@ -82,7 +82,7 @@ func (p *joinPlanner) addComparison() {
 }
 
 func (p *joinPlanner) compareResult(ctx context.Context) error {
-	conn, err := p.db.ConnectRemote(ctx, p.source.sql)
+	conn, err := p.DB.ConnectRemote(ctx, p.source.sql)
 	if err != nil {
 		return err
 	}
@@ -91,7 +91,7 @@ func (p *joinPlanner) compareResult(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	places, err := p.db.Settings(ctx, rootSettings...)
+	places, err := p.DB.Settings(ctx, rootSettings...)
 	if err != nil {
 		return err
 	}
@@ -154,7 +154,7 @@ func withoutManagedRules(files conftext.Files, roots conftext.Roots) conftext.Fi
 // differingSettings names the settings that should be the same on all nodes and are not, each with its file. It leaves out
 // those of the parameter settings, which the agent writes before a start. The nodes' notes tell of a change since the plan.
 func (p *joinPlanner) differingSettings(own, theirs conftext.Configuration, running settings.Snapshot) (found []string) {
-	wanted, _ := settings.Parse(parametersOf(p.resource.Params).Settings) // the agent reports that error
+	wanted, _ := settings.Parse(ParametersOf(p.Primitive.Params).Settings) // the agent reports that error
 	managed := settings.Names(wanted, settings.AppliedIn(own), settings.AppliedIn(theirs))
 	for _, name := range (settings.Snapshots{p.Node: snapshotOf(own), p.source.node: snapshotOf(theirs)}).Differing() {
 		here, isSet := own.Settings[name]

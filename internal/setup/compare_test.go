@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
@@ -22,14 +23,14 @@ func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
 		{"/conf.d/z.conf", "recovery_min_apply_delay = 1h", false},
 		{"/data/conf.d/z.conf", "archive_mode = off", false},
 	} {
-		p := &joinPlanner{planner: *newPlanner(t)}
+		p := &joinPlanner{Planner: *newPlanner(t)}
 		roots := conftext.Roots{Config: p.Layout.ConfigFile, HBA: p.Layout.HBAFile}
 		p.source = source{node: "n2", config: sourceConfig{roots: roots, files: texts{
 			roots.Config:              "include_dir '../conf.d'\ninclude_dir 'conf.d'\ninclude_if_exists '../optional'",
 			roots.HBA:                 "include_dir ../hba.d\nhost replication all n2 reject",
 			p.Root + "/conf.d/m.conf": "archive_mode = on",
 		}}}
-		write(t, p.Root+c.file, c.text)
+		setuptest.Write(t, p.Root+c.file, c.text)
 		require.NoError(t, p.clone(t.Context()))
 		require.Equal(t, c.refused, p.Refused(), "%v: %v", c, p.Checks)
 		if c.refused {
@@ -39,8 +40,9 @@ func TestACloneIsRefusedIfTheNodesOwnFilesChangeItsConfiguration(t *testing.T) {
 }
 
 func TestManagedRulesAreNotCompared(t *testing.T) {
-	p, roots := &joinPlanner{planner: *newPlanner(t)}, conftext.Roots{HBA: "/hba"}
-	primarys := sourceConfig{roots: roots, files: texts{"/hba": conftext.Managed.Text([]string{"local a a peer"}) + "local all all peer\n"}}
+	p, roots := &joinPlanner{Planner: *newPlanner(t)}, conftext.Roots{HBA: "/hba"}
+	primarys := sourceConfig{roots: roots,
+		files: texts{"/hba": conftext.Managed.Text([]string{"local a a peer"}) + "local all all peer\n"}}
 	for _, block := range []string{"", conftext.Managed.Text([]string{"local b b peer", "local c c peer"})} {
 		found, err := p.differences(primarys, texts{"/hba": block + "local all all peer\n"}, roots)
 		require.NoError(t, err)

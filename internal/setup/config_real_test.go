@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/metadata"
 )
 
@@ -29,15 +30,12 @@ func (i *instance) append(files texts) {
 
 // askAs has a joining node ask the running instance as its primary.
 func (i *instance) askAs(p *joinPlanner) {
-	to, err := i.db.UsableConninfo(i.t.Context(), "host="+i.Root+" user="+here.User.Name)
+	to, err := i.DB.UsableConninfo(i.t.Context(), "host="+i.Root+" user="+here.User.Name)
 	require.NoError(i.t, err)
 	p.Node, p.Checks, p.source = "n2", nil, source{node: "n1", sql: to, at: to}
-	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *query.Conn) error { return p.readSource(i.t.Context(), conn) }))
+	require.NoError(i.t,
+		i.WithConn(i.t.Context(), func(conn *query.Conn) error { return p.readSource(i.t.Context(), conn) }))
 	require.NoError(i.t, p.checkSourceConfig(i.t.Context()))
-}
-
-func (i *instance) createRole() {
-	require.NoError(i.t, i.withConn(i.t.Context(), func(conn *query.Conn) error { return conn.CreateReplicationRole(i.t.Context(), "a") }))
 }
 
 func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
@@ -45,7 +43,7 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 	require.NoError(t, os.Symlink(i.Root+"/far/away", i.Layout.DataDir+"/linked.d"))
 	files := texts{
 		local.ConfigName:  "# \xe4 include 'private'\n INCLUDE_DIR='linked.d/' # a\r\ninclude_if_exists 'none'\ninclude plain\ninclude.a = 'private'",
-		autoConfigName:    "",
+		AutoConfigName:    "",
 		"plain":           "include'" + i.Root + "/it''s ä'",
 		"../it's ä":       "",
 		"linked.d/a.conf": "include_if_exists './../b'",
@@ -72,8 +70,8 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 	for name := range files {
 		want = append(want, filepath.Join(i.Layout.DataDir, name))
 	}
-	i.ctl("start")
-	for _, prepare := range []func(){func() {}, i.createRole} {
+	i.Ctl("start")
+	for _, prepare := range []func(){func() {}, i.CreateRole} {
 		prepare()
 		i.askAs(&i.joinPlanner)
 		require.Empty(t, i.Checks)
@@ -95,9 +93,9 @@ func TestRealThePrimarySendsItsConfigurationAndNothingElse(t *testing.T) {
 func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	i := newInstance(t)
 	i.append(texts{local.ConfigName: "include_dir 'conf.d'", "conf.d/a.conf": "work_mem = 1MB"})
-	i.ctl("start")
-	i.createRole()
-	i.sql("postgres", `CREATE OR REPLACE FUNCTION pgsqlms.configuration_files() RETURNS TABLE (path text, content bytea) LANGUAGE sql AS $$
+	i.Ctl("start")
+	i.CreateRole()
+	i.SQL("postgres", `CREATE OR REPLACE FUNCTION pgsqlms.configuration_files() RETURNS TABLE (path text, content bytea) LANGUAGE sql AS $$
 		SELECT path, pg_read_binary_file(path) FROM (SELECT setting FROM pg_settings WHERE name IN ('config_file', 'hba_file', 'ident_file')
 		UNION SELECT sourcefile FROM pg_file_settings) f (path) $$`)
 	i.askAs(&i.joinPlanner)
@@ -108,8 +106,9 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 	require.True(t, i.Refused())
 	assert.Contains(t, i.Checks[0].Found, "/site")
 
-	first := initPlanner{planner: i.planner}
-	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error { return first.completeRole(t.Context(), conn) }))
+	first := initPlanner{Planner: i.Planner}
+	require.NoError(t,
+		i.WithConn(t.Context(), func(conn *query.Conn) error { return first.completeRole(t.Context(), conn) }))
 	i.askAs(&i.joinPlanner)
 	assert.Empty(t, i.Checks)
 }
@@ -117,8 +116,8 @@ func TestRealTheFunctionOfAnEarlierReleaseLosesNoFile(t *testing.T) {
 // PostgreSQL 19 takes memory by the planner's estimate. The function of an earlier release has no LIMIT, and pg_upgrade keeps it.
 func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 	i := newInstance(t)
-	i.ctl("start")
-	running, err := i.db.Processes()
+	i.Ctl("start")
+	running, err := i.DB.Processes()
 	require.NoError(t, err)
 	limited, err := command.Run(t.Context(), command.Cmd{
 		Path: "/usr/bin/prlimit", Args: []string{fmt.Sprint("--pid=", running.Postmaster), fmt.Sprint("--data=", 128<<20)}, User: &here.User,
@@ -130,12 +129,12 @@ func TestRealTheFilesAreReadWithLittleMemory(t *testing.T) {
 		require.Len(t, i.source.config.files, 4)
 	}
 	read()
-	i.createRole()
-	i.sql("postgres", "select * from pgsqlms.configuration_files()") // as the join of an earlier release asks
+	i.CreateRole()
+	i.SQL("postgres", "select * from pgsqlms.configuration_files()") // as the join of an earlier release asks
 
 	earlier := regexp.MustCompile(`LIMIT \d\d+`).ReplaceAllString(query.FilesFunctionSQL, "")
 	require.NotEqual(t, query.FilesFunctionSQL, earlier)
-	i.sql("postgres", earlier)
+	i.SQL("postgres", earlier)
 	read()
 }
 
@@ -143,9 +142,10 @@ func TestRealACloneGetsTheLinkedFiles(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
 	require.NoError(t, os.Symlink(primary.Root+"/kept", primary.Layout.DataDir+"/linked.conf"))
 	primary.append(texts{local.ConfigName: "include_if_exists 'linked.conf'", "linked.conf": "work_mem = 77MB"})
-	primary.ctl("start")
+	primary.Ctl("start")
 	primary.askAs(&n.joinPlanner)
-	n.source.config.files = texts{n.Layout.DataDir + "/linked.conf": n.source.config.files[primary.Layout.DataDir+"/linked.conf"]} // as if at the same path
+	n.source.config.files = texts{n.Layout.DataDir +
+		"/linked.conf": n.source.config.files[primary.Layout.DataDir+"/linked.conf"]} // as if at the same path
 	n.addBaseBackup()
 	n.addComparison()
 	for _, s := range n.Steps {
@@ -157,7 +157,7 @@ func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.
 	primary, n := newInstance(t), newInstance(t)
 	primary.append(texts{local.ConfigName: "archive_command = 'KEY=made-up true'\nwork_mem = 8192"})
 	n.append(texts{local.ConfigName: "work_mem = 8MB\nenable_sort = yes\ncluster_name = 'own'"})
-	primary.ctl("start")
+	primary.Ctl("start")
 	primary.askAs(&n.joinPlanner)
 	require.NoError(t, n.compareStandby(t.Context(), nil))
 	require.Len(t, n.Checks, 1)
@@ -167,14 +167,15 @@ func TestRealANodeIsNotAdmittedWithADifferenceThatThePlanHasNotShown(t *testing.
 	n.addComparison()
 	step := n.Steps[0]
 	require.NoError(t, step.Do(t.Context(), nil))
-	primary.append(texts{local.ConfigName: "work_mem = 9MB", local.HBAName: "host all all all reject", "pg_ident.conf": "a b c"})
+	primary.append(texts{local.ConfigName: "work_mem = 9MB", local.HBAName: "host all all all reject",
+		"pg_ident.conf": "a b c"})
 	assert.Regexp(t, `work_mem .*pg_hba.conf:\d+ on n1.*pg_ident.conf`, step.Do(t.Context(), nil))
 }
 
 func TestRealRulesWithWhichNoServerStartsAreNotCopied(t *testing.T) {
 	i := newInstance(t)
 	i.append(texts{local.HBAName: "hostssl all all all md5"})
-	i.ctl("start")
+	i.Ctl("start")
 	i.askAs(&i.joinPlanner)
 	require.False(t, i.Refused())
 	i.append(texts{local.HBAName: "host mistake"})
@@ -184,14 +185,14 @@ func TestRealRulesWithWhichNoServerStartsAreNotCopied(t *testing.T) {
 
 func TestRealACloneIsRefusedUntilItHasPassedTheComparison(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
-	primary.ctl("start")
+	primary.Ctl("start")
 	primary.askAs(&n.joinPlanner)
 	n.Layout.Major = here.Major
 	n.addBaseBackup()
 	require.NoError(t, n.Steps[0].Do(t.Context(), func(_, _ uint64) {}))
 	refusesAgain := func() bool {
 		primary.askAs(&n.joinPlanner)
-		require.NoError(t, n.Run(t.Context(), n.lookAtData, n.adopt))
+		require.NoError(t, n.Run(t.Context(), n.LookAtData, n.adopt))
 		return n.Refused()
 	}
 	primary.append(texts{local.ConfigName: "work_mem = 9MB"})
@@ -207,12 +208,12 @@ func TestRealACloneIsRefusedUntilItHasPassedTheComparison(t *testing.T) {
 
 func TestRealSettingsForAllNodesAreNotCompared(t *testing.T) {
 	primary, n := newInstance(t), newInstance(t)
-	primary.ctl("start")
+	primary.Ctl("start")
 	primary.askAs(&n.joinPlanner)
-	n.overwrite(texts{n.Layout.ConfigFile: contentOf(t, primary.Layout.ConfigFile)})
-	n.resource.Params = map[string]string{metadata.Settings: "work_mem=9MB"}
-	primary.append(texts{autoConfigName: "work_mem = 9MB\nenable_sort = off\npgsqlms.settings = 'enable_sort=off'"})
-	n.append(texts{autoConfigName: "geqo = off\npgsqlms.settings = 'geqo=off'"})
+	n.overwrite(texts{n.Layout.ConfigFile: setuptest.ContentOf(t, primary.Layout.ConfigFile)})
+	n.Primitive.Params = map[string]string{metadata.Settings: "work_mem=9MB"}
+	primary.append(texts{AutoConfigName: "work_mem = 9MB\nenable_sort = off\npgsqlms.settings = 'enable_sort=off'"})
+	n.append(texts{AutoConfigName: "geqo = off\npgsqlms.settings = 'geqo=off'"})
 	assert.NoError(t, n.compareResult(t.Context()))
 }
 
@@ -221,7 +222,7 @@ func TestRealLinkedCertificatesAreNamedBeforeAnyChange(t *testing.T) {
 	i.append(texts{"../tls/a.crt": "a", "regular.crt": "a"})
 	require.NoError(t, os.Symlink("../tls/a.crt", i.Layout.DataDir+"/server.crt"))
 	require.NoError(t, os.Symlink("../tls", i.Layout.DataDir+"/certs"))
-	i.ctl("start")
+	i.Ctl("start")
 	for file, linked := range map[string]bool{"server.crt": true, i.Layout.DataDir + "/certs/a.crt": true, "regular.crt": false, "../tls/a.crt": false} {
 		i.askAs(&i.joinPlanner)
 		i.source.settings["ssl"], i.source.settings["ssl_cert_file"], i.Layout.User.Home = "on", file, i.Root

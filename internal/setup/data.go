@@ -23,70 +23,71 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// contents is what a data directory holds.
-type contents int
+// Contents is what a data directory holds.
+type Contents int
 
 const (
-	nothing    contents = iota // the directory is empty or missing
-	unfinished                 // what an interrupted init or join was creating or removing
-	foreign                    // files, but no instance whose pg_control can be read
-	unused                     // an instance without a database, table or large object of a user
-	undecided                  // the same, but it has WAL to replay, which may create some
-	used                       // an instance with user data
+	NoData         Contents = iota // the directory is empty or missing
+	UnfinishedData                 // what an interrupted init or join was creating or removing
+	ForeignData                    // files, but no instance whose pg_control can be read
+	UnusedData                     // an instance without a database, table or large object of a user
+	UndecidedData                  // the same, but it has WAL to replay, which may create some
+	UsedData                       // an instance with user data
 )
 
-// data is the state of the data directory.
-type data struct {
-	contents   contents
-	why        string // for foreign contents
+// Data is the state of the data directory.
+type Data struct {
+	Contents   Contents
+	Why        string // for foreign contents
 	postmaster int    // zero if none runs
-	control    datadir.ControlData
-	standby    bool // it has standby.signal
+	Control    datadir.ControlData
+	Standby    bool // it has standby.signal
 }
 
-// isVacant reports whether the directory holds at most what an interrupted run has left.
-func (d data) isVacant() bool { return d.contents == nothing || d.contents == unfinished }
+// IsVacant reports whether the directory holds at most what an interrupted run has left.
+func (d Data) IsVacant() bool { return d.Contents == NoData || d.Contents == UnfinishedData }
 
-const checkData = "data"
+const DataCheck = "data"
 
-// lookAtData finds out what the data directory holds.
-func (p *planner) lookAtData(ctx context.Context) (err error) {
-	p.data, err = p.readData(ctx)
+// LookAtData finds out what the data directory holds.
+func (p *Planner) LookAtData(ctx context.Context) (err error) {
+	p.Data, err = p.readData(ctx)
 	if err != nil {
-		p.Checks.Fail(checkData, "", console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read",
+		p.Checks.Fail(DataCheck, "", console.FirstLine(err), "a directory that "+p.Layout.User.Name+" can read",
 			"correct its owner and mode")
 	}
 	return nil
 }
 
-func (p *planner) readData(ctx context.Context) (d data, err error) {
+func (p *Planner) readData(ctx context.Context) (d Data, err error) {
 	names, err := p.list(p.Layout.DataDir)
 	if err != nil || len(names) == 0 {
 		return d, err
 	}
-	processes, err := p.db.Processes()
+	processes, err := p.DB.Processes()
 	if err != nil {
 		return d, err
 	}
 	d.postmaster = processes.Postmaster
-	if err = p.db.CheckVersion(ctx); err == nil {
-		d.control, err = p.db.Control(ctx)
+	if err = p.DB.CheckVersion(ctx); err == nil {
+		d.Control, err = p.DB.Control(ctx)
 	}
-	if !processes.Running() && p.isUnfinished(names, d.control) {
-		return data{contents: unfinished}, nil
+	if !processes.Running() && p.isUnfinished(names, d.Control) {
+		return Data{Contents: UnfinishedData}, nil
 	}
 	if err != nil {
-		d.contents, d.why = foreign, console.FirstLine(err)
+		d.Contents, d.Why = ForeignData, console.FirstLine(err)
 		return d, nil
 	}
-	d.contents, d.standby = used, slices.Contains(names, datadir.StandbySignalFile)
+	d.Contents, d.Standby = UsedData, slices.Contains(names, datadir.StandbySignalFile)
 	if found, err := p.hasUserFiles(); err != nil || found || slices.ContainsFunc(names, isUsersEntry) {
 		return d, err
 	}
 	// WAL that is not replayed yet may create any number of tables.
-	replayed := d.control.State == datadir.StateShutDown || d.control.State == datadir.StateInProduction && d.postmaster != 0
-	if d.contents = undecided; replayed && !d.standby {
-		d.contents = unused
+	replayed := d.Control.State == datadir.StateShutDown ||
+		d.Control.State == datadir.StateInProduction && d.postmaster != 0
+	if d.Contents = UndecidedData; replayed && !d.Standby {
+		d.Contents = UnusedData
 	}
 	return d, nil
 }
@@ -98,13 +99,14 @@ const (
 
 // isUsersEntry reports whether an entry of the data directory is not PostgreSQL's, as a dump or a key is.
 func isUsersEntry(name string) bool {
-	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", local.ConfigName, autoConfigName, startedMark, "postmaster.pid", datadir.StandbySignalFile}
+	own := []string{"PG_VERSION", "base", "global", "log", "current_logfiles", local.ConfigName, AutoConfigName,
+		startedMark, "postmaster.pid", datadir.StandbySignalFile}
 	return !slices.Contains(own, name) && (!strings.HasPrefix(name, "pg_") || strings.Contains(strings.TrimSuffix(name, ".conf"), "."))
 }
 
 // hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has not
 // made. Each of them has a file from its creation on, so this holds for a running instance too.
-func (p *planner) hasUserFiles() (bool, error) {
+func (p *Planner) hasUserFiles() (bool, error) {
 	isUsers := func(name string) bool {
 		number, _, _ := strings.Cut(strings.ReplaceAll(name, "_", "."), ".") // as in 16384_fsm and 16384.1
 		oid, _ := strconv.Atoi(number)
@@ -126,7 +128,7 @@ func (p *planner) hasUserFiles() (bool, error) {
 }
 
 // size returns the size of a file; zero if there is none.
-func (p *planner) size(path string) (bytes int64) {
+func (p *Planner) size(path string) (bytes int64) {
 	_ = p.AsUser(func() error {
 		info, err := os.Stat(path)
 		if err == nil {
@@ -138,7 +140,7 @@ func (p *planner) size(path string) (bytes int64) {
 }
 
 // list returns the names in a directory; none if it is missing.
-func (p *planner) list(dir string) (names []string, err error) {
+func (p *Planner) list(dir string) (names []string, err error) {
 	err = p.AsUser(func() error {
 		names, err = safefile.ListNames(dir)
 		return err
@@ -160,11 +162,11 @@ func nearest(dir string) string {
 }
 
 // checkWritable checks that the system user can write to each directory, or create it, and that its volume is mounted.
-func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
+func (p *Planner) checkWritable(ctx context.Context, dirs ...string) error {
 	user := p.Layout.User.Name
 	for _, dir := range dirs {
 		if err := p.mayWrite(dir); err != nil {
-			p.Checks.Fail(checkData, "", fmt.Sprintf("%s cannot write to %s: %v", user, dir, err),
+			p.Checks.Fail(DataCheck, "", fmt.Sprintf("%s cannot write to %s: %v", user, dir, err),
 				"a directory of "+user, p.unwritableToDo(dir))
 		}
 	}
@@ -174,7 +176,7 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 	mounts, err := p.Systemctl().MountsOf(ctx, dirs)
 	for _, m := range mounts {
 		if !m.Mounted {
-			p.Checks.Fail(checkData, "", m.Point+" is not mounted", "the instance's volumes to be mounted",
+			p.Checks.Fail(DataCheck, "", m.Point+" is not mounted", "the instance's volumes to be mounted",
 				"mount "+shell.Word(m.Point))
 		}
 	}
@@ -182,7 +184,7 @@ func (p *planner) checkWritable(ctx context.Context, dirs ...string) error {
 }
 
 // mayWrite returns an error unless the system user can write to a directory, or create it.
-func (p *planner) mayWrite(dir string) error {
+func (p *Planner) mayWrite(dir string) error {
 	return p.AsUser(func() error {
 		return syscall.Faccessat(unix.AT_FDCWD, nearest(dir), unix.W_OK|unix.X_OK, unix.AT_EACCESS)
 	})
@@ -190,7 +192,7 @@ func (p *planner) mayWrite(dir string) error {
 
 // unwritableToDo returns the remedy for a directory that the system user cannot write to. It has a command only for a missing data
 // directory. Any other is named by the instance, and even a missing one can be a way to root, as /etc/systemd/system/UNIT.d is.
-func (p *planner) unwritableToDo(dir string) string {
+func (p *Planner) unwritableToDo(dir string) string {
 	user, isNew := p.Layout.User.Name, false
 	_ = p.AsUser(func() error {
 		_, err := os.Lstat(dir)
@@ -204,14 +206,14 @@ func (p *planner) unwritableToDo(dir string) string {
 }
 
 // freeSpace returns the bytes that are free for a directory.
-func (p *planner) freeSpace(dir string) (free uint64, err error) {
+func (p *Planner) freeSpace(dir string) (free uint64, err error) {
 	err = p.AsUser(func() error { free, err = volumes.FreeSpace(nearest(dir)); return err })
 	return free, err
 }
 
-// checkPort checks that no other server has the port of an instance that does not run.
-func (p *planner) checkPort(ctx context.Context) error {
-	if p.data.postmaster != 0 {
+// CheckPort checks that no other server has the port of an instance that does not run.
+func (p *Planner) CheckPort(ctx context.Context) error {
+	if p.Data.postmaster != 0 {
 		return nil
 	}
 	port := p.Layout.PortText()

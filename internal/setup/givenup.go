@@ -19,9 +19,9 @@ import (
 
 // warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system identifier out of the record.
 func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
-	record, _ := p.promotionRecord()
+	record, _ := p.PromotionRecord()
 	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()
-	known, found := cmp.Or(record.System, stored.System), p.data.control.SystemIdentifier
+	known, found := cmp.Or(record.System, stored.System), p.Data.Control.SystemIdentifier
 	if known == "" || known == found {
 		return nil
 	}
@@ -77,7 +77,8 @@ func (p *adoptPlanner) compareWAL(record election.Record, at wal.Position, ends 
 	var found, unknown []string
 	for _, node := range p.standbys() {
 		switch end, known := ends[node]; {
-		case election.StatusCodeOf(p.cib.Status(node, p.Resource)) == election.StatusDiverged, known && !record.History.Contains(end):
+		case election.StatusCodeOf(p.CIB.Status(node, p.Resource)) == election.StatusDiverged, known &&
+			!record.History.Contains(end):
 			found = append(found, node+" has diverged, and holds WAL that this data lacks")
 		case !known:
 			unknown = append(unknown, node)

@@ -42,24 +42,25 @@ const DefaultResource = "pgsqld"
 
 // initPlanner plans `pgsqlms init`.
 type initPlanner struct {
-	planner
+	Planner
 	o InitOptions
 
-	have    values // the instance's settings
+	have    Values // the instance's settings
 	created crm.NewResource
 }
 
 // Init plans what makes this node's PostgreSQL the primary of a new resource.
 func Init(ctx context.Context, m local.Machine, o InitOptions) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, planWait)
+	ctx, cancel := context.WithTimeout(ctx, PlanWait)
 	defer cancel()
 	p := &initPlanner{o: o}
 	p.Machine, p.Resource, p.requireTLS = m, cmp.Or(o.Resource, DefaultResource), o.RequireTLS
-	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, func(ctx context.Context) error {
-		if p.findResource(o.Resource) {
-			return p.Run(ctx, p.checkOwnResource, p.takeResourcesInstance, p.checkPrograms, p.finish, p.checkTLS)
+	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, func(ctx context.Context) error {
+		if p.FindResource(o.Resource) {
+			return p.Run(ctx, p.checkOwnResource, p.TakeResourcesInstance, p.CheckPrograms, p.finish, p.checkTLS)
 		}
-		return p.Run(ctx, p.findInstance, p.checkPrograms, p.lookAtData, p.lookAtInstance, p.checkTLS, p.checkPort, p.describeResource,
+		return p.Run(ctx, p.findInstance, p.CheckPrograms, p.LookAtData, p.lookAtInstance, p.checkTLS, p.CheckPort,
+			p.describeResource,
 			p.prepareInstance, p.handOver)
 	}))
 }
@@ -95,24 +96,24 @@ func (p *initPlanner) describeResource(ctx context.Context) error {
 		r.VirtualIP, r.IPAgent = p.checkVirtualIP(ctx, p.o.VirtualIP), p.chooseIPAgent(p.o.VirtualIP)
 	}
 	for _, id := range []string{r.Name, r.Clone(), r.Address()} {
-		if p.cib.HasID(id) {
+		if p.CIB.HasID(id) {
 			p.Checks.Fail("resource", "", "the cluster has something else that is called "+id, "a free name",
 				"add --resource NAME")
 		}
 	}
-	if record := crm.PropertyName(r.Name); p.cib.Record(r.Name) != "" {
+	if record := crm.PropertyName(r.Name); p.CIB.Record(r.Name) != "" {
 		p.Checks.Fail("resource", "", "the cluster has the promotion record "+record+
 			" of an earlier resource of that name", "none: the record names that resource's last primary",
 			"only if this node has the data that count: crm_attribute --delete --name "+shell.Word(record))
 	}
-	for _, other := range p.cib.Resources {
+	for _, other := range p.CIB.Resources {
 		if other.Params[metadata.PGData] == p.Layout.DataDir || other.Params[metadata.DataDir] == p.Layout.DataDir {
 			p.Checks.Fail("resource", "", p.Layout.DataDir+" belongs to the resource "+other.Name, "another instance",
 				"add --pgdata DIRECTORY")
 		}
 	}
-	if optIn, set := p.cib.Properties["symmetric-cluster"]; set && !ocf.IsTrue(optIn) && r.VirtualIP.IsValid() {
-		p.Checks.Fail(checkAddress, "", "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true",
+	if optIn, set := p.CIB.Properties["symmetric-cluster"]; set && !ocf.IsTrue(optIn) && r.VirtualIP.IsValid() {
+		p.Checks.Fail(AddressCheck, "", "symmetric-cluster="+optIn+", so a new virtual IP could run nowhere", "true",
 			"leave out --virtual-ip, and add the virtual IP yourself")
 	}
 	p.created = r
@@ -132,16 +133,16 @@ func recommendedOperations() (ops []crm.Op) {
 // handOver appends the steps of the one restart: the service stops the instance, and Pacemaker starts it.
 func (p *initPlanner) handOver(ctx context.Context) error {
 	r := p.created
-	p.addValidation(r.Params)
-	if p.data.postmaster != 0 {
-		p.addCheckpoint()
+	p.AddValidation(r.Params)
+	if p.Data.postmaster != 0 {
+		p.AddCheckpoint()
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes."
 		if p.o.Sync == metadata.SyncStrict {
 			p.Downtime += " After that, commits wait until another node has joined."
 		}
 	}
 	firstDown := len(p.Steps)
-	if err := p.host().TakeFromService(ctx); err != nil {
+	if err := p.Host().TakeFromService(ctx); err != nil {
 		return err
 	}
 	if p.enablesChecksums() {
@@ -153,24 +154,24 @@ func (p *initPlanner) handOver(ctx context.Context) error {
 	if r.VirtualIP.IsValid() {
 		followers, text = []string{r.Address()}, text+", and the virtual IP "+r.VirtualIP.Addr().String()
 	}
-	p.AddChange(text, p.cib.Create(r))
-	p.addWaitForPrimary(r.Params, followers)
-	if p.data.postmaster != 0 {
-		p.markDown(firstDown)
+	p.AddChange(text, p.CIB.Create(r))
+	p.AddWaitForPrimary(r.Params, followers)
+	if p.Data.postmaster != 0 {
+		p.MarkDown(firstDown)
 	}
 	p.addRole()
 	p.addLoginTrial()
-	p.Remember = p.copyBlocks
-	p.host().AdviseHolds()
+	p.Remember = p.CopyBlocks
+	p.Host().AdviseHolds()
 	p.adviseJoin(p.others())
 	return nil
 }
 
-func (p *planner) addCheckpoint() {
+func (p *Planner) AddCheckpoint() {
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "make a checkpoint, so that the shutdown is short", ByHand: p.sqlByHand("CHECKPOINT"),
+		Text: "make a checkpoint, so that the shutdown is short", ByHand: p.SQLByHand("CHECKPOINT"),
 		Timeout: plan.ShutdownWait, Do: plan.WithoutProgress(func(ctx context.Context) error {
-			return p.withConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
+			return p.WithConn(ctx, func(conn *query.Conn) error { return conn.Checkpoint(ctx) })
 		}),
 	})
 }
@@ -182,7 +183,7 @@ func (p *initPlanner) addSingleUserRun() {
 	single := command.Cmd{Path: l.Program("postgres"), Args: []string{"--single", "-D", l.DataDir, "-c", "config_file=" + l.ConfigFile, "postgres"}, User: &l.User}
 	p.Steps = append(p.Steps, plan.Step{
 		Text: "record the settings in pg_control, in single-user mode", ByHand: plan.ByHand(single) + " </dev/null", Timeout: plan.ShutdownWait,
-		Do: plan.WithoutProgress(rejoin.Of(p.db).RunSingleUser),
+		Do: plan.WithoutProgress(rejoin.Of(p.DB).RunSingleUser),
 	})
 }
 
@@ -203,7 +204,7 @@ func (p *initPlanner) adviseJoin(nodes []string) {
 
 // checkOwnResource checks that an existing resource is one that init has made, and that this node has joined it.
 func (p *initPlanner) checkOwnResource(context.Context) error {
-	if !p.cib.NeedsJoin(p.resource) || !p.isAdmitted() {
+	if !p.CIB.NeedsJoin(p.Primitive) || !p.IsAdmitted() {
 		p.Checks.Fail("resource", "", "the cluster has the resource "+p.Resource+" already", "none",
 			"to add this node to it: pgsqlms join; for a second instance: create it with a port of its own, then add --resource NAME and --pgdata DIRECTORY")
 	}
@@ -212,31 +213,33 @@ func (p *initPlanner) checkOwnResource(context.Context) error {
 
 // finish plans what may be left once the resource exists.
 func (p *initPlanner) finish(ctx context.Context) error {
-	followers := p.cib.MandatoryFollowers(p.resource)
+	followers := p.CIB.MandatoryFollowers(p.Primitive)
 	p.compareOptions(followers)
-	if err := p.refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
+	if err := p.Refresh(ctx, p.o.Password, p.o.Clients, p.o.Password != ""); err != nil || p.Refused() {
 		return err
 	}
-	if u := p.cib.AddressUpdate(p.resource); len(u.Lacks) > 0 {
+	if u := p.CIB.AddressUpdate(p.Primitive); len(u.Lacks) > 0 {
 		p.AddChange("give "+u.Address+", which keeps running, "+strings.Join(u.Lacks, "; "), u.Change)
 	}
 	if err := p.streamByName(ctx, followers); err != nil {
 		return err
 	}
-	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.cib.AwaitsJoin(p.resource, node) }))
-	primary := p.primary()
-	if primary == "" && p.resource.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node
+	p.adviseJoin(slices.DeleteFunc(p.others(), func(node string) bool { return !p.CIB.AwaitsJoin(p.Primitive, node) }))
+	primary := p.Primary()
+	if primary == "" && p.Primitive.Params[metadata.RemotePrimary] != "" { // a standby site promotes no node
 		return nil
 	}
-	if primary == "" || slices.ContainsFunc(followers, func(name string) bool { _, runs := p.state.On(name, primary); return !runs }) {
+	if primary == "" ||
+		slices.ContainsFunc(followers, func(name string) bool { _, runs := p.State.On(name, primary); return !runs }) {
 		p.addCleanup(append([]string{p.Resource}, followers...)...)
 		p.addFirstScore()
-		p.addWaitForPrimary(p.resource.Params, followers)
+		p.AddWaitForPrimary(p.Primitive.Params, followers)
 	}
 	if err := p.finishRole(ctx, primary); err != nil {
 		return err
 	}
-	if primary == p.Node && (len(p.Steps) > 0 || p.tryLogins(ctx) != nil) || primary == "" && len(p.cib.DatabaseNodes(p.Resource)) == 1 {
+	if primary == p.Node && (len(p.Steps) > 0 || p.tryLogins(ctx) != nil) || primary == "" &&
+		len(p.CIB.DatabaseNodes(p.Resource)) == 1 {
 		p.addLoginTrial()
 	}
 	return nil
@@ -246,7 +249,7 @@ func (p *initPlanner) finish(ctx context.Context) error {
 func (p *initPlanner) compareOptions(followers []string) {
 	chosen := p.chosenParameters()
 	for _, name := range slices.Sorted(maps.Keys(chosen)) {
-		if has := p.resource.Params[name]; has != chosen[name] {
+		if has := p.Primitive.Params[name]; has != chosen[name] {
 			todo := shell.Line("crm_resource", "-r", p.Resource, "--set-parameter", name, "--parameter-value", chosen[name])
 			if chosen[name] == "" {
 				todo = shell.Line("crm_resource", "-r", p.Resource, "--delete-parameter", name)
@@ -255,8 +258,8 @@ func (p *initPlanner) compareOptions(followers []string) {
 				cmp.Or(chosen[name], "off")+", as the flags say", "to change it: "+todo)
 		}
 	}
-	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.cib.Addresses(followers), a.String()) {
-		p.Checks.Warn(checkAddress, "", "the resource exists without "+a.String()+", and keeps its addresses",
+	if a := p.o.VirtualIP; a.IsValid() && !slices.Contains(p.CIB.Addresses(followers), a.String()) {
+		p.Checks.Warn(AddressCheck, "", "the resource exists without "+a.String()+", and keeps its addresses",
 			"that address, as the flags say",
 			`to change it: docs/nodes.md, "Change the virtual IP"`)
 	}

@@ -19,8 +19,8 @@ import (
 
 // lookedAt returns the findings of init about the instance.
 func (i *instance) lookedAt(o InitOptions) *initPlanner {
-	p := &initPlanner{planner: i.planner, o: o}
-	require.NoError(i.t, p.Run(i.t.Context(), p.checkPrograms, p.lookAtData, p.lookAtInstance))
+	p := &initPlanner{Planner: i.Planner, o: o}
+	require.NoError(i.t, p.Run(i.t.Context(), p.CheckPrograms, p.LookAtData, p.lookAtInstance))
 	return p
 }
 
@@ -31,10 +31,10 @@ func TestRealRolesWithAnMD5PasswordAreNamed(t *testing.T) {
 		return checks[len(checks)-1].Found
 	}
 	assert.Contains(t, found(), "not known whether roles")
-	i.ctl("start")
-	i.createRole()
+	i.Ctl("start")
+	i.CreateRole()
 	assert.NotContains(t, found(), "MD5")
-	i.sql("postgres", "set password_encryption = md5; create role shop login password 'a'")
+	i.SQL("postgres", "set password_encryption = md5; create role shop login password 'a'")
 	assert.Contains(t, found(), `"shop"`)
 }
 
@@ -43,19 +43,19 @@ func TestRealAConfigurationWithoutAlterSystemIsRefused(t *testing.T) {
 		t.Skip("PostgreSQL has no such setting")
 	}
 	i := newInstance(t)
-	i.ctl("start")
+	i.Ctl("start")
 	require.False(t, i.lookedAt(InitOptions{}).Refused())
 	i.append(texts{local.ConfigName: "allow_alter_system = no"})
 	assert.True(t, i.lookedAt(InitOptions{}).Refused())
 	for range 2 {
 		i.askAs(&i.joinPlanner)
 		assert.True(t, i.Refused())
-		i.ctl("restart")
+		i.Ctl("restart")
 	}
 }
 
 func (i *instance) tryLogins() error {
-	return (&initPlanner{planner: i.planner}).tryLogins(i.t.Context())
+	return (&initPlanner{Planner: i.Planner}).tryLogins(i.t.Context())
 }
 
 func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
@@ -64,20 +64,21 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 	require.NoError(t, err)
 	i.Layout.Port, i.Layout.User.Home = listener.Addr().(*net.TCPAddr).Port, i.Root
 	require.NoError(t, listener.Close())
-	i.db, i.login, i.Node = pg.New(i.Layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "127.0.0.1"
+	i.DB, i.login, i.Node = pg.New(i.Layout.Config), login{user: query.ReplicationRole, password: "wrong"}, "127.0.0.1"
 	require.NoError(t, i.Apply(i.passwordEdit()))
 	require.NoError(t, i.writeCopy(i.Layout.HBAFile, "local all all peer\n"))
-	i.append(texts{local.ConfigName: "port = " + i.Layout.PortText() + "\n" + i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
-	i.ctl("start")
-	i.createRole()
+	i.append(texts{local.ConfigName: "port = " + i.Layout.PortText() + "\n" +
+		i.conninfo("127.0.0.1", pg.Conninfo{}).Line()})
+	i.Ctl("start")
+	i.CreateRole()
 	require.ErrorContains(t, i.tryLogins(), "listen_addresses")
 
 	i.append(texts{local.ConfigName: "listen_addresses = '127.0.0.1'"})
-	i.ctl("restart")
+	i.Ctl("restart")
 	require.NoError(t, i.tryLogins(), "the rules need not admit this node itself")
 
 	i.append(texts{local.HBAName: "host postgres " + query.ReplicationRole + " 127.0.0.1/32 " + hba.SCRAM})
-	i.ctl("restart")
+	i.Ctl("restart")
 	require.ErrorContains(t, i.tryLogins(), "password authentication failed")
 	i.login.password = "a"
 	require.NoError(t, i.Apply(i.passwordEdit()))
@@ -85,11 +86,11 @@ func TestRealInitLogsInAsAStandbyAndAsAClient(t *testing.T) {
 
 	i.append(texts{local.HBAName: "host all all 127.0.0.0/8 " + hba.SCRAM})
 	require.ErrorContains(t, i.tryLogins(), "the rule for the clients")
-	i.ctl("restart")
+	i.Ctl("restart")
 	require.NoError(t, i.tryLogins())
 
-	require.NoError(t, i.writeCopy(i.passFile(), "n2:*:*:"+query.ReplicationRole+":a\n"))
-	i.cib.NodeNames = []string{"127.0.0.1", "n2"}
+	require.NoError(t, i.writeCopy(i.PassFile(), "n2:*:*:"+query.ReplicationRole+":a\n"))
+	i.CIB.NodeNames = []string{"127.0.0.1", "n2"}
 	require.NoError(t, i.tryLogins(), "no node needs a password for itself")
 }
 
@@ -97,9 +98,9 @@ func TestRealAMemberWithoutAlterSystemGetsAWarning(t *testing.T) {
 	i := newInstance(t)
 	i.Layout.BinDir, i.Layout.Major = i.Root, alterSystemMajor
 	require.NoError(t, os.WriteFile(i.Layout.Program("postgres"), []byte("#!/bin/sh\necho off\n"), 0o755))
-	i.db = pg.New(i.Layout.Config)
+	i.DB = pg.New(i.Layout.Config)
 	for _, resource := range []string{"", i.Resource} {
-		i.Checks, i.resource.Name = nil, resource
+		i.Checks, i.Primitive.Name = nil, resource
 		require.NoError(t, i.checkAlterSystem(t.Context()))
 		require.Len(t, i.Checks, 1)
 		assert.Equal(t, resource == "", i.Refused())

@@ -26,35 +26,36 @@ import (
 const systemUserName = "postgres"
 
 func (p *initPlanner) findInstance(ctx context.Context) error {
-	if user, found := p.systemUser(ctx, systemUserName); found {
-		p.chooseInstance(ctx, user, p.o.DataDir, p.o.BinDir)
+	if user, found := p.SystemUser(ctx, systemUserName); found {
+		p.ChooseInstance(ctx, user, p.o.DataDir, p.o.BinDir)
 	}
 	return nil
 }
 
 // isNew reports whether init creates the instance.
-func (p *initPlanner) isNew() bool { return p.data.isVacant() }
+func (p *initPlanner) isNew() bool { return p.Data.IsVacant() }
 
 // enablesChecksums reports whether init turns checksums on in an existing instance. It does not if there are user data,
 // because that rewrites them all while PostgreSQL is down.
 func (p *initPlanner) enablesChecksums() bool {
-	return p.o.Checksums && p.data.contents == unused && !p.data.control.Checksums
+	return p.o.Checksums && p.Data.Contents == UnusedData && !p.Data.Control.Checksums
 }
 
 // lookAtInstance checks that the instance can be created, or can become the primary, and reads its settings.
 func (p *initPlanner) lookAtInstance(ctx context.Context) (err error) {
 	l := &p.Layout
-	switch d := p.data; {
+	switch d := p.Data; {
 	case !p.checkPaths():
 	case p.isNew():
 		p.placeNew()
-	case d.contents == foreign:
-		p.Checks.Fail(checkData, "", l.DataDir+" is not empty: "+d.why, "an instance, or an empty directory",
+	case d.Contents == ForeignData:
+		p.Checks.Fail(DataCheck, "", l.DataDir+" is not empty: "+d.Why, "an instance, or an empty directory",
 			"add --pgdata DIRECTORY; below a mount point, name a directory in it")
-	case d.standby || d.control.State == datadir.StateShutDownRecovery || d.control.State == datadir.StateArchiveRecovery:
-		p.Checks.Fail(checkData, "", "the instance in "+l.DataDir+" is a standby", "the primary",
+	case d.Standby || d.Control.State == datadir.StateShutDownRecovery ||
+		d.Control.State == datadir.StateArchiveRecovery:
+		p.Checks.Fail(DataCheck, "", "the instance in "+l.DataDir+" is a standby", "the primary",
 			"pgsqlms init, on the primary's node; then pgsqlms join here")
-	case p.readPlaces(ctx):
+	case p.ReadPlaces(ctx):
 		if p.have, err = p.currentValues(ctx); err != nil {
 			return err
 		}
@@ -73,7 +74,7 @@ func (p *initPlanner) placeNew() {
 	l := &p.Layout
 	if _, interrupted := p.interruptedFilling(); local.Exists(l.User, l.ConfigFile) && !interrupted {
 		major, name := p.DebianName(*l)
-		p.Checks.Fail(checkData, "", l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing",
+		p.Checks.Fail(DataCheck, "", l.ConfigFile+" exists, and "+l.DataDir+" is empty or missing",
 			"the instance's data",
 			"mount or restore the data; for a new instance: "+shell.As(l.User.Name, "pg_dropcluster", major, name))
 		return
@@ -82,18 +83,19 @@ func (p *initPlanner) placeNew() {
 	if _, err := os.Stat(p.Root + l.Host); err != nil {
 		l.Host = "/tmp"
 	}
-	p.db, p.have = pg.New(l.Config), defaultValues(l.Major)
+	p.DB, p.have = pg.New(l.Config), defaultValues(l.Major)
 	p.Checks.Pass(checkInstance, "", fmt.Sprintf("none yet: PostgreSQL %d gets a new one in %s", l.Major, l.DataDir))
 }
 
 // describeExisting adds the findings about an instance that init takes.
 func (p *initPlanner) describeExisting(ctx context.Context) {
-	l, d := p.Layout, p.data
+	l, d := p.Layout, p.Data
 	state := map[bool]string{true: "running", false: "stopped"}[d.postmaster != 0]
-	holds := map[contents]string{unused: "without user data", undecided: "not shut down cleanly", used: "with user data, which stay as they are"}[d.contents]
+	holds := map[Contents]string{UnusedData: "without user data", UndecidedData: "not shut down cleanly",
+		UsedData: "with user data, which stay as they are"}[d.Contents]
 	p.Checks.Pass(checkInstance, "",
 		fmt.Sprintf("PostgreSQL %d in %s, port %d, %s, %s", l.Major, l.DataDir, l.Port, state, holds))
-	if p.o.Checksums && d.contents != unused && !d.control.Checksums {
+	if p.o.Checksums && d.Contents != UnusedData && !d.Control.Checksums {
 		p.Checks.Warn("checksums", "",
 			"off, and they stay off: turning them on rewrites all data while PostgreSQL is down",
 			"on, so that a broken disk is noticed",
@@ -104,7 +106,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 			fmt.Sprintf("synchronous_standby_names is %q, which the agent would replace", list), "an empty list",
 			"alter system reset synchronous_standby_names, or empty it where it is set; for standbys of your own, add --sync off")
 	}
-	if p.o.Sync == metadata.SyncStrict && d.contents == used {
+	if p.o.Sync == metadata.SyncStrict && d.Contents == UsedData {
 		p.Checks.Warn("synchronous", "", "with --sync strict, no commit is acknowledged until a node has joined",
 			"--sync prefer for a database that is in use",
 			"change the parameter sync to strict once the other nodes have joined")
@@ -121,7 +123,7 @@ func (p *initPlanner) describeExisting(ctx context.Context) {
 // askRunning checks that the agent could connect to a running instance, and that it would start again.
 func (p *initPlanner) askRunning(ctx context.Context) {
 	user := p.Layout.User.Name
-	err := p.withConn(ctx, func(conn *query.Conn) error {
+	err := p.WithConn(ctx, func(conn *query.Conn) error {
 		places, err := conn.ConfigurationErrors(ctx)
 		if err != nil {
 			return err
@@ -156,7 +158,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 	l := p.Layout
 	on := p.hba().Current()
 	on.First = true
-	edits := append([]plan.Edit{p.settingsEdit(settings)}, p.hba().AccessEdits(on, p.o.Clients)...)
+	edits := append([]plan.Edit{p.SettingsEdit(settings)}, p.hba().AccessEdits(on, p.o.Clients)...)
 	dirs := []string{l.DataDir}
 	if p.isNew() {
 		p.addCreation(ctx)
@@ -165,7 +167,7 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		}
 	} else {
 		for _, s := range settings {
-			edits = append(edits, p.resetEdit(s.Name))
+			edits = append(edits, p.ResetEdit(s.Name))
 		}
 		for _, e := range edits {
 			p.AddEdit(e)
@@ -178,12 +180,12 @@ func (p *initPlanner) prepareInstance(ctx context.Context) error {
 		dirs = append(dirs, linked...)
 	}
 	p.AddEdit(p.passwordEdit())
-	return p.host().Prepare(ctx, dirs)
+	return p.Host().Prepare(ctx, dirs)
 }
 
 // settings returns what init writes to postgresql.conf.
 func (p *initPlanner) settings() ([]conftext.Setting, error) {
-	n, err := p.needs(p.created.Params, p.data.control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
+	n, err := p.needs(p.created.Params, p.Data.Control.Checksums || p.enablesChecksums() || p.isNew() && p.o.Checksums)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ type JoinOptions struct {
 
 // joinPlanner plans `pgsqlms join`.
 type joinPlanner struct {
-	planner
+	Planner
 	o JoinOptions
 
 	source   source
@@ -43,19 +43,20 @@ type joinPlanner struct {
 
 // Join plans what makes this node a standby of the cluster's primary.
 func Join(ctx context.Context, m local.Machine, o JoinOptions) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, planWait)
+	ctx, cancel := context.WithTimeout(ctx, PlanWait)
 	defer cancel()
 	p := &joinPlanner{o: o}
 	p.Machine, p.Resource = m, o.Resource
-	return p.Result(p.Run(ctx, p.lookAtCluster, p.lookAtNetwork, p.chooseResource, p.takeResourcesInstance, p.checkPrograms, p.chooseWay))
+	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, p.ChooseResource, p.TakeResourcesInstance,
+		p.CheckPrograms, p.chooseWay))
 }
 
-func (p *planner) chooseResource(context.Context) error {
-	if !p.findResource(p.Resource) && !p.Refused() {
+func (p *Planner) ChooseResource(context.Context) error {
+	if !p.FindResource(p.Resource) && !p.Refused() {
 		p.Checks.Fail("resource", "", strings.TrimSpace("the cluster has no resource "+p.Resource)+" of ocf:heartbeat:"+
 			crm.AgentType, "one to join", "pgsqlms init, on the first node")
 	}
-	if id := p.cib.VoterConstraint(p.resource, p.Node); id != "" {
+	if id := p.CIB.VoterConstraint(p.Primitive, p.Node); id != "" {
 		p.Checks.Fail("resource", "", "constraint "+id+" declares that this node only votes", "no such constraint",
 			"cibadmin --delete --xml-text "+shell.Word(`<rsc_location id="`+id+`"/>`))
 	}
@@ -67,16 +68,16 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 	if p.isMember(ctx) {
 		return p.keepMember(ctx)
 	}
-	if err := p.Run(ctx, p.askPrimary, p.lookAtData); err != nil || p.Refused() {
+	if err := p.Run(ctx, p.askPrimary, p.LookAtData); err != nil || p.Refused() {
 		return err
 	}
-	ours := p.data.control.SystemIdentifier == p.source.report.System
+	ours := p.Data.Control.SystemIdentifier == p.source.report.System
 	switch {
-	case ours && p.isAdmitted():
+	case ours && p.IsAdmitted():
 		return p.keepMember(ctx)
-	case ours && p.data.standby && !p.o.DiscardData && !p.hasOldData() && !p.hasDiverged(ctx):
-		p.Checks.Pass(checkData, "", p.Layout.DataDir+" has a standby of this cluster, which is kept")
-		return p.Run(ctx, p.checkSourceConfig, p.checkPort, p.adopt, p.admit)
+	case ours && p.Data.Standby && !p.o.DiscardData && !p.hasOldData() && !p.hasDiverged(ctx):
+		p.Checks.Pass(DataCheck, "", p.Layout.DataDir+" has a standby of this cluster, which is kept")
+		return p.Run(ctx, p.checkSourceConfig, p.CheckPort, p.adopt, p.admit)
 	case p.o.Rebuild:
 		return p.rebuild(ctx)
 	}
@@ -84,29 +85,30 @@ func (p *joinPlanner) chooseWay(ctx context.Context) error {
 }
 
 func (p *joinPlanner) replaceData(ctx context.Context) error {
-	return p.Run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.checkPort, p.clone, p.admit)
+	return p.Run(ctx, p.checkDisposable, p.checkSourceConfig, p.checkPlaces, p.CheckPort, p.clone, p.admit)
 }
 
 // isMember reports whether this node is known to have joined, without asking the primary.
 func (p *joinPlanner) isMember(ctx context.Context) bool {
-	primary := p.primary()
+	primary := p.Primary()
 	if primary == "" { // the election may wait for this node, which cannot start until its block is restored
-		_, err := p.db.ConfiguredConninfo(ctx)
-		return err != nil && p.usesOwnRole() && p.isAdmitted() && p.hasClustersData(ctx)
+		_, err := p.DB.ConfiguredConninfo(ctx)
+		return err != nil && p.usesOwnRole() && p.IsAdmitted() && p.hasClustersData(ctx)
 	}
 	// An instance that Pacemaker has merely found running, as after a reinstallation, need not be the cluster's.
-	return p.isActive() && (primary == p.Node || p.withStatus(ctx, isNoStreamingStandby) == nil)
+	return p.isActive() && (primary == p.Node || p.WithStatus(ctx, isNoStreamingStandby) == nil)
 }
 
 // keepMember plans for a node that has joined.
 func (p *joinPlanner) keepMember(ctx context.Context) error {
-	if err := p.refresh(ctx, p.o.Password, p.o.Clients, false); err != nil || p.Refused() {
+	if err := p.Refresh(ctx, p.o.Password, p.o.Clients, false); err != nil || p.Refused() {
 		return err
 	}
 	if p.o.DiscardData {
-		p.Ignore(checkData, "they are kept in spite of --discard-data, because they are the cluster's", "a new node", "to re-clone it: pgsqlms rejoin --clone")
+		p.Ignore(DataCheck, "they are kept in spite of --discard-data, because they are the cluster's", "a new node",
+			"to re-clone it: pgsqlms rejoin --clone")
 	}
-	if !p.isActive() || p.withStatus(ctx, doesNotStream) != nil {
+	if !p.isActive() || p.WithStatus(ctx, doesNotStream) != nil {
 		p.addCleanup(p.Resource)
 		p.addWaitForStreaming()
 	}
@@ -115,26 +117,26 @@ func (p *joinPlanner) keepMember(ctx context.Context) error {
 
 // keepPacemakerOff appends the step after which Pacemaker starts nothing here, if it could so far.
 func (p *joinPlanner) keepPacemakerOff() {
-	if p.isAdmitted() {
-		p.AddChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.resource.Clone, p.Node))
+	if p.IsAdmitted() {
+		p.AddChange("keep Pacemaker from starting PostgreSQL on "+p.Node, crm.BanForJoin(p.Primitive.Clone, p.Node))
 	}
-	if !p.cib.AwaitsJoin(p.resource, p.Node) {
+	if !p.CIB.AwaitsJoin(p.Primitive, p.Node) {
 		p.addWaitForStop()
 	}
 }
 
 // adopt plans for a standby of the primary that Pacemaker does not run yet.
 func (p *joinPlanner) adopt(ctx context.Context) error {
-	if !p.readPlaces(ctx) {
+	if !p.ReadPlaces(ctx) {
 		return nil
 	}
 	settings, err := p.lackingSettings(ctx)
 	if err != nil {
 		return err
 	}
-	edits := append(p.ownEdits(p.hba().Current().Text, settings...), p.resetEdit(conninfoSetting))
+	edits := append(p.ownEdits(p.hba().Current().Text, settings...), p.ResetEdit(ConninfoSetting))
 	for _, s := range settings {
-		edits = append(edits, p.resetEdit(s.Name))
+		edits = append(edits, p.ResetEdit(s.Name))
 	}
 	for _, e := range edits {
 		p.AddEdit(e)
@@ -143,7 +145,7 @@ func (p *joinPlanner) adopt(ctx context.Context) error {
 		return err
 	}
 	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
-	return p.Run(ctx, p.checkAlterSystem, p.prepareNode, p.host().TakeFromService)
+	return p.Run(ctx, p.checkAlterSystem, p.prepareNode, p.Host().TakeFromService)
 }
 
 // lackingSettings returns what a standby with a configuration of its own lacks to follow the primary, and to replace it.
@@ -153,14 +155,14 @@ func (p *joinPlanner) lackingSettings(ctx context.Context) ([]conftext.Setting, 
 	}
 	have, err := p.currentValues(ctx)
 	theirs := p.source.report.Sizes
-	own, sizesErr := p.db.Settings(ctx, slices.Collect(maps.Keys(theirs))...)
-	n, needsErr := p.needs(p.resource.Params, p.data.control.Checksums)
+	own, sizesErr := p.DB.Settings(ctx, slices.Collect(maps.Keys(theirs))...)
+	n, needsErr := p.needs(p.Primitive.Params, p.Data.Control.Checksums)
 	if err := errors.Join(err, sizesErr, needsErr); err != nil {
 		return nil, err
 	}
 	settings, sizes := missingSettings(have, n), map[string]int{}
 	for name := range own {
-		sizes[name] = values(own).number(name)
+		sizes[name] = Values(own).Number(name)
 	}
 	for _, name := range query.SmallerSettings(sizes, theirs) {
 		settings = slices.DeleteFunc(settings, func(s conftext.Setting) bool { return s.Name == name })
@@ -175,14 +177,14 @@ func (p *joinPlanner) prepareNode(ctx context.Context) error {
 		p.checkPassFile()
 		p.AddEdit(p.passwordEdit())
 	}
-	return p.host().Prepare(ctx, append([]string{p.Layout.DataDir}, p.source.tablespaces...))
+	return p.Host().Prepare(ctx, append([]string{p.Layout.DataDir}, p.source.tablespaces...))
 }
 
 // ownEdits returns the edits that turn the primary's configuration into this node's, and add more settings. rules is the
 // text that pg_hba.conf has before them.
 func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Edit {
 	on := hba.Occasion{Text: rules, Primary: p.source.node, Primarys: p.source.config.hba()}
-	edits := []plan.Edit{p.settingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
+	edits := []plan.Edit{p.SettingsEdit(append(more, p.conninfo(p.source.address, p.source.conninfo)))}
 	if p.usesOwnRole() {
 		return append(edits, p.hba().AccessEdits(on, p.o.Clients)...)
 	}
@@ -199,39 +201,39 @@ func (p *joinPlanner) ownEdits(rules string, more ...conftext.Setting) []plan.Ed
 
 // admit appends the last steps, which let Pacemaker start the standby.
 func (p *joinPlanner) admit(context.Context) error {
-	clone := p.resource.Clone
-	for _, text := range p.cib.Addresses(p.cib.MandatoryFollowers(p.resource)) {
+	clone := p.Primitive.Clone
+	for _, text := range p.CIB.Addresses(p.CIB.MandatoryFollowers(p.Primitive)) {
 		if a, err := netip.ParseAddr(text); err == nil && !p.network.IsNear(a) {
-			p.Checks.Warn(checkAddress, "",
+			p.Checks.Warn(AddressCheck, "",
 				text+" is in none of this node's networks, so clients may not reach a primary here",
 				"a node in that network", "")
 		}
 	}
-	p.addValidation(p.resource.Params)
+	p.AddValidation(p.Primitive.Params)
 	p.addComparison()
 	p.admitVirtualIPs()
 	p.addCleanup(p.Resource)
 	text := "let Pacemaker start PostgreSQL on " + p.Node
-	if p.cib.AwaitsJoin(p.resource, p.Node) {
+	if p.CIB.AwaitsJoin(p.Primitive, p.Node) {
 		p.AddChange(text, crm.Join(clone, p.Node))
 	}
-	if p.cib.HasOldData(clone, p.Node) { // that ban must not come back, and have the new data deleted
-		p.addAdminEpoch()
+	if p.CIB.HasOldData(clone, p.Node) { // that ban must not come back, and have the new data deleted
+		p.AddAdminEpoch()
 	}
-	for _, change := range p.cib.LiftJoinBans(clone, p.Node) {
+	for _, change := range p.CIB.LiftJoinBans(clone, p.Node) {
 		p.AddChange(text+" again", change)
 	}
-	if p.cib.HasOldData(clone, p.Node) { // under the ban, a probe would start another rebuild
-		p.addOwnProbe()
+	if p.CIB.HasOldData(clone, p.Node) { // under the ban, a probe would start another rebuild
+		p.AddOwnProbe()
 	}
-	if p.isAdmitted() { // keepPacemakerOff has banned it
+	if p.IsAdmitted() { // keepPacemakerOff has banned it
 		p.AddChange(text+" again", crm.UnbanAfterJoin(clone, p.Node))
 	}
 	p.addWaitForStreaming()
 	if p.usesOwnRole() {
-		p.Remember = p.copyBlocks
+		p.Remember = p.CopyBlocks
 	}
-	p.host().AdviseHolds()
+	p.Host().AdviseHolds()
 	p.adviseOthers()
 	return nil
 }
@@ -241,8 +243,8 @@ func (p *joinPlanner) adviseOthers() {
 	var waiting, joined []string
 	for _, node := range p.others() {
 		switch {
-		case p.cib.VoterConstraint(p.resource, node) != "":
-		case p.cib.AwaitsJoin(p.resource, node):
+		case p.CIB.VoterConstraint(p.Primitive, node) != "":
+		case p.CIB.AwaitsJoin(p.Primitive, node):
 			waiting = append(waiting, node)
 		default:
 			joined = append(joined, node)
@@ -250,19 +252,19 @@ func (p *joinPlanner) adviseOthers() {
 	}
 	hosts := p.source.conninfo.Host()
 	switch listed := p.source.address != "" || slices.Contains(strings.Split(hosts, ","), p.Node); {
-	case !p.cib.NeedsJoin(p.resource) && !listed:
+	case !p.CIB.NeedsJoin(p.Primitive) && !listed:
 		p.Next = append(p.Next, "add "+p.Node+" to the hosts in primary_conninfo, on "+console.OrNone(joined))
 	case !listed && p.Layout.Major < pg.ReloadsConninfoMajor:
 		p.Next = append(p.Next, restartForHosts)
 	}
-	if p.cib.NeedsJoin(p.resource) && !slices.Contains(p.network.NodeAddresses(), "samenet") {
+	if p.CIB.NeedsJoin(p.Primitive) && !slices.Contains(p.network.NodeAddresses(), "samenet") {
 		p.Next = append(p.Next, "pgsqlms join, again on "+console.And(joined)+", so that their files name "+p.Node)
 	}
 	if len(waiting) > 0 {
 		p.Next = append(p.Next, "pgsqlms join, on "+console.And(waiting)+", unless that is done by now")
 		return
 	}
-	cluster := &survey.Survey{CIB: p.cib, State: p.state, Resource: p.resource}
+	cluster := &survey.Survey{CIB: p.CIB, State: p.State, Resource: p.Primitive}
 	for _, one := range diagnosis.TooFewForQuorum(cluster, append(joined, p.Node), p.source.report.SynchronousStandbyNames) {
 		p.Checks.Warn("synchronous", "", one.Found, one.Expected, one.ToDo)
 		p.Next = append(p.Next, "so that every quorum can elect a primary: "+one.ToDo)

@@ -23,7 +23,7 @@ import (
 
 // leavePlanner plans `pgsqlms leave`.
 type leavePlanner struct {
-	planner
+	Planner
 
 	deletion crm.Deletion
 	note     leaveNote
@@ -34,25 +34,26 @@ type leavePlanner struct {
 // Leave plans what undoes Init and Join. While the cluster has the resource, that begins on the primary, which becomes a single server
 // under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished run, or the only resource.
 func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, planWait)
+	ctx, cancel := context.WithTimeout(ctx, PlanWait)
 	defer cancel()
 	p := &leavePlanner{}
-	p.Machine, p.Resource, p.ignoresFencing = m, resource, true
+	p.Machine, p.Resource, p.IgnoresFencing = m, resource, true
 	var err error
-	p.cib, err = m.Cluster.CIB(ctx)
+	p.CIB, err = m.Cluster.CIB(ctx)
 	if p.liveCIB = err == nil; !p.liveCIB {
-		p.cib, err = crm.CIBOnDisk(m.Root + crm.CIBFile)
+		p.CIB, err = crm.CIBOnDisk(m.Root + crm.CIBFile)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // a destroyed cluster leaves no such file
 		return p.Result(err)
 	}
-	if p.Resource = cmp.Or(resource, p.unfinished()); !p.findResource(p.Resource) {
+	if p.Resource = cmp.Or(resource, p.unfinished()); !p.FindResource(p.Resource) {
 		return p.Result(p.Run(ctx, p.chooseRemains, p.finishLeaving, p.adviseDestroy))
 	}
-	err = p.Run(ctx, p.lookAtCluster, p.checkLeaving, p.takeResourcesInstance, p.checkPrograms, p.findService, p.findAddresses,
+	err = p.Run(ctx, p.LookAtCluster, p.checkLeaving, p.TakeResourcesInstance, p.CheckPrograms, p.findService,
+		p.findAddresses,
 		p.takeFromPacemaker, p.startAlone, p.cleanUp, p.adviseDestroy)
-	for _, node := range p.cib.NodeNames {
-		if id := crm.LeaveID(p.resource.Clone, node); p.Refused() && p.cib.HasID(id) {
+	for _, node := range p.CIB.NodeNames {
+		if id := crm.LeaveID(p.Primitive.Clone, node); p.Refused() && p.CIB.HasID(id) {
 			p.Checks.Warn("resource", "", "an unfinished run on "+node+
 				" keeps PostgreSQL stopped, or the other nodes from being promoted", "that it is finished there",
 				"to keep the cluster instead: pcs constraint delete "+shell.Word(id))
@@ -63,15 +64,16 @@ func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, er
 
 // checkLeaving checks that this node has the cluster's data, and that the resource can be deleted on all nodes.
 func (p *leavePlanner) checkLeaving(context.Context) error {
-	if !p.findResource(p.Resource) { // again, for the parameters on this node
+	if !p.FindResource(p.Resource) { // again, for the parameters on this node
 		return fmt.Errorf("the resource %s has just been deleted; to do: run the command again", p.Resource)
 	}
-	p.deletion = p.cib.DeletionOf(p.resource)
-	if err := notAllOnline(p.state); err != nil {
+	p.deletion = p.CIB.DeletionOf(p.Primitive)
+	if err := notAllOnline(p.State); err != nil {
 		p.Checks.Fail("nodes", "", err.Error(), "all nodes online",
 			"start it; if it is lost for good, run pgsqlms remove NODE and the commands that it prints (docs/nodes.md)")
 	}
-	if slices.ContainsFunc(p.state.Instances, func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
+	if slices.ContainsFunc(p.State.Instances,
+		func(i crm.Instance) bool { return !i.Managed && slices.Contains(p.deleted(), i.Resource) }) {
 		p.Checks.Fail("resource", "",
 			"Pacemaker does not manage PostgreSQL or its virtual IP on every node, and so would not stop it",
 			"managed resources",
@@ -82,10 +84,10 @@ func (p *leavePlanner) checkLeaving(context.Context) error {
 			strings.Join(ids, ", "), "none, since only the primary's pgsqlms-ip or IPaddr2 is kept",
 			"provide what the server needs of them without Pacemaker, and delete them or these constraints")
 	}
-	if err := p.notPrimary(p.state); err != nil && !p.cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
+	if err := p.notPrimary(p.State); err != nil && !p.CIB.IsStoppedForLeave(p.Primitive.Clone, p.Node) {
 		otherwise := "to keep this server: pgsqlms switchover " + shell.Word(p.Node) +
 			"; to take out only this node: pgsqlms remove " + shell.Word(p.Node) + ", on another node"
-		if p.primary() == "" {
+		if p.Primary() == "" {
 			otherwise = "otherwise see docs/install.md#leave-without-a-primary"
 		}
 		p.Checks.Fail("primary", "", err.Error(), "the primary with its virtual IP, since this ends the whole cluster",
@@ -123,7 +125,7 @@ func (p *leavePlanner) notPrimary(s crm.State) error {
 
 // findService checks that the distribution has a service that starts the instance as Pacemaker does.
 func (p *leavePlanner) findService(ctx context.Context) error {
-	if !p.readPlaces(ctx) {
+	if !p.ReadPlaces(ctx) {
 		return nil
 	}
 	units := p.BootUnits(ctx, p.Layout)
@@ -134,7 +136,7 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 		return nil
 	}
 	p.unit = units[0]
-	options, err := withoutConfigFile(p.Layout.StartOpts)
+	options, err := WithoutConfigFile(p.Layout.StartOpts)
 	isUsual := p.IsDebian() || filepath.Dir(p.Layout.ConfigFile) == filepath.Clean(p.Layout.DataDir)
 	if !isUsual || options != "" {
 		p.Checks.Fail("service", "",
@@ -147,7 +149,7 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 
 func (p *leavePlanner) findAddresses(context.Context) error {
 	for _, name := range p.deletion.VirtualIPs {
-		ip, netmask, nic := p.cib.VirtualIP(name, p.Node)
+		ip, netmask, nic := p.CIB.VirtualIP(name, p.Node)
 		a, err := netip.ParseAddr(ip)
 		var found network.Assignment
 		if err == nil {
@@ -157,7 +159,7 @@ func (p *leavePlanner) findAddresses(context.Context) error {
 			found, err = network.Assignment{Address: configured, Interface: nic}, nil // an earlier run has stopped it
 		}
 		if err != nil {
-			p.Checks.Fail(checkAddress, "", console.FirstLine(err), "an address that this server can keep",
+			p.Checks.Fail(AddressCheck, "", console.FirstLine(err), "an address that this server can keep",
 				"set nic and a numeric cidr_netmask in its resource, or delete that")
 		}
 		p.note.Addresses = append(p.note.Addresses, found)
@@ -167,24 +169,25 @@ func (p *leavePlanner) findAddresses(context.Context) error {
 
 // takeFromPacemaker appends the steps that stop all instances, and delete the resource.
 func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
-	clone, firstDown := p.resource.Clone, 0
+	clone, firstDown := p.Primitive.Clone, 0
 	id := crm.LeaveID(clone, p.Node)
-	if !p.cib.IsStoppedForLeave(clone, p.Node) {
-		err = p.withConn(ctx, func(conn *query.Conn) error { return p.warnOfOutsiders(ctx, conn) })
-		p.Add("check that PostgreSQL would start with its configuration", "pgsqlms check", func(ctx context.Context) error { return settings.TryStart(ctx, p.db.Config()) })
-		p.addCheckpoint()
+	if !p.CIB.IsStoppedForLeave(clone, p.Node) {
+		err = p.WithConn(ctx, func(conn *query.Conn) error { return p.warnOfOutsiders(ctx, conn) })
+		p.Add("check that PostgreSQL would start with its configuration", "pgsqlms check",
+			func(ctx context.Context) error { return settings.TryStart(ctx, p.DB.Config()) })
+		p.AddCheckpoint()
 		firstDown = len(p.Steps)
-		p.AddChange("keep the other nodes from being promoted, by the constraint "+id, p.cib.PinForLeave(clone, p.Node))
+		p.AddChange("keep the other nodes from being promoted, by the constraint "+id, p.CIB.PinForLeave(clone, p.Node))
 		p.Add("check that "+p.Node+" is still the primary", "pgsqlms status", p.confirmPrimary)
 		p.AddChange("have that constraint stop PostgreSQL on all nodes", crm.StopForLeave(clone, p.Node))
 		p.Downtime = "PostgreSQL is restarted once. Clients are disconnected, and cannot write for about 10 s, plus the time that its shutdown takes. " +
 			"The standbys stay stopped, so there is no failover afterwards."
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has stopped PostgreSQL everywhere", ByHand: "crm_resource --wait", Until: p.notStopped, Timeout: plan.ShutdownWait})
-	p.addAdminEpoch()
+	p.AddAdminEpoch()
 	p.Add("delete "+console.And(p.deleted())+" from the CIB, with the constraints and the promotion record",
 		"cibadmin "+shell.Line(p.deletion.Args(id)...), p.deleteResource)
-	p.markDown(firstDown)
+	p.MarkDown(firstDown)
 	return err
 }
 
@@ -192,7 +195,7 @@ func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
 func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
 	senders, err := conn.WALSenders(ctx)
 	for _, s := range senders {
-		if s.User == query.ReplicationRole && !slices.Contains(p.cib.NodeNames, s.Name) {
+		if s.User == query.ReplicationRole && !slices.Contains(p.CIB.NodeNames, s.Name) {
 			p.Checks.Warn("replication", "", fmt.Sprintf("%q receives WAL as %s, and that role is dropped", s.Name,
 				s.User), "only the nodes", "give it a role of its own first")
 		}
@@ -209,14 +212,14 @@ func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), plan.StepWait)
 	defer cancel()
-	return errors.Join(err, p.Cluster.DeleteLocation(ctx, crm.LeaveID(p.resource.Clone, p.Node)))
+	return errors.Join(err, p.Cluster.DeleteLocation(ctx, crm.LeaveID(p.Primitive.Clone, p.Node)))
 }
 
 var errBanRemoved = errors.New("the constraint was removed meanwhile, so another node may have been promoted")
 
 // notStopped is the condition that the instances and the virtual IPs are known to be stopped on all nodes.
 func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
-	if cib, err := p.Cluster.CIB(ctx); err == nil && !cib.IsStoppedForLeave(p.resource.Clone, p.Node) {
+	if cib, err := p.Cluster.CIB(ctx); err == nil && !cib.IsStoppedForLeave(p.Primitive.Clone, p.Node) {
 		return nil, errBanRemoved
 	}
 	now, err := p.Cluster.State(ctx)
@@ -234,11 +237,11 @@ func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
 // deleteResource stores what a later run needs of the resource, and deletes it.
 func (p *leavePlanner) deleteResource(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
-	standby, unread := p.db.StandbySignal()
-	switch id := crm.LeaveID(p.resource.Clone, p.Node); {
+	standby, unread := p.DB.StandbySignal()
+	switch id := crm.LeaveID(p.Primitive.Clone, p.Node); {
 	case err != nil || unread != nil:
 		return errors.Join(err, unread)
-	case !cib.IsStoppedForLeave(p.resource.Clone, p.Node):
+	case !cib.IsStoppedForLeave(p.Primitive.Clone, p.Node):
 		return errBanRemoved
 	case standby:
 		return fmt.Errorf("found a stopped standby, expected a primary; to have it promoted again: pcs constraint delete %s", shell.Word(id))
@@ -246,7 +249,7 @@ func (p *leavePlanner) deleteResource(ctx context.Context) error {
 	if err := p.storeNote(ctx); err != nil {
 		return err
 	}
-	if err := p.Cluster.Delete(ctx, cib.DeletionOf(p.resource)); err != nil {
+	if err := p.Cluster.Delete(ctx, cib.DeletionOf(p.Primitive)); err != nil {
 		return err
 	}
 	p.note.Deleted = true
@@ -255,12 +258,12 @@ func (p *leavePlanner) deleteResource(ctx context.Context) error {
 
 // isShared reports whether the cluster has another resource of this agent.
 func (p *leavePlanner) isShared() bool {
-	return slices.ContainsFunc(p.cib.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
+	return slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 }
 
 // adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the watchdog fires.
 func (p *leavePlanner) adviseDestroy(context.Context) error {
-	if len(p.cib.NodeNames) == 0 || p.isShared() {
+	if len(p.CIB.NodeNames) == 0 || p.isShared() {
 		return nil
 	}
 	const destroy = "on the server that you keep, before you switch off any node, end fencing and any other resources: systemctl stop corosync; pcs cluster destroy --all"

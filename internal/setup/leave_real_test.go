@@ -11,21 +11,23 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i := newInstance(t)
 	liveCIB := false
 	starts := func(note leaveNote) bool {
-		p := &leavePlanner{planner: i.planner, note: note, liveCIB: liveCIB}
+		p := &leavePlanner{Planner: i.Planner, note: note, liveCIB: liveCIB}
 		require.NoError(t, p.startIfLastPrimary(t.Context()))
 		return len(p.Steps) > 0
 	}
 	noted := leaveNote{Params: i.Layout.Parameters(), Timeline: 1, Deleted: true}
 	assert.False(t, starts(noted), "no service")
-	write(t, i.Root+"/run/systemd/system/any", "")
-	fakeTool(t, string(i.Systemctl()), "")
-	write(t, string(i.Systemctl()), "#!/bin/sh\nshift 3\nprintf 'Id=%s\\nEnvironment=PGDATA="+i.Layout.DataDir+"\\n\\n' \"$@\"\n")
+	setuptest.Write(t, i.Root+"/run/systemd/system/any", "")
+	setuptest.FakeTool(t, string(i.Systemctl()), "")
+	setuptest.Write(t, string(i.Systemctl()),
+		"#!/bin/sh\nshift 3\nprintf 'Id=%s\\nEnvironment=PGDATA="+i.Layout.DataDir+"\\n\\n' \"$@\"\n")
 	assert.True(t, starts(noted))
 	assert.False(t, starts(leaveNote{}), "a former primary")
 	assert.False(t, starts(leaveNote{Params: noted.Params, Timeline: 2, Deleted: true}), "an outdated note")
@@ -40,29 +42,32 @@ func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i.Layout.StartOpts = "-c port=5433"
 	assert.False(t, starts(noted), "the service lacks an option")
 	i.Layout.StartOpts = ""
-	write(t, i.Layout.DataDir+"/standby.signal", "")
+	setuptest.Write(t, i.Layout.DataDir+"/standby.signal", "")
 	assert.False(t, starts(noted), "a standby")
 }
 
 func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 	i := newInstance(t)
-	i.append(texts{local.ConfigName: "synchronous_standby_names = n2", autoConfigName: "pgsqlms.settings = 'work_mem=5MB'\nwork_mem = 5MB"})
-	require.NoError(t, (&leavePlanner{planner: i.planner}).endSynchronous(t.Context()))
-	assert.NotContains(t, contentOf(t, i.resetEdit().Path), "pgsqlms")
-	assert.Contains(t, contentOf(t, i.resetEdit().Path), "work_mem")
-	i.ctl("start")
-	require.NoError(t, i.withStatus(t.Context(), commitsWait))
+	require.NoError(t, here.Configure(i.Layout.ConfigFile, "synchronous_standby_names = n2"))
+	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
+	require.NoError(t, (&leavePlanner{Planner: i.Planner}).endSynchronous(t.Context()))
+	assert.NotContains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "pgsqlms")
+	assert.Contains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "work_mem")
+	i.Ctl("start")
+	require.NoError(t, i.WithStatus(t.Context(), CommitsWait))
 
-	i.createRole()
-	i.sql("postgres", "select pg_create_physical_replication_slot(unnest(array['pgsqlms_n2', 'barman']))")
-	i.sql("postgres", "create table pgsqlms.own (); alter table pgsqlms.own owner to "+query.ReplicationRole)
-	i.sql("postgres", query.DropReplicationSQL)
-	i.sql("postgres", "drop table pgsqlms.own; do $$ begin assert (select not rolcanlogin from pg_roles where rolname = '"+query.ReplicationRole+"'); end $$")
+	i.CreateRole()
+	i.SQL("postgres", "select pg_create_physical_replication_slot(unnest(array['pgsqlms_n2', 'barman']))")
+	i.SQL("postgres", "create table pgsqlms.own (); alter table pgsqlms.own owner to "+query.ReplicationRole)
+	i.SQL("postgres", query.DropReplicationSQL)
+	i.SQL("postgres",
+		"drop table pgsqlms.own; do $$ begin assert (select not rolcanlogin from pg_roles where rolname = '"+
+			query.ReplicationRole+"'); end $$")
 	for range 2 {
-		i.sql("postgres", query.DropReplicationSQL)
+		i.SQL("postgres", query.DropReplicationSQL)
 	}
-	i.sql("postgres", "create schema pgsqlms; create role "+query.ReplicationRole)
-	require.NoError(t, i.withConn(t.Context(), func(conn *query.Conn) error {
+	i.SQL("postgres", "create schema pgsqlms; create role "+query.ReplicationRole)
+	require.NoError(t, i.WithConn(t.Context(), func(conn *query.Conn) error {
 		slots, err := conn.SlotNames(t.Context())
 		assert.Equal(t, []string{"barman"}, slots)
 		return err
@@ -71,12 +76,12 @@ func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 
 func TestRealTheNoteSaysWhetherTheResourceWasDeleted(t *testing.T) {
 	i, p := newInstance(t), leaving(t, crm.StopForLeave("clone", "n1").XML)
-	p.db = i.db
-	tool := contentOf(t, p.Root+"/cibadmin")
-	write(t, p.Root+"/cibadmin", tool+`case "$*" in *--delete-all*) exit 1; esac`)
+	p.DB = i.DB
+	tool := setuptest.ContentOf(t, p.Root+"/cibadmin")
+	setuptest.Write(t, p.Root+"/cibadmin", tool+`case "$*" in *--delete-all*) exit 1; esac`)
 	require.Error(t, p.deleteResource(t.Context()))
-	assert.Contains(t, contentOf(t, p.noteFile().Path), `"deleted":false`)
-	write(t, p.Root+"/cibadmin", tool)
+	assert.Contains(t, setuptest.ContentOf(t, p.noteFile().Path), `"deleted":false`)
+	setuptest.Write(t, p.Root+"/cibadmin", tool)
 	require.NoError(t, p.deleteResource(t.Context()))
-	assert.Contains(t, contentOf(t, p.noteFile().Path), `"deleted":true`)
+	assert.Contains(t, setuptest.ContentOf(t, p.noteFile().Path), `"deleted":true`)
 }

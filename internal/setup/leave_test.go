@@ -3,7 +3,6 @@ package setup
 import (
 	"fmt"
 	"net/netip"
-	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -14,38 +13,22 @@ import (
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
+	"pgsqlms/internal/setup/setuptest"
 )
-
-// cibWith returns a CIB with a resource, its virtual IP, another address, and more constraints.
-func cibWith(constraints string) string {
-	return `<cib><configuration><crm_config><cluster_property_set id="set">
-		<nvpair id="record" name="pgsqlms-pgsqld"/><nvpair id="other-record" name="pgsqlms-pgsqld2"/></cluster_property_set></crm_config>
-		<resources><clone id="clone"><primitive id="pgsqld" type="pgsqlms"/></clone>
-		<primitive id="ip" type="IPaddr2"><instance_attributes><nvpair name="ip" value="203.0.113.9"/>
-		<nvpair name="cidr_netmask" value="32"/><nvpair name="nic" value="eth7"/></instance_attributes></primitive>
-		<primitive id="other" type="IPaddr2"/></resources>
-		<constraints><rsc_colocation id="with" score="INFINITY" rsc="ip" with-rsc="clone" with-rsc-role="Promoted"/>
-		<rsc_location id="other-place" rsc="other" node="n1" score="1"/>` + constraints + `</constraints></configuration></cib>`
-}
-
-// fakeTool writes a program that prints a text, and appends its arguments to the file PATH.calls.
-func fakeTool(t *testing.T, path, output string) {
-	write(t, path, "#!/bin/sh\necho \"$@\" >>\"$0.calls\"\ncat <<'END'\n"+output+"\nEND\n")
-	require.NoError(t, os.Chmod(path, 0o755))
-}
 
 // leaving returns a planner on n1, the primary.
 func leaving(t *testing.T, constraints string) *leavePlanner {
-	p := &leavePlanner{planner: *newPlanner(t)}
+	p := &leavePlanner{Planner: Planner{Builder: setuptest.NewBuilder(t)}}
 	var err error
-	p.cib, err = crm.ParseCIB(cibWith(constraints))
+	p.CIB, err = crm.ParseCIB(setuptest.CIBWith(constraints))
 	require.NoError(t, err)
-	p.resource, p.Cluster, p.db = p.cib.Resources[0], crm.New(p.Root, nil), pg.New(p.Layout.Config)
-	p.state = crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}}, Instances: []crm.Instance{
-		{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted, Managed: true}, {Resource: "ip", Node: "n1", Role: crm.RoleStarted, Managed: true},
-	}}
-	fakeTool(t, p.Root+"/cibadmin", cibWith(constraints))
-	write(t, p.Layout.ConfigFile, "")
+	p.Primitive, p.Cluster, p.DB = p.CIB.Resources[0], crm.New(p.Root, nil), pg.New(p.Layout.Config)
+	p.State = crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}},
+		Instances: []crm.Instance{
+			{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted, Managed: true}, {Resource: "ip", Node: "n1", Role: crm.RoleStarted, Managed: true},
+		}}
+	setuptest.FakeTool(t, p.Root+"/cibadmin", setuptest.CIBWith(constraints))
+	setuptest.Write(t, p.Layout.ConfigFile, "")
 	return p
 }
 
@@ -65,10 +48,10 @@ func TestOnlyThePrimaryOfAWholeClusterLeaves(t *testing.T) {
 		"a resource set":          {`<rsc_order id="o"><resource_set id="s"><resource_ref id="clone"/></resource_set></rsc_order>`, same, true},
 		"stopped by this node":    {crm.StopForLeave("clone", "n1").XML, stopped, false},
 		"stopped by another node": {crm.StopForLeave("clone", "n2").XML, stopped, true},
-		"only pinned":             {leaving(t, "").cib.PinForLeave("clone", "n1").XML, stopped, true},
+		"only pinned":             {leaving(t, "").CIB.PinForLeave("clone", "n1").XML, stopped, true},
 	} {
 		p := leaving(t, c.constraints)
-		c.change(&p.state)
+		c.change(&p.State)
 		require.NoError(t, p.checkLeaving(t.Context()))
 		assert.Equal(t, c.refused, p.Refused(), name)
 	}
@@ -76,15 +59,16 @@ func TestOnlyThePrimaryOfAWholeClusterLeaves(t *testing.T) {
 
 func TestLeaveGivesWayToAFailover(t *testing.T) {
 	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
-	fakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
+	setuptest.FakeTool(t, p.Root+"/crm_mon", "<pacemaker-result/>")
 	require.ErrorContains(t, p.confirmPrimary(t.Context()), "not the primary")
-	assert.Regexp(t, "--delete.*pgsqlms-leave-clone-on-n1", contentOf(t, p.Root+"/cibadmin.calls"))
+	assert.Regexp(t, "--delete.*pgsqlms-leave-clone-on-n1", setuptest.ContentOf(t, p.Root+"/cibadmin.calls"))
 	missing, _ := p.notStopped(t.Context())
 	assert.ErrorContains(t, missing, "no quorum")
 	_, fatal := leaving(t, "").notStopped(t.Context())
 	assert.ErrorIs(t, fatal, errBanRemoved)
 
-	fakeTool(t, p.Root+"/crm_mon", `<pacemaker-result><nodes><node name="n3" online="false"/></nodes></pacemaker-result>`)
+	setuptest.FakeTool(t, p.Root+"/crm_mon",
+		`<pacemaker-result><nodes><node name="n3" online="false"/></nodes></pacemaker-result>`)
 	assert.ErrorContains(t, p.confirmPrimary(t.Context()), "n3 is not online")
 }
 
@@ -92,8 +76,9 @@ func TestLeaveDeletesOnlyTheResourceOfAStoppedPrimary(t *testing.T) {
 	require.ErrorContains(t, leaving(t, "").deleteResource(t.Context()), "was removed")
 
 	p := leaving(t, crm.StopForLeave("clone", "n1").XML)
-	assert.Contains(t, p.cib.DeletionOf(p.resource).Args(), `/cib/configuration//*[@id="clone" or @id="ip" or @id="with" or @id="pgsqlms-leave-clone-on-n1" or @id="record"]`)
-	write(t, p.Layout.DataDir+"/standby.signal", "")
+	assert.Contains(t, p.CIB.DeletionOf(p.Primitive).Args(),
+		`/cib/configuration//*[@id="clone" or @id="ip" or @id="with" or @id="pgsqlms-leave-clone-on-n1" or @id="record"]`)
+	setuptest.Write(t, p.Layout.DataDir+"/standby.signal", "")
 	require.ErrorContains(t, p.deleteResource(t.Context()), "standby")
 }
 
@@ -105,13 +90,13 @@ func TestAStoppedClusterIsNotTakenForADestroyedOne(t *testing.T) {
 	assert.False(t, found.Refused())
 	assert.Empty(t, found.Steps)
 
-	write(t, root+crm.CIBFile, cibWith(""))
+	setuptest.Write(t, root+crm.CIBFile, setuptest.CIBWith(""))
 	for _, name := range []string{"", "mistyped"} {
 		found, err = Leave(t.Context(), m, name)
 		require.NoError(t, err)
 		assert.True(t, found.Refused(), name)
 	}
-	write(t, root+crm.CIBFile, "damaged")
+	setuptest.Write(t, root+crm.CIBFile, "damaged")
 	_, err = Leave(t.Context(), m, "")
 	assert.Error(t, err)
 }
@@ -123,41 +108,42 @@ func TestLeaveKeepsWhatClientsAndOthersNeed(t *testing.T) {
 	files := map[string][2]string{
 		p.Layout.ConfigFile: {"wal_keep_size = 5\n" + block(conftext.Cluster, "listen_addresses = '*'", "wal_keep_size = 1GB"), "wal_keep_size = 5\nlisten_addresses = '*'\n"},
 		p.Layout.HBAFile:    {block(conftext.Cluster, "host replication pgsqlms_replicator samenet md5", "") + block(conftext.Clients, clients), "\n" + clients + "\n"},
-		p.passFile():        {block(conftext.Cluster, "*:5432:*:pgsqlms_replicator:a", "*:5433:*:pgsqlms_replicator:b"), block(conftext.Cluster, "*:5433:*:pgsqlms_replicator:b")},
+		p.PassFile(): {block(conftext.Cluster, "*:5432:*:pgsqlms_replicator:a", "*:5433:*:pgsqlms_replicator:b"),
+			block(conftext.Cluster, "*:5433:*:pgsqlms_replicator:b")},
 	}
 	for path, text := range files {
-		write(t, path, text[0])
+		setuptest.Write(t, path, text[0])
 	}
 	require.NoError(t, p.cleanUp(t.Context()))
 	for _, s := range p.Steps {
 		require.NoError(t, s.Do(t.Context(), nil))
 	}
 	for path, text := range files {
-		assert.Equal(t, text[1], contentOf(t, path))
+		assert.Equal(t, text[1], setuptest.ContentOf(t, path))
 	}
 }
 
 func TestLeaveReleasesOnlyHoldsThatInitAloneNeeds(t *testing.T) {
 	p := leaving(t, "")
 	p.Layout.ConfigFile = p.Root + "/etc/postgresql/15/main/postgresql.conf"
-	fakeTool(t, p.Root+"/usr/bin/apt-mark", "pacemaker\nlinux-image")
+	setuptest.FakeTool(t, p.Root+"/usr/bin/apt-mark", "pacemaker\nlinux-image")
 	script := func(shared bool) (all string) {
 		p.Steps = nil
-		require.NoError(t, p.host().Release(t.Context(), shared))
+		require.NoError(t, p.Host().Release(t.Context(), shared))
 		for _, s := range p.Steps {
 			all += s.ByHand + "\n"
 		}
 		return all
 	}
 	assert.Empty(t, script(false), "set up by hand")
-	write(t, p.Root+"/etc/systemd/system/pacemaker.service.d/pgsqlms-pgsqld.conf", "")
+	setuptest.Write(t, p.Root+"/etc/systemd/system/pacemaker.service.d/pgsqlms-pgsqld.conf", "")
 	assert.Contains(t, script(false), "unhold pacemaker\n")
 	assert.NotContains(t, script(true), "unhold")
 }
 
 func TestLeaveSaysHowToGoOnWithoutANodeOrAPrimary(t *testing.T) {
 	p := leaving(t, "")
-	p.state.Nodes[1].Online, p.state.Instances = false, nil
+	p.State.Nodes[1].Online, p.State.Instances = false, nil
 	require.NoError(t, p.checkLeaving(t.Context()))
 	require.Len(t, p.Checks, 2)
 	assert.Contains(t, p.Checks[0].ToDo, "pgsqlms remove")
@@ -169,7 +155,7 @@ func TestLeaveRaisesAdminEpochBetweenTheStopAndTheDeletion(t *testing.T) {
 	require.NoError(t, p.takeFromPacemaker(t.Context()))
 	require.Len(t, p.Steps, 3)
 	require.NoError(t, p.Steps[1].Do(t.Context(), nil))
-	assert.Contains(t, contentOf(t, p.Root+"/cibadmin.calls"), "admin_epoch++")
+	assert.Contains(t, setuptest.ContentOf(t, p.Root+"/cibadmin.calls"), "admin_epoch++")
 }
 
 func TestLeaveKeepsAStoppedVirtualIPOfAnotherNetwork(t *testing.T) {
@@ -182,11 +168,11 @@ func TestLeaveKeepsAStoppedVirtualIPOfAnotherNetwork(t *testing.T) {
 func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {
 	p := leaving(t, "")
 	p.Resource = "second"
-	write(t, p.noteFile().Path, "damaged")
+	setuptest.Write(t, p.noteFile().Path, "damaged")
 	_, err := Leave(t.Context(), p.Machine, "")
 	require.ErrorContains(t, err, "second.leave", "the remaining resource is not chosen")
 
-	fakeTool(t, p.Root+"/cibadmin", "<cib><configuration/></cib>")
+	setuptest.FakeTool(t, p.Root+"/cibadmin", "<cib><configuration/></cib>")
 	found, err := Leave(t.Context(), p.Machine, "second-clone")
 	require.NoError(t, err)
 	require.True(t, found.Refused())
@@ -195,7 +181,7 @@ func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {
 
 func TestLeaveOnAStandbySuggestsRemove(t *testing.T) {
 	p := leaving(t, "")
-	p.state.Instances[0].Node = "n2"
+	p.State.Instances[0].Node = "n2"
 	require.NoError(t, p.checkLeaving(t.Context()))
 	assert.Contains(t, fmt.Sprint(p.Checks), "pgsqlms remove n1")
 }

@@ -41,7 +41,7 @@ func (p *leavePlanner) noteFile() plan.Edit {
 }
 
 func (p *leavePlanner) storeNote(ctx context.Context) error {
-	control, err := p.db.Control(ctx)
+	control, err := p.DB.Control(ctx)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (p *leavePlanner) storeNote(ctx context.Context) error {
 }
 
 // decode reads a file of JSON, unless it is missing.
-func decode[T leaveNote | blockCopy](p *leavePlanner, file plan.Edit, into *T) error {
+func decode[T leaveNote | BlockCopy](p *leavePlanner, file plan.Edit, into *T) error {
 	text, err := p.Read(file)
 	if text != "" {
 		err = json.Unmarshal([]byte(text), into)
@@ -74,7 +74,7 @@ func (p *leavePlanner) deletedWith(suffixes ...string) (names []string) {
 	files, _ := filepath.Glob(filepath.Join(p.Root, recordfile.DefaultDir, "*")) // only a malformed pattern fails
 	for _, path := range files {
 		name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
-		if _, exists := p.cib.Resource(name); !exists && slices.Contains(suffixes, filepath.Ext(path)) {
+		if _, exists := p.CIB.Resource(name); !exists && slices.Contains(suffixes, filepath.Ext(path)) {
 			names = append(names, name)
 		}
 	}
@@ -86,7 +86,7 @@ func (p *leavePlanner) unfinished() string { return cmp.Or(p.deletedWith(noteSuf
 
 // remains returns the deleted resources that this node has yet to leave.
 func (p *leavePlanner) remains() []string {
-	return p.deletedWith(noteSuffix, filepath.Ext(p.blockCopyFile().Path))
+	return p.deletedWith(noteSuffix, filepath.Ext(p.BlockCopyFile().Path))
 }
 
 // chooseRemains finds the name of a deleted resource by this node's files, unless it is known.
@@ -105,11 +105,11 @@ func (p *leavePlanner) chooseRemains(context.Context) error {
 
 // finishLeaving plans what is left on this node once the resource is deleted.
 func (p *leavePlanner) finishLeaving(ctx context.Context) error {
-	var blocks blockCopy
-	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.blockCopyFile(), &blocks)); err != nil {
+	var blocks BlockCopy
+	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.BlockCopyFile(), &blocks)); err != nil {
 		return err
 	}
-	if p.note.Params == nil && blocks.DataDir == "" && !p.host().IsPrepared() {
+	if p.note.Params == nil && blocks.DataDir == "" && !p.Host().IsPrepared() {
 		found := "neither the CIB nor this node has anything of " + p.Resource // the name may be mistyped, or that of the deleted clone
 		if names := p.remains(); len(names) > 0 {
 			p.Checks.Fail("resource", "", found, strings.Join(names, " or "),
@@ -119,57 +119,58 @@ func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 		}
 		return nil
 	}
-	params := parametersOf(p.note.Params)
-	user, found := p.systemUser(ctx, params.SystemUser)
+	params := ParametersOf(p.note.Params)
+	user, found := p.SystemUser(ctx, params.SystemUser)
 	if p.Layout = local.LayoutOf(user, params); found && p.note.Params == nil {
-		p.chooseInstance(ctx, user, blocks.DataDir, "")
+		p.ChooseInstance(ctx, user, blocks.DataDir, "")
 	}
-	return p.Run(ctx, p.checkPrograms, p.startIfLastPrimary, p.cleanUp)
+	return p.Run(ctx, p.CheckPrograms, p.startIfLastPrimary, p.cleanUp)
 }
 
 func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
-	standby, err := p.db.StandbySignal()
+	standby, err := p.DB.StandbySignal()
 	if err == nil && !standby {
-		control, err := p.db.Control(ctx)
+		control, err := p.DB.Control(ctx)
 		if err != nil && p.note.Params != nil {
 			return err
 		}
 		if p.note.Params != nil && control.Timeline == p.note.Timeline && (p.note.Deleted || p.liveCIB) {
 			return p.Run(ctx, p.findService, p.startAlone)
 		}
-		p.Checks.Warn(checkData, "", "this node is no standby, and is not known to be the last primary",
+		p.Checks.Warn(DataCheck, "", "this node is no standby, and is not known to be the last primary",
 			"that pgsqlms leave has deleted the resource",
-			"only if it was the last primary: remove "+syncSetting+" from "+autoConfigName+", enable and start PostgreSQL's service, "+
+			"only if it was the last primary: remove "+syncSetting+" from "+AutoConfigName+
+				", enable and start PostgreSQL's service, "+
 				"add the virtual IP, and drop the slots pgsqlms_* and the role "+query.ReplicationRole)
 	}
-	p.readPlaces(ctx)
-	p.Checks.Pass(checkData, "", p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
+	p.ReadPlaces(ctx)
+	p.Checks.Pass(DataCheck, "", p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
 	return err
 }
 
 const syncSetting = "synchronous_standby_names"
 
 // agentsSettings are those that the agent writes to postgresql.auto.conf.
-var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", conninfoSetting}
+var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", ConninfoSetting}
 
 // startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
 func (p *leavePlanner) startAlone(ctx context.Context) error {
-	firstDown, reset := len(p.Steps), p.resetEdit(agentsSettings...)
+	firstDown, reset := len(p.Steps), p.ResetEdit(agentsSettings...)
 	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+", set it to '' there", p.endSynchronous)
-	err := p.host().GiveToService(ctx, p.unit, p.note.Addresses)
+	err := p.Host().GiveToService(ctx, p.unit, p.note.Addresses)
 	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
-		Text: "wait until PostgreSQL accepts commits", ByHand: p.sqlByHand("SELECT 1"), Timeout: startWait,
+		Text: "wait until PostgreSQL accepts commits", ByHand: p.SQLByHand("SELECT 1"), Timeout: StartWait,
 		Until: func(ctx context.Context) (missing, fatal error) {
-			if found, err := p.db.Processes(); err == nil && !found.Running() {
+			if found, err := p.DB.Processes(); err == nil && !found.Running() {
 				return nil, fmt.Errorf("PostgreSQL has not started: see journalctl --unit %s", shell.Word(p.unit))
 			}
-			return p.withStatus(ctx, commitsWait), nil
+			return p.WithStatus(ctx, CommitsWait), nil
 		},
 	})
-	p.markDown(firstDown)
+	p.MarkDown(firstDown)
 	drop := "drop the slots of the nodes, the schema pgsqlms and the role " + query.ReplicationRole + "; if objects of yours depend on that role, only take its login away"
-	p.Add(drop, p.sqlByHand(query.DropReplicationSQL), func(ctx context.Context) error {
-		return p.withConn(ctx, func(conn *query.Conn) error {
+	p.Add(drop, p.SQLByHand(query.DropReplicationSQL), func(ctx context.Context) error {
+		return p.WithConn(ctx, func(conn *query.Conn) error {
 			_, err := conn.Query(ctx, query.DropReplicationSQL)
 			return err
 		})
@@ -180,14 +181,14 @@ func (p *leavePlanner) startAlone(ctx context.Context) error {
 
 // endSynchronous removes the agent's settings, and overrides a list of the administrator's, for which all commits would wait.
 func (p *leavePlanner) endSynchronous(ctx context.Context) error {
-	e := p.resetEdit()
+	e := p.ResetEdit()
 	e.Change = func(old string) (string, error) {
 		return settings.WithoutNotes(conftext.Without(old, agentsSettings...)), nil
 	}
 	if err := p.Apply(e); err != nil {
 		return err
 	}
-	if left, err := p.db.Settings(ctx, syncSetting); err != nil || left[syncSetting] == "" {
+	if left, err := p.DB.Settings(ctx, syncSetting); err != nil || left[syncSetting] == "" {
 		return err
 	}
 	e.Change = func(old string) (string, error) {
@@ -198,19 +199,20 @@ func (p *leavePlanner) endSynchronous(ctx context.Context) error {
 
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
 func (p *leavePlanner) cleanUp(ctx context.Context) error {
-	forStandbys := []string{conninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
+	forStandbys := []string{ConninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
 	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
 	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole
 	}))
-	p.AddEdit(p.unblockEdit(p.passFile(), "the password of "+query.ReplicationRole, func(line string) bool {
-		_, is := p.entryOf(query.ReplicationRole, line)
+	p.AddEdit(p.unblockEdit(p.PassFile(), "the password of "+query.ReplicationRole, func(line string) bool {
+		_, is := p.EntryOf(query.ReplicationRole, line)
 		return is
 	}))
-	p.addReload()
-	err := p.host().Release(ctx, p.isShared())
+	p.AddReload()
+	err := p.Host().Release(ctx, p.isShared())
 	record := recordfile.Of(p.Environ, p.Resource)
-	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path, p.blockCopyFile().Path, p.noteFile().Path)
+	p.AddRemoval("what pgsqlms has stored of the resource", p.Root+record.Copy, p.Root+record.Path,
+		p.BlockCopyFile().Path, p.noteFile().Path)
 	return err
 }
 
@@ -221,7 +223,7 @@ func (p *leavePlanner) unblockEdit(path, what string, goes func(line string) boo
 		found, err := conftext.Cluster.Find(old)
 		kept := slices.DeleteFunc(found.Lines, goes)
 		changed := found.Replace(kept, conftext.Top)
-		if path == p.passFile() && len(kept) > 0 { // other instances share that block
+		if path == p.PassFile() && len(kept) > 0 { // other instances share that block
 			return changed, err
 		}
 		return conftext.Unmarked(changed), err

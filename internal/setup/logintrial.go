@@ -30,7 +30,7 @@ func (p *initPlanner) addLoginTrial() {
 func (p *initPlanner) tryLogins(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	own, err := p.db.ConfiguredConninfo(ctx)
+	own, err := p.DB.ConfiguredConninfo(ctx)
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func (p *initPlanner) tryLogins(ctx context.Context) error {
 	case query.IsTransient(err):
 		return fmt.Errorf("%w; expected PostgreSQL to accept connections there: check listen_addresses, a pending restart and the firewall", err)
 	case err != nil && p.hba().Admits(rules, from, conninfo.Database, role):
-		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.passFile())
+		return fmt.Errorf("%w; expected %s to log in: check that role, and its password in %s", err, role, p.PassFile())
 	case !p.hba().Admits(rules, from, clientDatabase, role):
 		return nil
 	}
@@ -66,7 +66,7 @@ func (p *initPlanner) withStoredPassword(own pg.Conninfo) pg.Conninfo {
 }
 
 func (p *initPlanner) logIn(ctx context.Context, at pg.Conninfo, database string) error {
-	conn, err := p.db.InDatabase(database).ConnectRemote(ctx, at)
+	conn, err := p.DB.InDatabase(database).ConnectRemote(ctx, at)
 	if err == nil {
 		conn.Close()
 	}

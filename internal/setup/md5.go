@@ -12,11 +12,11 @@ import (
 
 // warnOfMD5 names the roles that the rules of --clients do not admit. The method scram-sha-256 cannot use a password that is stored
 // as an MD5 hash, which is the default up to PostgreSQL 13, and stays so through an upgrade.
-func (p *planner) warnOfMD5(ctx context.Context) {
+func (p *Planner) warnOfMD5(ctx context.Context) {
 	const check, expected, longest = "passwords", "SCRAM passwords, which the rules of --clients demand", 200
 	const todo = "afterwards, with password_encryption = " + hba.SCRAM + ", set each such password again: \\password ROLE in psql"
 	var roles []string
-	err := p.withConn(ctx, func(conn *query.Conn) (err error) {
+	err := p.WithConn(ctx, func(conn *query.Conn) (err error) {
 		roles, err = conn.RolesWithMD5(ctx)
 		return err
 	})
@@ -31,8 +31,8 @@ func (p *planner) warnOfMD5(ctx context.Context) {
 }
 
 // warnOfNewMD5 warns a running cluster that stores new passwords as MD5 hashes. A first run of init changes that setting itself.
-func (p *planner) warnOfNewMD5(ctx context.Context) error {
-	s, err := p.db.Settings(ctx, encryptionSetting)
+func (p *Planner) warnOfNewMD5(ctx context.Context) error {
+	s, err := p.DB.Settings(ctx, encryptionSetting)
 	if s[encryptionSetting] == "md5" {
 		p.Checks.Warn("passwords", "", encryptionSetting+" is md5", hba.SCRAM+", which the rules of --clients demand",
 			"pgsqlms config set password_encryption=scram-sha-256")

@@ -13,18 +13,18 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-// refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
+// Refresh appends the steps that bring the blocks of a node that has joined up to date with the cluster's nodes, and with the
 // given password and clients. setsPassword means that the plan can give the role that password, as that of init can.
-func (p *planner) refresh(ctx context.Context, password string, clients []netip.Prefix, setsPassword bool) error {
-	if !p.readPlaces(ctx) {
+func (p *Planner) Refresh(ctx context.Context, password string, clients []netip.Prefix, setsPassword bool) error {
+	if !p.ReadPlaces(ctx) {
 		return nil
 	}
 	p.Checks.Pass(checkInstance, "", p.Node+" has joined "+p.Resource+" with the data in "+p.Layout.DataDir)
-	if !p.cib.NeedsJoin(p.resource) { // the administrator has written the files
+	if !p.CIB.NeedsJoin(p.Primitive) { // the administrator has written the files
 		if password != "" || len(clients) > 0 {
 			p.Ignore("files", "this node was set up by hand, so --clients and --password-file change nothing", "a new node", "edit pg_hba.conf and .pgpass")
 		}
-		return p.host().MendUnits(ctx)
+		return p.Host().MendUnits(ctx)
 	}
 	p.chooseLogin(password, true)
 	earlier, err := p.refreshBlocks(ctx, clients)
@@ -39,23 +39,23 @@ func (p *planner) refresh(ctx context.Context, password string, clients []netip.
 		p.warnOfMD5(ctx)
 		stages = append(stages, p.warnOfNewMD5)
 	}
-	return errors.Join(p.Run(ctx, stages...), p.host().Prepare(ctx, []string{p.Layout.DataDir}))
+	return errors.Join(p.Run(ctx, stages...), p.Host().Prepare(ctx, []string{p.Layout.DataDir}))
 }
 
 // refreshBlocks appends the steps that restore and update the blocks. It returns the node's primary_conninfo.
-func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg.Conninfo, error) {
-	p.Remember = p.copyBlocks
+func (p *Planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg.Conninfo, error) {
+	p.Remember = p.CopyBlocks
 	last, before := p.lastBlocks(), len(p.Steps)
 	restored, err := p.lostSettings(ctx, last)
 	if err != nil || p.Refused() {
 		return pg.Conninfo{}, err
 	}
-	own, err := p.db.ConfiguredConninfo(ctx)
-	if text := conftext.ValueIn(restored, conninfoSetting); text != "" {
-		own, err = p.db.UsableConninfo(ctx, text)
+	own, err := p.DB.ConfiguredConninfo(ctx)
+	if text := conftext.ValueIn(restored, ConninfoSetting); text != "" {
+		own, err = p.DB.UsableConninfo(ctx, text)
 	}
 	if err != nil {
-		p.Checks.Fail(checkInstance, "", console.FirstLine(err), "a valid "+conninfoSetting,
+		p.Checks.Fail(checkInstance, "", console.FirstLine(err), "a valid "+ConninfoSetting,
 			"correct it in "+p.Layout.ConfigFile)
 	}
 	if len(restored) > 0 && p.AddEdit(p.restoreEdit(restored)) {
@@ -72,31 +72,31 @@ func (p *planner) refreshBlocks(ctx context.Context, clients []netip.Prefix) (pg
 	}
 	p.hba().CheckRuleOrder(plan.Edited{Files: p.Disk(), Edits: edits}, false)
 	if len(p.Steps) > before {
-		p.addReload()
+		p.AddReload()
 	}
 	return own, nil
 }
 
-func (p *planner) addReload() {
+func (p *Planner) AddReload() {
 	reload := command.Cmd{Path: p.Layout.Program("pg_ctl"), Args: []string{"reload", "-D", p.Layout.DataDir}, User: &p.Layout.User}
 	p.Add("have PostgreSQL read its configuration again, if it runs", plan.ByHand(reload), func(ctx context.Context) error {
-		if processes, err := p.db.Processes(); err != nil || processes.Postmaster == 0 {
+		if processes, err := p.DB.Processes(); err != nil || processes.Postmaster == 0 {
 			return err
 		}
-		return p.db.Reload(ctx)
+		return p.DB.Reload(ctx)
 	})
 }
 
 // checkPassword tries a password that is about to be stored, unless this run gives it to the role. With a wrong one, a standby
 // would stream until the next failover, and no longer.
-func (p *planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPassword bool) {
-	primary := p.primary()
+func (p *Planner) checkPassword(ctx context.Context, own pg.Conninfo, setsPassword bool) {
+	primary := p.Primary()
 	if setsPassword && (primary == "" || primary == p.Node) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	conn, err := p.db.ConnectRemote(ctx, p.loginAt(cmp.Or(primary, p.Node), own))
+	conn, err := p.DB.ConnectRemote(ctx, p.loginAt(cmp.Or(primary, p.Node), own))
 	if err != nil {
 		p.Checks.Fail("password", "", "the primary does not accept the one "+p.login.from+": "+console.FirstLine(err),
 			"the password of "+p.login.user,

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/virtualip"
 )
 
-// lookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
-func (p *planner) lookAtNetwork(ctx context.Context) error {
+// LookAtNetwork resolves the names of the nodes, by which the commands and the standbys reach them.
+func (p *Planner) LookAtNetwork(ctx context.Context) error {
 	addresses, err := net.InterfaceAddrs()
 	if err != nil {
 		return err
@@ -25,7 +25,7 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 		}
 	}
 	p.network.Of = map[string][]netip.Addr{}
-	for _, node := range p.cib.NodeNames {
+	for _, node := range p.CIB.NodeNames {
 		found, err := remote.LookupHost(ctx, node)
 		for _, a := range found {
 			if a.IsGlobalUnicast() {
@@ -40,7 +40,7 @@ func (p *planner) lookAtNetwork(ctx context.Context) error {
 	return nil
 }
 
-const checkAddress = "virtual IP"
+const AddressCheck = "virtual IP"
 
 // checkVirtualIP checks that an address is unused and can be added here, and returns it with its prefix length.
 func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Prefix {
@@ -51,16 +51,16 @@ func (p *initPlanner) checkVirtualIP(ctx context.Context, a netip.Addr) netip.Pr
 	}
 	switch {
 	case err != nil:
-		p.Checks.Fail(checkAddress, "", err.Error(), "an unused address in a network that all nodes are on",
+		p.Checks.Fail(AddressCheck, "", err.Error(), "an unused address in a network that all nodes are on",
 			"choose another one, or leave out --virtual-ip")
 	case proxy.IsValid():
-		p.Checks.Warn(checkAddress, "", "the gateway "+proxy.String()+" answers for "+a.String()+
+		p.Checks.Warn(AddressCheck, "", "the gateway "+proxy.String()+" answers for "+a.String()+
 			", as with proxy ARP, so it is not known whether a machine has that address",
 			"no answer", "make sure that the address is unused")
 	case network.IsUnanswered(a):
-		p.Checks.Pass(checkAddress, "", "nothing answers at "+placed.String())
+		p.Checks.Pass(AddressCheck, "", "nothing answers at "+placed.String())
 	default:
-		p.Checks.Warn(checkAddress, "", "it is not known whether a machine with a firewall has "+a.String(),
+		p.Checks.Warn(AddressCheck, "", "it is not known whether a machine with a firewall has "+a.String(),
 			"an unanswered request for it in the neighbor table",
 			"make sure that the address is unused")
 	}
@@ -79,9 +79,9 @@ func (p *initPlanner) chooseIPAgent(a netip.Addr) string {
 }
 
 // admitVirtualIPs checks that this node has our agent for the virtual IPs that use it. Pacemaker may have probed them before it was installed.
-func (p *planner) admitVirtualIPs() {
-	for _, name := range p.cib.MandatoryFollowers(p.resource) {
-		if p.cib.TypeOf(name) == crm.AddressType {
+func (p *Planner) admitVirtualIPs() {
+	for _, name := range p.CIB.MandatoryFollowers(p.Primitive) {
+		if p.CIB.TypeOf(name) == crm.AddressType {
 			p.checkAgent(crm.AddressType, "install the package pgsqlms")
 			p.addCleanup(name)
 		}

@@ -17,6 +17,7 @@ import (
 
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/pg/pgtest"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 // newNamespace moves the test's thread into a new network namespace. The thread ends with the test.
@@ -53,7 +54,7 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 		}
 		finding := func(commands ...string) diagnosis.Level {
 			ipIn(t, node, commands...)
-			p := &initPlanner{planner: *newPlanner(t)}
+			p := &initPlanner{Planner: *newPlanner(t)}
 			p.network.Own = []netip.Prefix{netip.MustParsePrefix(c.own)}
 			p.checkVirtualIP(t.Context(), netip.MustParsePrefix(c.other).Addr())
 			return p.Checks[len(p.Checks)-1].Level
@@ -73,10 +74,10 @@ func TestRealAnAddressBehindAFirewallIsNotFree(t *testing.T) {
 
 func TestRealInitChoosesTheAgentOfTheVirtualIP(t *testing.T) {
 	ipIn(t, newNamespace(t), "link add e0 type veth peer name e1", "address add dev e0 192.0.2.1/24", "address add dev lo 198.51.100.1/24")
-	p := &initPlanner{planner: *newPlanner(t)}
+	p := &initPlanner{Planner: *newPlanner(t)}
 	assert.Equal(t, "IPaddr2", p.chooseIPAgent(netip.MustParseAddr("192.0.2.10")), "ours is not installed")
 	assert.True(t, p.Refused(), "nor is IPaddr2")
-	fakeTool(t, p.Root+agentDir+"pgsqlms-ip", "")
+	setuptest.FakeTool(t, p.Root+agentDir+"pgsqlms-ip", "")
 	assert.Equal(t, "pgsqlms-ip", p.chooseIPAgent(netip.MustParseAddr("192.0.2.10")))
 	assert.Equal(t, "IPaddr2", p.chooseIPAgent(netip.MustParseAddr("198.51.100.10")), "no Ethernet")
 }

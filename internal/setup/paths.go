@@ -13,7 +13,7 @@ import (
 
 // checkPaths refuses a layout, or more paths of the instance, that could be taken for something else: for an option, or for a further
 // line of a script. They go into the CIB, command lines and messages, and a database superuser can choose them. It reports whether all pass.
-func (p *planner) checkPaths(more ...string) bool {
+func (p *Planner) checkPaths(more ...string) bool {
 	l, fine := p.Layout, true
 	for _, path := range append([]string{l.BinDir, l.DataDir, l.ConfigFile, l.HBAFile}, more...) {
 		if !filepath.IsAbs(path) || console.Clean(path) != path {
@@ -31,8 +31,8 @@ func (p *planner) checkPaths(more ...string) bool {
 	return fine
 }
 
-// withoutConfigFile returns start_opts without the option that names postgresql.conf.
-func withoutConfigFile(startOpts string) (string, error) {
+// WithoutConfigFile returns start_opts without the option that names postgresql.conf.
+func WithoutConfigFile(startOpts string) (string, error) {
 	words, err := datadir.SplitOptions(startOpts)
 	var kept []string
 	for n, word := range words {

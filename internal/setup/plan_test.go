@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"net/netip"
 	"os"
-	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"pgsqlms/internal/command"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/conftext"
 	"pgsqlms/internal/pg/conninfo"
@@ -18,31 +16,18 @@ import (
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
-	"pgsqlms/internal/setup/plan"
+	"pgsqlms/internal/setup/setuptest"
 )
 
-// newPlanner returns a planner of n1, on a machine that is an empty directory, with the test's user as the system user.
-func newPlanner(t *testing.T) *planner {
-	root := t.TempDir()
-	user := command.User{Name: "postgres", UID: uint32(os.Geteuid()), GID: uint32(os.Getegid()), Home: root}
-	p := &planner{Builder: plan.Builder{Machine: local.Machine{Root: root}, Layout: local.PlainLayout(user, root, root+"/data")}, cib: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}}
-	p.Resource, p.Node, p.Layout.Port, p.login.user = "pgsqld", "n1", 5432, query.ReplicationRole
+// newPlanner returns a planner of n1, one of three nodes.
+func newPlanner(t *testing.T) *Planner {
+	p := &Planner{Builder: setuptest.NewBuilder(t), CIB: crm.CIB{NodeNames: []string{"n1", "n2", "n3"}}}
+	p.login.user = query.ReplicationRole
 	return p
 }
 
-func write(t *testing.T, path, text string) {
-	require.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
-	require.NoError(t, os.WriteFile(path, []byte(text), 0o640))
-}
-
-func contentOf(t *testing.T, path string) string {
-	text, err := os.ReadFile(path)
-	require.NoError(t, err)
-	return string(text)
-}
-
-func changes(have values, n needs) values {
-	found := values{}
+func changes(have Values, n needs) Values {
+	found := Values{}
 	for _, s := range missingSettings(have, n) {
 		found[s.Name] = s.Value
 	}
@@ -51,9 +36,11 @@ func changes(have values, n needs) values {
 
 func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	n := needs{nodes: 3, checksums: true, slotLimit: slotLimit(100 << 30)}
-	assert.Equal(t, values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB", "max_slot_wal_keep_size": "25600MB"},
+	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_size": "1GB",
+		"max_slot_wal_keep_size": "25600MB"},
 		changes(defaultValues(15), n))
-	assert.Equal(t, values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"}, changes(defaultValues(12), n))
+	assert.Equal(t, Values{"listen_addresses": "*", "wal_retrieve_retry_interval": "200ms", "wal_keep_segments": "64"},
+		changes(defaultValues(12), n))
 
 	tuned := defaultValues(15)
 	tuned["listen_addresses"], tuned["wal_level"], tuned["wal_retrieve_retry_interval"] = "localhost, *", "logical", "1000"
@@ -62,7 +49,7 @@ func TestOnlyMissingSettingsAreWritten(t *testing.T) {
 	assert.Empty(t, changes(tuned, n))
 
 	tuned["wal_level"], tuned["max_wal_senders"], n.checksums = "minimal", "0", false
-	assert.Equal(t, values{"wal_level": "replica", "max_wal_senders": "10", "wal_log_hints": "on"}, changes(tuned, n))
+	assert.Equal(t, Values{"wal_level": "replica", "max_wal_senders": "10", "wal_log_hints": "on"}, changes(tuned, n))
 }
 
 func TestALaterRunKeepsNarrowedListenAddresses(t *testing.T) {
@@ -103,9 +90,9 @@ func TestALaterRunChangesOnlyTheNodesInConninfo(t *testing.T) {
 		"primary_conninfo = 'host=n2 sslmode=require'\n":         "",
 	} {
 		p := newPlanner(t)
-		write(t, p.Layout.ConfigFile, before)
+		setuptest.Write(t, p.Layout.ConfigFile, before)
 		require.NoError(t, p.Apply(p.hostsEdit()))
-		assert.Equal(t, cmp.Or(after, before), contentOf(t, p.Layout.ConfigFile))
+		assert.Equal(t, cmp.Or(after, before), setuptest.ContentOf(t, p.Layout.ConfigFile))
 	}
 }
 
@@ -114,12 +101,12 @@ func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 	lines := func(password string) string {
 		return conftext.Cluster.Text([]string{"n2:5432:*:pgsqlms_replicator:" + password, "n3:5432:replication:pgsqlms_replicator:" + password, "*:5433:*:pgsqlms_replicator:x"})
 	}
-	write(t, p.passFile(), lines("old"))
+	setuptest.Write(t, p.PassFile(), lines("old"))
 	p.chooseLogin("", true)
 	assert.Equal(t, "old", p.login.password)
 	p.chooseLogin("new", true)
 	require.NoError(t, p.Apply(p.passwordEdit()))
-	assert.Equal(t, lines("new"), contentOf(t, p.passFile()))
+	assert.Equal(t, lines("new"), setuptest.ContentOf(t, p.PassFile()))
 
 	p.login.user = "of the primary\n*"
 	assert.False(t, p.AddEdit(p.passwordEdit()))
@@ -127,7 +114,7 @@ func TestANewPasswordKeepsTheHostsOfItsLines(t *testing.T) {
 }
 
 func TestALaterRunLeavesTheRoleAsItIs(t *testing.T) {
-	p := &initPlanner{planner: *newPlanner(t)}
+	p := &initPlanner{Planner: *newPlanner(t)}
 	assert.Len(t, p.missingOfRole(query.RoleState{}), 1)
 	assert.Empty(t, p.missingOfRole(query.RoleState{Exists: true}))
 	p.o.Password = "given"
@@ -158,8 +145,8 @@ func TestAVirtualIPMustBeFreeAndNear(t *testing.T) {
 
 func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 	p := newPlanner(t)
-	write(t, p.Root+authKey, "0123456789abcdef")
-	write(t, p.passFile(), "own:*:*:me:mine\n")
+	setuptest.Write(t, p.Root+authKey, "0123456789abcdef")
+	setuptest.Write(t, p.PassFile(), "own:*:*:me:mine\n")
 	p.chooseLogin("", true)
 	derived := p.login.password
 	require.Len(t, derived, 64)
@@ -176,12 +163,12 @@ func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 	assert.Equal(t, `a:b\c`, p.login.password)
 	p.chooseLogin("", false)
 	assert.Equal(t, derived, p.login.password)
-	write(t, p.Root+authKey, "0123456789abcdeX")
+	setuptest.Write(t, p.Root+authKey, "0123456789abcdeX")
 	p.chooseLogin("", false)
 	assert.NotEqual(t, derived, p.login.password)
 
 	assert.False(t, p.Refused())
-	write(t, p.Root+authKey, "")
+	setuptest.Write(t, p.Root+authKey, "")
 	p.chooseLogin("", false)
 	assert.True(t, p.Refused(), "everybody could derive a password from an empty key")
 }
@@ -189,7 +176,7 @@ func TestThePasswordIsStoredAndNeverShown(t *testing.T) {
 func TestAnEditKeepsLinkAndMode(t *testing.T) {
 	p := newPlanner(t)
 	target := p.Root + "/elsewhere/pg_hba.conf"
-	write(t, target, "local all all peer\n")
+	setuptest.Write(t, target, "local all all peer\n")
 	p.Layout.HBAFile = p.Root + "/link"
 	require.NoError(t, os.Symlink(target, p.Layout.HBAFile))
 	e := p.hba().AccessEdits(p.hba().Current(), nil)[0]
@@ -201,51 +188,52 @@ func TestAnEditKeepsLinkAndMode(t *testing.T) {
 	assert.EqualValues(t, 0o640, info.Mode())
 	assert.Greater(t, info.Size(), int64(100))
 
-	write(t, target, "# BEGIN pgsqlms\nlocal all all peer\n")
+	setuptest.Write(t, target, "# BEGIN pgsqlms\nlocal all all peer\n")
 	assert.False(t, p.AddEdit(e))
 	assert.True(t, p.Refused())
 }
 
 func TestTheNewestPackagesAndTheirLayout(t *testing.T) {
-	p := &initPlanner{planner: *newPlanner(t)}
+	p := &initPlanner{Planner: *newPlanner(t)}
 	for _, dir := range []string{"/usr/bin", "/usr/pgsql-9/bin", "/usr/lib/postgresql/15/bin", "/usr/pgsql-17/bin"} {
-		write(t, p.Root+dir+"/initdb", "")
+		setuptest.Write(t, p.Root+dir+"/initdb", "")
 	}
 	user := p.Layout.User
-	p.chooseInstance(t.Context(), user, "", "")
+	p.ChooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/pgsql-17/bin", p.Root+"/var/lib/pgsql/17/data"), p.Layout)
 
-	write(t, p.Root+"/srv/pg/PG_VERSION", "15\n")
-	p.chooseInstance(t.Context(), user, p.Root+"/srv/pg", "")
+	setuptest.Write(t, p.Root+"/srv/pg/PG_VERSION", "15\n")
+	p.ChooseInstance(t.Context(), user, p.Root+"/srv/pg", "")
 	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql/15/bin", p.Root+"/srv/pg"), p.Layout)
 
-	write(t, p.Root+"/etc/postgresql/15/shop/postgresql.conf", "")
-	p.chooseInstance(t.Context(), user, "", "")
+	setuptest.Write(t, p.Root+"/etc/postgresql/15/shop/postgresql.conf", "")
+	p.ChooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, p.Root+"/var/lib/postgresql/15/shop", p.Layout.DataDir)
 	assert.Equal(t, []string{"postgresql@15-shop.service"}, p.BootUnits(t.Context(), p.Layout))
 
 	assert.False(t, p.Refused())
-	write(t, p.Root+"/var/lib/pgsql/17/data/PG_VERSION", "17\n")
-	p.chooseInstance(t.Context(), user, "", "")
+	setuptest.Write(t, p.Root+"/var/lib/pgsql/17/data/PG_VERSION", "17\n")
+	p.ChooseInstance(t.Context(), user, "", "")
 	assert.True(t, p.Refused(), "two instances")
 }
 
 func TestSUSEHasOneInstanceForAllVersions(t *testing.T) {
-	p := &initPlanner{planner: *newPlanner(t)}
+	p := &initPlanner{Planner: *newPlanner(t)}
 	for _, path := range []string{"/usr/bin/initdb", "/usr/lib/postgresql15/bin/initdb", "/usr/lib/postgresql17/bin/initdb", "/usr/share/postgresql/postgresql-script", "/usr/bin/zypper"} {
-		write(t, p.Root+path, "")
+		setuptest.Write(t, p.Root+path, "")
 	}
 	user := p.Layout.User
-	p.chooseInstance(t.Context(), user, "", "")
+	p.ChooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql17/bin", user.Home+"/data"), p.Layout)
 
-	write(t, p.Root+"/etc/sysconfig/postgresql", "#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
-	write(t, user.Home+"/own/PG_VERSION", "15\n")
-	p.chooseInstance(t.Context(), user, "", "")
+	setuptest.Write(t, p.Root+"/etc/sysconfig/postgresql",
+		"#POSTGRES_DATADIR=/no\nPOSTGRES_DATADIR=\"~postgres/own\"\n")
+	setuptest.Write(t, user.Home+"/own/PG_VERSION", "15\n")
+	p.ChooseInstance(t.Context(), user, "", "")
 	assert.Equal(t, local.PlainLayout(user, p.Root+"/usr/lib/postgresql15/bin", user.Home+"/own"), p.Layout)
 	assert.Equal(t, []string{"postgresql.service"}, p.BootUnits(t.Context(), p.Layout))
 
-	p.host().AdviseHolds()
+	p.Host().AdviseHolds()
 	require.Len(t, p.Next, 1)
 	assert.Contains(t, p.Next[0], "zypper addlock")
 }
@@ -261,7 +249,7 @@ func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
 	for options, want := range map[string]string{
 		"": "", "-c 'config_file=/a b'": "", "-N 5 --config-file=/a -i": "-N 5 -i", "-cconfig_file=/a -c 'x=1 2'": "-c 'x=1 2'",
 	} {
-		got, err := withoutConfigFile(options)
+		got, err := WithoutConfigFile(options)
 		require.NoError(t, err)
 		assert.Equal(t, want, got)
 	}

@@ -15,63 +15,64 @@ import (
 	"pgsqlms/internal/setup/plan"
 )
 
-func parametersOf(params map[string]string) parameters.Parameters {
+func ParametersOf(params map[string]string) parameters.Parameters {
 	return parameters.Read(func(name string) string { return params[name] })
 }
 
 // The timeouts of init and join.
 const (
-	planWait    = time.Minute      // for all that a plan looks at
-	startWait   = 5 * time.Minute  // for Pacemaker to start the instance, until it is promoted or streams
+	PlanWait    = time.Minute      // for all that a plan looks at
+	StartWait   = 5 * time.Minute  // for Pacemaker to start the instance, until it is promoted or streams
 	stallWait   = time.Hour        // for pg_basebackup to report progress
 	connectWait = 10 * time.Second // for a connection and a few queries
 )
 
-// planner holds what Init and Join have in common while they make a plan.
-type planner struct {
+// Planner holds what init, join, adopt and leave have in common while they make a plan.
+type Planner struct {
 	plan.Builder
 
-	cib      crm.CIB
-	state    crm.State
-	resource crm.Resource // zero until it is created
-	db       *pg.Instance
-	data     data
-	login    login
-	network  network.Addresses
-	ssl      string // the instance's value of that setting
+	CIB       crm.CIB
+	State     crm.State
+	Primitive crm.Resource // zero until it is created
+	DB        *pg.Instance
+	Data      Data
+	login     login
+	network   network.Addresses
+	ssl       string // the instance's value of that setting
 
 	requireTLS     bool
-	adopts         bool // the plan is that of adopt
-	ignoresFencing bool // the plan lets Pacemaker start nothing
+	Adopts         bool // the plan is that of adopt
+	IgnoresFencing bool // the plan lets Pacemaker start nothing
 }
 
 // hba returns the editor of pg_hba.conf, with what is known by now.
-func (p *planner) hba() hba.Editor {
-	return hba.Editor{Builder: &p.Builder, CIB: p.cib, Primitive: p.resource, Others: p.others(), Network: p.network, SSL: p.ssl, RequireTLS: p.requireTLS}
+func (p *Planner) hba() hba.Editor {
+	return hba.Editor{Builder: &p.Builder, CIB: p.CIB, Primitive: p.Primitive, Others: p.others(), Network: p.network,
+		SSL: p.ssl, RequireTLS: p.requireTLS}
 }
 
-// host returns the editor of the operating system, with what is known by now.
-func (p *planner) host() host.Editor {
-	return host.Editor{Builder: &p.Builder, DB: p.db, Postmaster: p.data.postmaster, HasData: !p.data.isVacant()}
+// Host returns the editor of the operating system, with what is known by now.
+func (p *Planner) Host() host.Editor {
+	return host.Editor{Builder: &p.Builder, DB: p.DB, Postmaster: p.Data.postmaster, HasData: !p.Data.IsVacant()}
 }
 
-// promotionRecord parses the record in the CIB. A missing record is an error, too.
-func (p *planner) promotionRecord() (election.Record, error) {
-	return election.ParseRecord(p.cib.Record(p.Resource))
+// PromotionRecord parses the record in the CIB. A missing record is an error, too.
+func (p *Planner) PromotionRecord() (election.Record, error) {
+	return election.ParseRecord(p.CIB.Record(p.Resource))
 }
 
-// markDown makes the steps from this one on part of the downtime.
-func (p *planner) markDown(first int) {
+// MarkDown makes the steps from this one on part of the downtime.
+func (p *Planner) MarkDown(first int) {
 	for n := first; n < len(p.Steps); n++ {
 		p.Steps[n].Down = true
 	}
 }
 
-// withConn connects to the local instance, and calls use.
-func (p *planner) withConn(ctx context.Context, use func(*query.Conn) error) error {
+// WithConn connects to the local instance, and calls use.
+func (p *Planner) WithConn(ctx context.Context, use func(*query.Conn) error) error {
 	bounded, cancel := context.WithTimeout(ctx, connectWait)
 	defer cancel()
-	conn, err := p.db.Connect(bounded)
+	conn, err := p.DB.Connect(bounded)
 	if err != nil {
 		return err
 	}

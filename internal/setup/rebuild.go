@@ -10,7 +10,7 @@ import (
 
 // hasOldData reports whether adopt has given up this node's data, and no join has cloned it since.
 func (p *joinPlanner) hasOldData() bool {
-	return p.cib.HasOldData(p.resource.Clone, p.Node) && !p.isUncomparedClone()
+	return p.CIB.HasOldData(p.Primitive.Clone, p.Node) && !p.isUncomparedClone()
 }
 
 // checkStillOrdered reads the ban again just before a rebuild deletes the data, since another adopt may keep this node.
@@ -21,7 +21,7 @@ func (p *joinPlanner) checkStillOrdered(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, plan.StepWait)
 	defer cancel()
 	cib, err := p.Cluster.CIB(ctx)
-	if err == nil && !cib.AwaitsRebuild(p.resource.Clone, p.Node) {
+	if err == nil && !cib.AwaitsRebuild(p.Primitive.Clone, p.Node) {
 		err = errors.New("the rebuild was called off, and the data is kept")
 	}
 	return err
@@ -29,28 +29,28 @@ func (p *joinPlanner) checkStillOrdered(ctx context.Context) error {
 
 // rebuild plans the join that no person attends. It deletes only a copy of the primary's own database, or an instance without user data.
 func (p *joinPlanner) rebuild(ctx context.Context) error {
-	record, _ := p.promotionRecord()
+	record, _ := p.PromotionRecord()
 	switch {
-	case !p.cib.AwaitsRebuild(p.resource.Clone, p.Node):
-		p.Checks.Fail(checkData, "", "pgsqlms adopt has not given up this node's data", "its constraint",
+	case !p.CIB.AwaitsRebuild(p.Primitive.Clone, p.Node):
+		p.Checks.Fail(DataCheck, "", "pgsqlms adopt has not given up this node's data", "its constraint",
 			"pgsqlms status")
 	case record.Node != p.source.node:
 		p.RefuseForNow(checkPrimary, "the promotion record does not name "+p.source.node, "a finished promotion", "wait")
 	}
-	p.o.DiscardData = p.data.control.SystemIdentifier == p.source.report.System
+	p.o.DiscardData = p.Data.Control.SystemIdentifier == p.source.report.System
 	return p.Run(ctx, p.replaceData)
 }
 
-// addAdminEpoch appends the step that keeps the CIB of an absent node from replacing this one. Pacemaker saves it with the next change.
-func (p *planner) addAdminEpoch() {
+// AddAdminEpoch appends the step that keeps the CIB of an absent node from replacing this one. Pacemaker saves it with the next change.
+func (p *Planner) AddAdminEpoch() {
 	p.Add("raise admin_epoch, so that no absent node brings an older CIB back", `cibadmin --modify --xml-text '<cib admin_epoch="admin_epoch++"/>'`,
 		p.Cluster.RaiseAdminEpoch)
 }
 
-func (p *planner) addProbe(node, text string) {
+func (p *Planner) AddProbe(node, text string) {
 	p.Add(text, shell.Line("crm_resource", "--refresh", "-r", p.Resource, "-N", node), func(ctx context.Context) error { return p.Cluster.Probe(ctx, p.Resource, node) })
 }
 
-// addOwnProbe appends the step that replaces a probe of the old data. If that has failed, it bans the node without a fail count
+// AddOwnProbe appends the step that replaces a probe of the old data. If that has failed, it bans the node without a fail count
 // (pcmk_xe_mask_probe_failure).
-func (p *planner) addOwnProbe() { p.addProbe(p.Node, "have Pacemaker probe the new data") }
+func (p *Planner) AddOwnProbe() { p.AddProbe(p.Node, "have Pacemaker probe the new data") }

@@ -23,16 +23,17 @@ const checkRecovery = "recovery"
 // endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
 // start it as a standby, which replays past the target.
 func (p *adoptPlanner) endRecovery(ctx context.Context) error {
-	targets, err := p.db.Settings(ctx, datadir.RecoveryTargets...)
+	targets, err := p.DB.Settings(ctx, datadir.RecoveryTargets...)
 	hasTarget := cmp.Or(slices.Collect(maps.Values(targets))...) != ""
-	has := func(name string) bool { return local.Exists(p.Layout.User, p.db.Path(name)) }
-	recovers := has("recovery.signal") || has("backup_label") || p.data.control.BackupStart != 0 || p.data.standby && hasTarget
+	has := func(name string) bool { return local.Exists(p.Layout.User, p.DB.Path(name)) }
+	recovers := has("recovery.signal") || has("backup_label") || p.Data.Control.BackupStart != 0 || p.Data.Standby &&
+		hasTarget
 	if err != nil || !recovers {
 		return err
 	}
 	var report query.Report
-	unanswered := p.withConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err })
-	low, err := settings.TooLowForReplay(ctx, p.db.Config(), report.Sizes)
+	unanswered := p.WithConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err })
+	low, err := settings.TooLowForReplay(ctx, p.DB.Config(), report.Sizes)
 	switch {
 	case err != nil:
 		return err
@@ -45,7 +46,8 @@ func (p *adoptPlanner) endRecovery(ctx context.Context) error {
 			"start PostgreSQL here if it does not run, and wait; its log says how far it is")
 	default:
 		p.Steps = append(p.Steps, plan.Step{
-			Text: "end the recovery at its target", ByHand: p.sqlByHand(query.ResumeReplaySQL), Timeout: plan.ShutdownWait, Until: p.resumeRecovery,
+			Text: "end the recovery at its target", ByHand: p.SQLByHand(query.ResumeReplaySQL),
+			Timeout: plan.ShutdownWait, Until: p.resumeRecovery,
 		})
 	}
 	return nil
@@ -58,7 +60,7 @@ func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
 	for _, name := range slices.Sorted(maps.Keys(low)) {
 		needed = append(needed, fmt.Sprintf("%s=%d", name, low[name]))
 	}
-	file, restart := p.db.Path(autoConfigName), []string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
+	file, restart := p.DB.Path(AutoConfigName), []string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
 	restartLine := shell.As(p.Layout.User.Name, restart...)
 	if major, name := p.DebianName(p.Layout); major != "" {
 		restartLine = shell.Line("pg_ctlcluster", major, name, "restart")
@@ -71,7 +73,7 @@ func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
 // resumeRecovery is the condition that the recovery has ended. It resumes the replay whenever that pauses: an administrator may have
 // paused it before its target, where it then pauses again.
 func (p *adoptPlanner) resumeRecovery(ctx context.Context) (missing, fatal error) {
-	missing = p.withConn(ctx, func(conn *query.Conn) error {
+	missing = p.WithConn(ctx, func(conn *query.Conn) error {
 		report, err := conn.Report(ctx)
 		if err != nil || !report.InRecovery {
 			return err
@@ -79,7 +81,7 @@ func (p *adoptPlanner) resumeRecovery(ctx context.Context) (missing, fatal error
 		if !report.ReplayPaused {
 			return errInRecovery
 		}
-		low, err := settings.TooLowForReplay(ctx, p.db.Config(), report.Sizes)
+		low, err := settings.TooLowForReplay(ctx, p.DB.Config(), report.Sizes)
 		if len(low) > 0 { // PostgreSQL would exit if it were resumed
 			found, todo := p.describeLimits(low)
 			fatal = errors.New(found + ocf.HelpMark + todo)
@@ -88,8 +90,8 @@ func (p *adoptPlanner) resumeRecovery(ctx context.Context) (missing, fatal error
 		}
 		return cmp.Or(err, errInRecovery)
 	})
-	if processes, err := p.db.Processes(); missing != nil && err == nil && !processes.Running() {
-		fatal = errors.New("PostgreSQL has exited: " + cmp.Or(p.db.CrashReason(), "its log says why"))
+	if processes, err := p.DB.Processes(); missing != nil && err == nil && !processes.Running() {
+		fatal = errors.New("PostgreSQL has exited: " + cmp.Or(p.DB.CrashReason(), "its log says why"))
 	}
 	return missing, fatal
 }

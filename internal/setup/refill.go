@@ -28,12 +28,12 @@ type filling struct {
 // startedMark is written by every start of a postmaster. Neither initdb nor pg_basebackup leaves it.
 const startedMark = "postmaster.opts"
 
-func (p *planner) fillingFile() string {
+func (p *Planner) fillingFile() string {
 	return filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+".unfinished-data")
 }
 
 // interruptedFilling returns what an interrupted run was putting into this data directory. It reports whether there was one.
-func (p *planner) interruptedFilling() (f filling, found bool) {
+func (p *Planner) interruptedFilling() (f filling, found bool) {
 	text, err := safefile.Read(p.fillingFile(), safefile.MaxLarge)
 	if err != nil || json.Unmarshal(text, &f) != nil || f.DataDir != p.Layout.DataDir {
 		return filling{}, false
@@ -42,7 +42,7 @@ func (p *planner) interruptedFilling() (f filling, found bool) {
 }
 
 // isUnfinished reports whether a data directory with these entries and this pg_control is what an interrupted run has left.
-func (p *planner) isUnfinished(names []string, control datadir.ControlData) bool {
+func (p *Planner) isUnfinished(names []string, control datadir.ControlData) bool {
 	f, interrupted := p.interruptedFilling()
 	switch {
 	case !interrupted || slices.Contains(names, startedMark):
@@ -55,7 +55,7 @@ func (p *planner) isUnfinished(names []string, control datadir.ControlData) bool
 }
 
 // refill empties the directories and calls fill. If that fails, it empties them again.
-func (p *planner) refill(f filling, fill func() error) error {
+func (p *Planner) refill(f filling, fill func() error) error {
 	text, err := json.Marshal(f)
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(p.fillingFile()), 0o755)
@@ -78,7 +78,7 @@ func (p *planner) refill(f filling, fill func() error) error {
 }
 
 // empty leaves an empty data directory, and nothing of this version of PostgreSQL in the tablespaces' directories.
-func (p *planner) empty(f filling) error {
+func (p *Planner) empty(f filling) error {
 	return p.AsUser(func() error {
 		// These two go first, so that half an instance can neither be started nor count as user data.
 		for _, name := range []string{startedMark, datadir.ControlFile} {
@@ -94,12 +94,12 @@ func (p *planner) empty(f filling) error {
 	})
 }
 
-func (p *planner) isTablespaceEntry(name string) bool {
+func (p *Planner) isTablespaceEntry(name string) bool {
 	return strings.HasPrefix(name, volumes.TablespacePrefix(p.Layout.Major))
 }
 
 // emptyByHand returns the commands that do what empty does.
-func (p *planner) emptyByHand(f filling) string {
+func (p *Planner) emptyByHand(f filling) string {
 	var lines []string
 	add := func(dir string, tests ...string) {
 		find := slices.Concat([]string{dir + "/", "-mindepth", "1"}, tests, []string{"-delete"})

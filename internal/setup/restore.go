@@ -18,13 +18,13 @@ import (
 // A file without its block was overwritten, or the administrator has moved the block's lines elsewhere. Only what was not moved is restored.
 
 // lostSettings returns the lines for a postgresql.conf without the block: those of the copy, and the needed ones that it lacks.
-func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string, error) {
+func (p *Planner) lostSettings(ctx context.Context, copied BlockCopy) ([]string, error) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile})
 	if found, err := conftext.Cluster.Find(text); err != nil || len(found.Lines) > 0 {
 		return nil, nil //nolint:nilerr // the edit of that file reports its errors
 	}
 	if !p.hasClustersData(ctx) {
-		p.Checks.Fail(checkData, "", p.Layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+
+		p.Checks.Fail(DataCheck, "", p.Layout.ConfigFile+" lacks the block \""+string(conftext.Cluster)+"\", and "+
 			p.Layout.DataDir+" is not known to have the cluster's data",
 			"the instance that has joined", "mount or restore the data; after a reinstallation: pgsqlms join, while another node is the primary")
 		return nil, nil
@@ -36,7 +36,7 @@ func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string,
 		return nil, err
 	}
 	lines := conftext.Merge(last, slices.DeleteFunc(needed, func(s conftext.Setting) bool { return conftext.ValueIn(last, s.Name) != "" }))
-	if p.replaces(outside.Settings[conninfoSetting].Value, conftext.ValueIn(last, conninfoSetting)) {
+	if p.replaces(outside.Settings[ConninfoSetting].Value, conftext.ValueIn(last, ConninfoSetting)) {
 		return slices.DeleteFunc(lines, func(line string) bool {
 			name, _ := conftext.Split(line)
 			_, isSet := outside.Settings[name]
@@ -48,9 +48,9 @@ func (p *planner) lostSettings(ctx context.Context, copied blockCopy) ([]string,
 
 // hasClustersData reports whether the instance is the cluster's, and not a new one in its place, which lacks the block too. If the
 // promotion record does not tell, the timeline does: Pacemaker has promoted the cluster's data at least once.
-func (p *planner) hasClustersData(ctx context.Context) bool {
-	control, err := p.db.Control(ctx)
-	record, _ := p.promotionRecord()
+func (p *Planner) hasClustersData(ctx context.Context) bool {
+	control, err := p.DB.Control(ctx)
+	record, _ := p.PromotionRecord()
 	if record.System == "" {
 		return err == nil && control.LatestTimeline() > 1
 	}
@@ -59,10 +59,10 @@ func (p *planner) hasClustersData(ctx context.Context) bool {
 
 // neededSettings returns what a first run would write for the existing resource. Beside a copy, that is only what replication
 // requires: the administrator may have deleted the other lines.
-func (p *planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.Setting, error) {
+func (p *Planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.Setting, error) {
 	have, err := p.currentValues(ctx)
-	control, controlErr := p.db.Control(ctx)
-	n, needsErr := p.needs(p.resource.Params, control.Checksums)
+	control, controlErr := p.DB.Control(ctx)
+	n, needsErr := p.needs(p.Primitive.Params, control.Checksums)
 	missing := missingSettings
 	if hasCopy {
 		missing, n.again = requiredSettings, true
@@ -71,7 +71,7 @@ func (p *planner) neededSettings(ctx context.Context, hasCopy bool) ([]conftext.
 }
 
 // replaces reports whether a primary_conninfo is meant for this node in this cluster. earlier is the block's, if that is known.
-func (p *planner) replaces(text, earlier string) bool {
+func (p *Planner) replaces(text, earlier string) bool {
 	own, _ := libpq.Parse(text)
 	last, _ := libpq.Parse(earlier)
 	return own["service"] != "" || own["application_name"] == p.Node && (earlier == "" || own["user"] == last["user"])
@@ -79,16 +79,16 @@ func (p *planner) replaces(text, earlier string) bool {
 
 // tightenedSince returns the settings for access that the administrator has changed in the block since it had these lines. A server
 // knows them until it reads the overwritten file.
-func (p *planner) tightenedSince(ctx context.Context, lines []string) (changed []conftext.Setting) {
+func (p *Planner) tightenedSince(ctx context.Context, lines []string) (changed []conftext.Setting) {
 	var running map[string]string
-	_ = p.withConn(ctx, func(conn *query.Conn) (err error) { // WarnOfLoss says that such changes may be missing
+	_ = p.WithConn(ctx, func(conn *query.Conn) (err error) { // WarnOfLoss says that such changes may be missing
 		running, err = conn.SettingsOfMainFile(ctx)
 		return err
 	})
-	if !p.replaces(running[conninfoSetting], conftext.ValueIn(lines, conninfoSetting)) {
+	if !p.replaces(running[ConninfoSetting], conftext.ValueIn(lines, ConninfoSetting)) {
 		return nil
 	}
-	for _, name := range []string{"listen_addresses", conninfoSetting} {
+	for _, name := range []string{"listen_addresses", ConninfoSetting} {
 		if value, last := running[name], conftext.ValueIn(lines, name); value != "" && last != "" && value != last {
 			changed = append(changed, conftext.Setting{Name: name, Value: value})
 		}
@@ -97,12 +97,12 @@ func (p *planner) tightenedSince(ctx context.Context, lines []string) (changed [
 }
 
 // restoreEdit returns the edit that gives postgresql.conf a block with these lines.
-func (p *planner) restoreEdit(lines []string) plan.Edit {
+func (p *Planner) restoreEdit(lines []string) plan.Edit {
 	var names, shown []string
 	for _, line := range lines {
 		name, value := conftext.Split(line)
 		hidden := settings.Shown(name, value)
-		if name == conninfoSetting {
+		if name == ConninfoSetting {
 			hidden = secret.Hide(value)
 		}
 		if name != "" {

@@ -18,21 +18,23 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/setup/hba"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/internal/wal"
 )
 
 // newMember returns n1 with its blocks, and the files that it had before them.
 func newMember(t *testing.T) (i *instance, templates texts) {
 	i, like := newInstance(t), plannerIn(t, "10.0.0.3")
-	i.Node, i.cib, i.network, i.login, i.Layout.Major = like.Node, like.cib, like.network, like.login, here.Major
+	i.Node, i.CIB, i.network, i.login, i.Layout.Major = like.Node, like.CIB, like.network, like.login, here.Major
 	i.append(texts{local.HBAName: "host replication all 10.0.0.0/8 md5\nhost all all 10.1.2.0/24 md5"})
-	control, err := i.db.Control(t.Context())
+	control, err := i.DB.Control(t.Context())
 	require.NoError(t, err)
 	i.record(control.SystemIdentifier)
 	templates = i.files()
 	needed, err := i.neededSettings(t.Context(), false)
 	require.NoError(t, err)
-	for _, e := range append(i.hba().AccessEdits(hba.Occasion{First: true}, []netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.settingsEdit(needed)) {
+	for _, e := range append(i.hba().AccessEdits(hba.Occasion{First: true},
+		[]netip.Prefix{netip.MustParsePrefix("10.1.0.0/16")}), i.SettingsEdit(needed)) {
 		require.NoError(t, i.Apply(e))
 	}
 	return i, templates
@@ -40,11 +42,12 @@ func newMember(t *testing.T) (i *instance, templates texts) {
 
 func (i *instance) record(system string) {
 	record := election.Record{Serial: 1, Node: "n1", History: wal.History{Timeline: 1}, System: system}
-	i.cib.Properties = map[string]string{crm.PropertyName(i.Resource): record.String()}
+	i.CIB.Properties = map[string]string{crm.PropertyName(i.Resource): record.String()}
 }
 
 func (i *instance) files() texts {
-	return texts{i.Layout.ConfigFile: contentOf(i.t, i.Layout.ConfigFile), i.Layout.HBAFile: contentOf(i.t, i.Layout.HBAFile)}
+	return texts{i.Layout.ConfigFile: setuptest.ContentOf(i.t, i.Layout.ConfigFile),
+		i.Layout.HBAFile: setuptest.ContentOf(i.t, i.Layout.HBAFile)}
 }
 
 // overwrite writes files, with each old text replaced by the new one after it.
@@ -62,7 +65,7 @@ func (i *instance) runAgain() {
 	for _, s := range i.Steps {
 		require.NoError(i.t, s.Do(i.t.Context(), nil))
 	}
-	require.NoError(i.t, i.copyBlocks())
+	require.NoError(i.t, i.CopyBlocks())
 }
 
 func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
@@ -70,7 +73,7 @@ func TestRealOverwrittenBlocksComeBackAsTheyWere(t *testing.T) {
 	i.overwrite(i.files(), "host  replication  pg", "hostssl  replication  pg", "=3000'", "=3000 password=made-up'\nmax_connections = 200")
 	i.runAgain()
 	require.Empty(t, i.Steps)
-	info, err := os.Stat(i.blockCopyFile().Path)
+	info, err := os.Stat(i.BlockCopyFile().Path)
 	require.NoError(t, err)
 	assert.EqualValues(t, 0o600, info.Mode())
 	want := i.files()
@@ -98,7 +101,7 @@ func TestRealARunningServerKnowsWhatWasTightenedSinceTheCopy(t *testing.T) {
 	i.runAgain()
 	i.overwrite(i.files(), "keepalives_idle=10", "sslmode=require")
 	want := i.files()
-	i.ctl("start", "-o", "-h ''")
+	i.Ctl("start", "-o", "-h ''")
 	i.overwrite(templates)
 	i.runAgain()
 	assert.Equal(t, want, i.files())
@@ -116,9 +119,10 @@ func TestRealTheConninfoFromBeforeTheClusterReplacesNoBlock(t *testing.T) {
 	i, templates := newMember(t)
 	i.runAgain()
 	i.overwrite(templates)
-	i.append(texts{local.ConfigName: conftext.Setting{Name: conninfoSetting, Value: "host=old user=repmgr application_name=n1"}.Line()})
+	i.append(texts{local.ConfigName: conftext.Setting{Name: ConninfoSetting,
+		Value: "host=old user=repmgr application_name=n1"}.Line()})
 	i.runAgain()
-	own, err := i.db.ConfiguredConninfo(t.Context())
+	own, err := i.DB.ConfiguredConninfo(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, query.ReplicationRole, own.Value("user"))
 }
@@ -138,16 +142,18 @@ func TestRealANewInstanceInPlaceOfTheClustersGetsNoBlock(t *testing.T) {
 func TestRealARestoreAddsOnlyWhatReplicationRequiresToTheCopy(t *testing.T) {
 	i, templates := newMember(t)
 	path := i.Layout.ConfigFile
-	i.overwrite(texts{path: conftext.Without(i.files()[path], "listen_addresses", "wal_keep_size", "wal_keep_segments")})
+	i.overwrite(texts{path: conftext.Without(i.files()[path], "listen_addresses", "wal_keep_size",
+		"wal_keep_segments")})
 	i.runAgain()
 	i.overwrite(texts{path: conftext.Without(templates[path], "wal_keep_size", "wal_keep_segments")})
-	i.append(texts{local.ConfigName: "hot_standby = off\ninclude_dir 'conf.d'", "conf.d/a.conf": "listen_addresses = 'n1'"})
+	i.append(texts{local.ConfigName: "hot_standby = off\ninclude_dir 'conf.d'",
+		"conf.d/a.conf": "listen_addresses = 'n1'"})
 	i.runAgain()
 	have, err := i.currentValues(t.Context())
 	require.NoError(t, err)
 	assert.Equal(t, "n1", have["listen_addresses"])
 	assert.Equal(t, "on", have["hot_standby"])
-	assert.Zero(t, have.number("wal_keep_size")+have.number("wal_keep_segments"))
+	assert.Zero(t, have.Number("wal_keep_size")+have.Number("wal_keep_segments"))
 }
 
 func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
@@ -165,7 +171,7 @@ func TestRealATemplatesRuleForReplicationReplacesNoBlock(t *testing.T) {
 	i.runAgain()
 	assert.Contains(t, i.hba().Current().Text, conftext.Cluster.Text(want))
 
-	require.NoError(t, os.Remove(i.blockCopyFile().Path))
+	require.NoError(t, os.Remove(i.BlockCopyFile().Path))
 	i.overwrite(texts{i.Layout.HBAFile: replication})
 	for range 2 {
 		i.runAgain()

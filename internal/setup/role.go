@@ -26,9 +26,9 @@ type roleStep struct {
 	do           func(context.Context, *query.Conn) error
 }
 
-func (p *planner) addRoleStep(s roleStep) {
+func (p *Planner) addRoleStep(s roleStep) {
 	p.Add(s.text, s.byHand, func(ctx context.Context) error {
-		return p.withConn(ctx, func(conn *query.Conn) error {
+		return p.WithConn(ctx, func(conn *query.Conn) error {
 			if standby, err := conn.InRecovery(ctx); err != nil || standby { // another node could join, so the role exists
 				return err
 			}
@@ -39,7 +39,8 @@ func (p *planner) addRoleStep(s roleStep) {
 
 // createRole returns the step that creates the role, or completes its rights. Without a password, the role keeps its own.
 func (p *initPlanner) createRole(password string) roleStep {
-	s := roleStep{text: "complete the rights of the role " + query.ReplicationRole, byHand: p.sqlByHand(localCommit + query.ReplicationRoleSQL)}
+	s := roleStep{text: "complete the rights of the role " + query.ReplicationRole,
+		byHand: p.SQLByHand(localCommit + query.ReplicationRoleSQL)}
 	if password != "" {
 		s.text, s.byHand = "create the role "+query.ReplicationRole+" with the password "+p.login.from, s.byHand+"\n# then, "+passwordByHand
 		s.text += ", and with log_statement=none and pgaudit.log=none in the database postgres"
@@ -49,9 +50,10 @@ func (p *initPlanner) createRole(password string) roleStep {
 }
 
 // updateFunction returns the step that replaces the function of another release. Data without the function stays so.
-func (p *planner) updateFunction() roleStep {
+func (p *Planner) updateFunction() roleStep {
 	return roleStep{
-		text: "update the function by which join reads the configuration", byHand: p.sqlByHand(localCommit + query.FilesFunctionSQL),
+		text:   "update the function by which join reads the configuration",
+		byHand: p.SQLByHand(localCommit + query.FilesFunctionSQL),
 		do: func(ctx context.Context, conn *query.Conn) error {
 			if role, err := conn.ReplicationRoleState(ctx, ""); err != nil || !role.OldFunction {
 				return err
@@ -67,7 +69,8 @@ func (p *initPlanner) missingOfRole(role query.RoleState) (steps []roleStep) {
 	if !role.Exists {
 		return []roleStep{p.createRole(p.login.password)}
 	}
-	if !role.HasFunction && slices.ContainsFunc(p.others(), func(node string) bool { return p.cib.AwaitsJoin(p.resource, node) }) {
+	if !role.HasFunction &&
+		slices.ContainsFunc(p.others(), func(node string) bool { return p.CIB.AwaitsJoin(p.Primitive, node) }) {
 		steps = append(steps, p.createRole(""))
 	}
 	if role.OldFunction {
@@ -94,7 +97,7 @@ func (p *initPlanner) finishRole(ctx context.Context, primary string) error {
 	if primary != p.Node {
 		return nil
 	}
-	return p.withConn(ctx, func(conn *query.Conn) error {
+	return p.WithConn(ctx, func(conn *query.Conn) error {
 		role, err := conn.ReplicationRoleState(ctx, p.login.password)
 		for _, s := range p.missingOfRole(role) {
 			p.addRoleStep(s)
@@ -118,16 +121,17 @@ func (p *initPlanner) completeRole(ctx context.Context, conn *query.Conn) error 
 	return err
 }
 
-// sqlByHand returns the command that runs SQL on the local instance.
-func (p *planner) sqlByHand(sql string) string {
+// SQLByHand returns the command that runs SQL on the local instance.
+func (p *Planner) SQLByHand(sql string) string {
 	l := p.Layout
 	psql := command.Cmd{Path: l.Program("psql"), Args: []string{"-h", l.Host, "-p", l.PortText(), "-d", "postgres"}, User: &l.User}
 	return plan.ByHand(psql) + " " + shell.Input(sql)
 }
 
-// addFunctionUpdate appends that step in a cluster that init has made. Restored or upgraded data has the function that it had before.
-func (p *adoptPlanner) addFunctionUpdate() {
-	if p.cib.NeedsJoin(p.resource) {
+// AddFunctionUpdate appends the step of updateFunction in a cluster that init has made. Restored or upgraded data has
+// the function that it had before.
+func (p *Planner) AddFunctionUpdate() {
+	if p.CIB.NeedsJoin(p.Primitive) {
 		s := p.updateFunction()
 		s.text += ", if it is another release's"
 		p.addRoleStep(s)

@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 )
 
 func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
@@ -19,10 +20,10 @@ func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 	i.login.user, i.Layout.Major = query.ReplicationRole, here.Major
 	i.overwrite(texts{i.Layout.HBAFile: "local all all trust\n"})
 	i.append(texts{local.ConfigName: "log_statement = all\npgaudit.log = 'read'"})
-	i.ctl("start")
+	i.Ctl("start")
 	for _, want := range [][]string{{"none", "none"}, {"all", "read"}} {
-		i.createRole()
-		conn, err := i.db.ConnectRemote(t.Context(), i.loginAt(i.Root, pg.Conninfo{}))
+		i.CreateRole()
+		conn, err := i.DB.ConnectRemote(t.Context(), i.loginAt(i.Root, pg.Conninfo{}))
 		require.NoError(t, err)
 		rows, err := conn.Rows(t.Context(), "SELECT current_setting('log_statement'), current_setting('pgaudit.log')", 2)
 		require.NoError(t, err)
@@ -31,7 +32,8 @@ func TestRealOnlyANewRoleIsTakenOutOfTheLog(t *testing.T) {
 		require.NoError(t, err)
 		assert.Equal(t, "all", snapshot.Describe("log_statement"), "the server's value")
 		conn.Close()
-		i.sql("postgres", "ALTER ROLE "+query.ReplicationRole+" IN DATABASE postgres RESET ALL")
+		i.SQL("postgres", "ALTER ROLE "+query.ReplicationRole+" IN DATABASE postgres RESET ALL")
 	}
-	assert.NotContains(t, contentOf(t, i.Root+"/log"), "SET idle_session_timeout", "the startup message has it")
+	assert.NotContains(t, setuptest.ContentOf(t, i.Root+"/log"), "SET idle_session_timeout",
+		"the startup message has it")
 }

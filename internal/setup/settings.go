@@ -22,25 +22,25 @@ import (
 )
 
 const (
-	conninfoSetting   = "primary_conninfo"
+	ConninfoSetting   = "primary_conninfo"
 	encryptionSetting = "password_encryption"
-	autoConfigName    = "postgresql.auto.conf"
+	AutoConfigName    = "postgresql.auto.conf"
 
 	// slotLimitMajor is the first version with max_slot_wal_keep_size and wal_keep_size.
 	slotLimitMajor = 13
 )
 
-// values are settings by name, as `postgres -C` prints them.
-type values map[string]string
+// Values are settings by name, as `postgres -C` prints them.
+type Values map[string]string
 
-func (v values) number(name string) int {
+func (v Values) Number(name string) int {
 	n, _ := strconv.Atoi(v[name])
 	return n
 }
 
 // defaultValues returns the settings that init looks at, with PostgreSQL's defaults.
-func defaultValues(major int) values {
-	v := values{
+func defaultValues(major int) Values {
+	v := Values{
 		"listen_addresses": "localhost", "wal_level": "replica", "hot_standby": "on", "max_wal_senders": "10", "max_replication_slots": "10",
 		"wal_log_hints": "off", "wal_retrieve_retry_interval": "5000", "recovery_target_timeline": "latest",
 		"logging_collector": "off", "log_destination": "stderr", "synchronous_standby_names": "",
@@ -55,8 +55,8 @@ func defaultValues(major int) values {
 }
 
 // currentValues returns those settings as a start of the instance would have them.
-func (p *planner) currentValues(ctx context.Context) (values, error) {
-	return p.db.Settings(ctx, slices.Collect(maps.Keys(defaultValues(p.Layout.Major)))...)
+func (p *Planner) currentValues(ctx context.Context) (Values, error) {
+	return p.DB.Settings(ctx, slices.Collect(maps.Keys(defaultValues(p.Layout.Major)))...)
 }
 
 // needs is what decides the settings, besides their current values.
@@ -70,14 +70,14 @@ type needs struct {
 }
 
 // needs returns the needs of this node's instance under a resource with these parameters.
-func (p *planner) needs(params map[string]string, checksums bool) (needs, error) {
+func (p *Planner) needs(params map[string]string, checksums bool) (needs, error) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
 	earlier, _ := conftext.Cluster.Find(text)
-	n := needs{nodes: len(p.cib.NodeNames), checksums: checksums, again: earlier.Exists}
+	n := needs{nodes: len(p.CIB.NodeNames), checksums: checksums, again: earlier.Exists}
 	if major, name := p.DebianName(p.Layout); major != "" {
-		n.logFile = "/var/log/postgresql/" + debianLogName(major, name)
+		n.logFile = "/var/log/postgresql/" + DebianLogName(major, name)
 	}
-	if !parametersOf(params).Slots {
+	if !ParametersOf(params).Slots {
 		return n, nil
 	}
 	free, err := p.freeSpace(filepath.Join(p.Layout.DataDir, "pg_wal"))
@@ -85,10 +85,10 @@ func (p *planner) needs(params map[string]string, checksums bool) (needs, error)
 	return n, err
 }
 
-func debianLogName(major, name string) string { return "postgresql-" + major + "-" + name + ".log" }
+func DebianLogName(major, name string) string { return "postgresql-" + major + "-" + name + ".log" }
 
 // collector returns a function that appends a setting to missing, if the instance knows and lacks it.
-func (v values) collector(missing *[]conftext.Setting) func(lacking bool, name, value, why string) {
+func (v Values) collector(missing *[]conftext.Setting) func(lacking bool, name, value, why string) {
 	return func(lacking bool, name, value, why string) {
 		if _, known := v[name]; known && lacking {
 			*missing = append(*missing, conftext.Setting{Name: name, Value: value, Why: why})
@@ -97,7 +97,7 @@ func (v values) collector(missing *[]conftext.Setting) func(lacking bool, name, 
 }
 
 // requiredSettings returns the settings that replication requires and an instance lacks. A value that is good enough stays.
-func requiredSettings(have values, n needs) (missing []conftext.Setting) {
+func requiredSettings(have Values, n needs) (missing []conftext.Setting) {
 	set := have.collector(&missing)
 	listens := strings.Split(strings.ReplaceAll(have["listen_addresses"], " ", ""), ",")
 	narrowed := n.again && have["listen_addresses"] != "localhost"
@@ -107,13 +107,13 @@ func requiredSettings(have values, n needs) (missing []conftext.Setting) {
 	set(have["recovery_target_timeline"] != "latest", "recovery_target_timeline", "latest", "")
 	const spare = 3 // two for pg_basebackup, and one for the commands
 	for _, name := range []string{"max_wal_senders", "max_replication_slots"} {
-		set(have.number(name) < n.nodes+spare, name, strconv.Itoa(max(10, have.number(name)+n.nodes+spare)), "")
+		set(have.Number(name) < n.nodes+spare, name, strconv.Itoa(max(10, have.Number(name)+n.nodes+spare)), "")
 	}
 	return missing
 }
 
 // missingSettings returns the required and the recommended settings that an instance lacks.
-func missingSettings(have values, n needs) []conftext.Setting {
+func missingSettings(have Values, n needs) []conftext.Setting {
 	missing := requiredSettings(have, n)
 	set := have.collector(&missing)
 	set(!n.checksums && have["wal_log_hints"] != "on", "wal_log_hints", "on", "for pg_rewind")
@@ -147,43 +147,44 @@ func slotLimit(free uint64) uint64 { return min(max(free/4>>30, 1), 64) << 30 }
 
 // conninfo returns this node's primary_conninfo. address is the one by which the other nodes reach the primary; without one, the
 // standby tries the other nodes. All else that an earlier one demands of a connection is kept.
-func (p *planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
+func (p *Planner) conninfo(address string, earlier pg.Conninfo) conftext.Setting {
 	all := libpq.Values{"host": address, "port": p.Layout.PortText(), "user": p.login.user, "application_name": p.Node, "keepalives_idle": "10"}
 	maps.Copy(all, earlier.Shared())
 	if p.requireTLS {
 		all["sslmode"] = "require"
 	}
 	if address == "" {
-		all = hostlist.With(all, hostlist.OfNodes(p.cib.NodeNames, p.Node), p.Layout.Major)
+		all = hostlist.With(all, hostlist.OfNodes(p.CIB.NodeNames, p.Node), p.Layout.Major)
 	}
 	return hostlist.Setting(all)
 }
 
 // blockConninfo returns the value of primary_conninfo in the block; empty if it has none.
-func (p *planner) blockConninfo() string {
+func (p *Planner) blockConninfo() string {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // the edit of that file reports these errors
 	found, _ := conftext.Cluster.Find(text)
-	return conftext.ValueIn(found.Lines, conninfoSetting)
+	return conftext.ValueIn(found.Lines, ConninfoSetting)
 }
 
 // hostsEdit returns the edit that brings the block's primary_conninfo up to date with the nodes: its list of them, and this node's name.
 // Its other keywords stay, and the order that the agent has given the list. So does a line outside the block, which is the administrator's.
 // restored are the lines of a block that an earlier step restores.
-func (p *planner) hostsEdit(restored ...string) plan.Edit {
+func (p *Planner) hostsEdit(restored ...string) plan.Edit {
 	var own libpq.Values
-	if value := cmp.Or(conftext.ValueIn(restored, conninfoSetting), p.blockConninfo()); value != "" {
+	if value := cmp.Or(conftext.ValueIn(restored, ConninfoSetting), p.blockConninfo()); value != "" {
 		own, _ = libpq.Parse(value)
 	}
-	wanted, nodes := maps.Clone(own), hostlist.OfNodes(p.cib.NodeNames, p.Node)
+	wanted, nodes := maps.Clone(own), hostlist.OfNodes(p.CIB.NodeNames, p.Node)
 	if own != nil {
 		wanted["application_name"] = p.Node
 	}
 	list := hostlist.List{Hosts: strings.Split(conninfo.New(own).Host(), ",")}
-	if !list.Has(nodes) && slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(p.cib.NodeNames, host) }) {
+	if !list.Has(nodes) &&
+		slices.ContainsFunc(list.Hosts, func(host string) bool { return slices.Contains(p.CIB.NodeNames, host) }) {
 		wanted = hostlist.With(wanted, nodes, p.Layout.Major)
 	}
 	settings := []conftext.Setting{hostlist.Setting(wanted)}
-	e := p.settingsEdit(settings)
+	e := p.SettingsEdit(settings)
 	e.Change = func(old string) (string, error) {
 		found, err := conftext.Cluster.Find(old)
 		if maps.Equal(own, wanted) {
@@ -195,9 +196,9 @@ func (p *planner) hostsEdit(restored ...string) plan.Edit {
 }
 
 // addressIn returns the host in a primary_conninfo if that moves with the primary, and "" if it names nodes, in any spelling.
-func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
+func (p *Planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	host := c.Host()
-	if host == "" || strings.Contains(host, ",") || slices.Contains(p.cib.NodeNames, host) {
+	if host == "" || strings.Contains(host, ",") || slices.Contains(p.CIB.NodeNames, host) {
 		return ""
 	}
 	ctx, cancel := context.WithTimeout(ctx, connectWait)
@@ -209,9 +210,9 @@ func (p *planner) addressIn(ctx context.Context, c pg.Conninfo) string {
 	return host
 }
 
-// settingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,
+// SettingsEdit returns the edit that adds settings to the block in postgresql.conf. The block moves to the end of the file,
 // where these settings override all other lines.
-func (p *planner) settingsEdit(settings []conftext.Setting) plan.Edit {
+func (p *Planner) SettingsEdit(settings []conftext.Setting) plan.Edit {
 	var names []string
 	for _, s := range settings {
 		names = append(names, s.Name)
@@ -227,9 +228,9 @@ func (p *planner) settingsEdit(settings []conftext.Setting) plan.Edit {
 	}
 }
 
-// resetEdit returns the edit that removes what ALTER SYSTEM has set, since that overrides postgresql.conf.
-func (p *planner) resetEdit(names ...string) plan.Edit {
-	path := filepath.Join(p.Layout.DataDir, autoConfigName)
+// ResetEdit returns the edit that removes what ALTER SYSTEM has set, since that overrides postgresql.conf.
+func (p *Planner) ResetEdit(names ...string) plan.Edit {
+	path := filepath.Join(p.Layout.DataDir, AutoConfigName)
 	return plan.Edit{
 		Text: "remove what ALTER SYSTEM has set for " + strings.Join(names, ", "), Path: path, Mode: 0o600,
 		Shown:  "# in " + shell.Word(path) + ", delete any line that sets " + strings.Join(names, " or "),

@@ -21,7 +21,7 @@ type source struct {
 	node        string
 	sql, at     pg.Conninfo // how to connect to it for SQL, and for replication
 	report      query.Report
-	settings    values
+	settings    Values
 	conninfo    pg.Conninfo // its own primary_conninfo
 	address     string      // the host in that, if it moves with the primary
 	config      sourceConfig
@@ -35,7 +35,7 @@ const checkPrimary = "primary"
 // askPrimary connects to the primary, and asks for all that the join needs.
 func (p *joinPlanner) askPrimary(ctx context.Context) error {
 	s := &p.source
-	if s.node = p.primary(); s.node == "" || s.node == p.Node {
+	if s.node = p.Primary(); s.node == "" || s.node == p.Node {
 		p.Checks.Fail(checkPrimary, "", "no other node is the only primary", "a primary to clone",
 			"pgsqlms status, on a node that has joined")
 		return nil
@@ -79,10 +79,11 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 		p.login = theirs
 	}
 	s.at = p.loginAt(s.node, pg.Conninfo{})
-	if err := p.db.TryBackup(ctx, s.at); err != nil {
+	if err := p.DB.TryBackup(ctx, s.at); err != nil {
 		p.Checks.Fail(checkPrimary, "", fmt.Sprintf("%s does not let %s replicate: %s", s.node, p.login.user,
 			console.FirstLine(err)), "two connections and a slot",
-			"check pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+p.passFile()+" here")
+			"check pg_hba.conf, max_wal_senders and max_replication_slots there, and at that role's password in "+
+				p.PassFile()+" here")
 	}
 }
 
@@ -90,7 +91,7 @@ func (p *joinPlanner) checkReplication(ctx context.Context) {
 func (p *joinPlanner) connectToPrimary(ctx context.Context) (*query.Conn, error) {
 	connect := func() (*query.Conn, error) {
 		p.source.sql = p.loginAt(p.source.node, pg.Conninfo{})
-		return p.db.ConnectRemote(ctx, p.source.sql)
+		return p.DB.ConnectRemote(ctx, p.source.sql)
 	}
 	if !p.usesOwnRole() {
 		p.login = login{user: cmp.Or(p.o.User, p.Layout.User.Name), password: p.o.Password}
@@ -109,7 +110,7 @@ func (p *joinPlanner) connectToPrimary(ctx context.Context) (*query.Conn, error)
 
 // usesOwnRole reports whether the nodes replicate as the role that init creates.
 func (p *joinPlanner) usesOwnRole() bool {
-	return p.cib.NeedsJoin(p.resource)
+	return p.CIB.NeedsJoin(p.Primitive)
 }
 
 func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err error) {
@@ -120,14 +121,15 @@ func (p *joinPlanner) readSource(ctx context.Context, conn *query.Conn) (err err
 	if s.report.InRecovery {
 		return errors.New("it is a standby")
 	}
-	s.settings = values{}
-	for _, name := range slices.Concat(rootSettings, tlsFileSettings, []string{"listen_addresses", "ssl", conninfoSetting}) {
+	s.settings = Values{}
+	for _, name := range slices.Concat(rootSettings, tlsFileSettings,
+		[]string{"listen_addresses", "ssl", ConninfoSetting}) {
 		if s.settings[name], err = conn.CurrentSetting(ctx, name); err != nil {
 			return err
 		}
 	}
-	if s.conninfo, err = p.db.Libpq().Read(ctx, s.settings[conninfoSetting], p.Layout.Major); err != nil {
-		return fmt.Errorf("its %s cannot be read here: %w", conninfoSetting, err)
+	if s.conninfo, err = p.DB.Libpq().Read(ctx, s.settings[ConninfoSetting], p.Layout.Major); err != nil {
+		return fmt.Errorf("its %s cannot be read here: %w", ConninfoSetting, err)
 	}
 	s.address = p.addressIn(ctx, s.conninfo)
 	if s.tablespaces, err = conn.Tablespaces(ctx); err != nil {

@@ -27,8 +27,9 @@ type sourceConfig struct {
 // rootSettings are the settings that rootsOf needs.
 var rootSettings = []string{"data_directory", "config_file", "hba_file", "ident_file"}
 
-func rootsOf(v values) conftext.Roots {
-	return conftext.Roots{Config: v["config_file"], AutoConfig: filepath.Join(v["data_directory"], autoConfigName), HBA: v["hba_file"], Ident: v["ident_file"]}
+func rootsOf(v Values) conftext.Roots {
+	return conftext.Roots{Config: v["config_file"], AutoConfig: filepath.Join(v["data_directory"], AutoConfigName),
+		HBA: v["hba_file"], Ident: v["ident_file"]}
 }
 
 func readSourceConfig(ctx context.Context, conn *query.Conn, roots conftext.Roots) (c sourceConfig, err error) {
@@ -90,8 +91,8 @@ func (p *joinPlanner) checkSourceContents(loaded conftext.Configuration) {
 			"rules with which PostgreSQL starts",
 			"there: select * from pg_hba_file_rules where error is not null")
 	}
-	if p.usesOwnRole() && loaded.Settings[conninfoSetting].Value == "" {
-		p.Checks.Fail(checkConfiguration, "", s.config.roots.Config+" on "+s.node+" has no "+conninfoSetting,
+	if p.usesOwnRole() && loaded.Settings[ConninfoSetting].Value == "" {
+		p.Checks.Fail(checkConfiguration, "", s.config.roots.Config+" on "+s.node+" has no "+ConninfoSetting,
 			"the block that init has written", "pgsqlms init, on "+s.node)
 	}
 	all := s.config.running.Settings

@@ -11,6 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/setup/local"
+	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/internal/systemd"
 )
 
@@ -40,12 +41,12 @@ func TestOnlyAMissingDataDirectoryIsGivenToTheSystemUser(t *testing.T) {
 }
 
 func TestAFileOfRootsIsNamedUnlessTheNodeHasIt(t *testing.T) {
-	p := &joinPlanner{planner: *newPlanner(t)}
+	p := &joinPlanner{Planner: *newPlanner(t)}
 	if os.Geteuid() == 0 {
 		p.Layout.User.UID, p.Layout.User.GID = 60001, 60001
 	}
 	const path = "/etc/passwd"
-	p.source.config.files = texts{path: contentOf(t, path)}
+	p.source.config.files = texts{path: setuptest.ContentOf(t, path)}
 	p.checkCopies()
 	require.False(t, p.Refused())
 	p.source.config.files[path] = "work_mem = 77MB\n"
@@ -61,14 +62,15 @@ func TestAFileOfRootsIsNamedUnlessTheNodeHasIt(t *testing.T) {
 }
 
 func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
-	p := &joinPlanner{planner: *newPlanner(t)}
+	p := &joinPlanner{Planner: *newPlanner(t)}
 	dir := p.Root + "/etc/"
-	write(t, dir+"replaced.conf", "own")
-	write(t, dir+"same.conf", "same")
-	p.source.config.files = texts{dir + "replaced.conf": "other", dir + "empty.conf": "", dir + "same.conf": "same", dir + "new.d/new.conf": "new"}
+	setuptest.Write(t, dir+"replaced.conf", "own")
+	setuptest.Write(t, dir+"same.conf", "same")
+	p.source.config.files = texts{dir + "replaced.conf": "other", dir + "empty.conf": "", dir + "same.conf": "same",
+		dir + "new.d/new.conf": "new"}
 	require.NoError(t, p.copyAll([]string{dir + "none.d"}, p.source.config.files.paths()))
 	for path, content := range p.source.config.files {
-		assert.Equal(t, content, contentOf(t, path))
+		assert.Equal(t, content, setuptest.ContentOf(t, path))
 	}
 	var found []string
 	require.NoError(t, filepath.Walk(dir, func(path string, info fs.FileInfo, err error) error {
@@ -81,7 +83,7 @@ func TestOnlyTheSystemUserCanReadACopy(t *testing.T) {
 }
 
 func TestDebiansToolsFindTheDataWithoutTheConfiguration(t *testing.T) {
-	p := &joinPlanner{planner: *newPlanner(t)}
+	p := &joinPlanner{Planner: *newPlanner(t)}
 	dir := p.Root + systemd.DebianConfigs + "/15/main/"
 	p.Layout.ConfigFile, p.source.config.files = dir+local.ConfigName, texts{dir + local.ConfigName: "a"}
 	p.addConfigurationCopy()

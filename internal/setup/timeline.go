@@ -10,40 +10,40 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-const checkHistory = "history"
+const HistoryCheck = "history"
 
-// lineage returns the history of this node's data, and how far its WAL is known to reach.
-func (p *planner) lineage(ctx context.Context, c datadir.ControlData) (wal.History, wal.Position, error) {
+// Lineage returns the history of this node's data, and how far its WAL is known to reach.
+func (p *Planner) Lineage(ctx context.Context, c datadir.ControlData) (wal.History, wal.Position, error) {
 	var report query.Report
-	if p.withConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err }) != nil {
-		report.End, _ = p.db.ReplayEnd(ctx, c, c.Replayed()) // after an error, how far it got
-	} else if held, err := p.db.WALPosition(ctx); err == nil { // pg_control may show the timeline of a recovery late
+	if p.WithConn(ctx, func(conn *query.Conn) (err error) { report, err = conn.Report(ctx); return err }) != nil {
+		report.End, _ = p.DB.ReplayEnd(ctx, c, c.Replayed()) // after an error, how far it got
+	} else if held, err := p.DB.WALPosition(ctx); err == nil { // pg_control may show the timeline of a recovery late
 		report.End.Timeline = max(report.End.Timeline, held.Replayed.Timeline)
 	}
 	end := c.ReplayedOr(report.End)
 	end.Timeline = max(end.Timeline, c.LatestTimeline())
-	h, err := p.db.KnownHistory(end.Timeline)
+	h, err := p.DB.KnownHistory(end.Timeline)
 	return h, end, err
 }
 
-// recordOfData returns the promotion record, if there is one that can be read and is about this node's database.
-func (p *planner) recordOfData() (election.Record, bool) {
-	record, err := p.promotionRecord()
-	return record, err == nil && !record.IsOfOtherSystem(p.data.control.SystemIdentifier)
+// RecordOfData returns the promotion record, if there is one that can be read and is about this node's database.
+func (p *Planner) RecordOfData() (election.Record, bool) {
+	record, err := p.PromotionRecord()
+	return record, err == nil && !record.IsOfOtherSystem(p.Data.Control.SystemIdentifier)
 }
 
 // hasDiverged reports, and warns, if this node has WAL that the cluster has given up, as by a restore.
 func (p *joinPlanner) hasDiverged(ctx context.Context) bool {
-	record, found := p.recordOfData()
+	record, found := p.RecordOfData()
 	if !found {
 		return false
 	}
-	h, end, err := p.lineage(ctx, p.data.control)
+	h, end, err := p.Lineage(ctx, p.Data.Control)
 	at, left := record.DivergedAt(h, end)
 	if err != nil || !left { // the agent checks again before a start
 		return false
 	}
-	p.Checks.Warn(checkHistory, "", fmt.Sprintf("this standby has diverged from the cluster at %s on timeline %d",
+	p.Checks.Warn(HistoryCheck, "", fmt.Sprintf("this standby has diverged from the cluster at %s on timeline %d",
 		at.LSN, at.Timeline), "one that can follow the primary", "")
 	return true
 }

@@ -23,8 +23,8 @@ const (
 )
 
 // tlsFiles returns the absolute paths of the primary's files for TLS, by setting.
-func (p *joinPlanner) tlsFiles() values {
-	files := values{}
+func (p *joinPlanner) tlsFiles() Values {
+	files := Values{}
 	for _, name := range tlsFileSettings {
 		switch file := p.source.settings[name]; {
 		case file == "" || p.source.settings["ssl"] != "on":
@@ -77,7 +77,7 @@ func (p *joinPlanner) linkedTLSFiles(ctx context.Context) (string, error) {
 	if len(files) == 0 {
 		return "", nil
 	}
-	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.db.Client, p.source.at)
+	warnings, err := remote.BackupTrial{Stall: stallWait}.Run(ctx, p.DB.Client, p.source.at)
 	var linked []string
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if file, _ := filepath.Rel(p.Layout.DataDir, files[name]); rejoin.IsLeftOut(file, warnings) {

@@ -14,21 +14,21 @@ import (
 func (p *initPlanner) warnOfUnlogged(ctx context.Context) {
 	const check, manual = "unlogged", "docs/operations.md, Unlogged tables"
 	fate := "init keeps the rows, but every switchover and failover empties"
-	if unlogged.CheckVersion(p.db) != nil {
+	if unlogged.CheckVersion(p.DB) != nil {
 		fate = "on this version of PostgreSQL, init empties"
 	}
-	if p.data.postmaster != 0 {
+	if p.Data.postmaster != 0 {
 		ctx, cancel := context.WithTimeout(ctx, connectWait)
 		defer cancel()
-		p.Checks = append(p.Checks, diagnosis.UnloggedOf(probe.Of(unlogged.ListLocal(ctx, p.db))).Findings(fate)...)
+		p.Checks = append(p.Checks, diagnosis.UnloggedOf(probe.Of(unlogged.ListLocal(ctx, p.DB))).Findings(fate)...)
 		return
 	}
-	switch exist, err := unlogged.Exist(ctx, p.db); {
+	switch exist, err := unlogged.Exist(ctx, p.DB); {
 	case err != nil:
 		p.Checks.Warn(check, "", "it is not known whether the instance has unlogged tables: "+console.FirstLine(err),
 			"readable directories", manual)
 	case !exist:
-	case p.data.control.State == datadir.StateShutDown:
+	case p.Data.Control.State == datadir.StateShutDown:
 		p.Checks.Warn(check, "", fate+" the instance's unlogged tables", "none whose rows are needed",
 			"to have them named, start PostgreSQL and run the command again")
 	default:

@@ -19,10 +19,11 @@ import (
 )
 
 // addCleanup appends the step that lets Pacemaker try again, if a resource has failed on this node and does not run.
-func (p *planner) addCleanup(resources ...string) {
+func (p *Planner) addCleanup(resources ...string) {
 	for _, name := range resources {
-		i, found := p.state.On(name, p.Node)
-		if p.cib.FailCount(p.Node, name) == 0 && !p.cib.IsNotInstalled(p.Node, name) || found && i.Role != crm.RoleStopped {
+		i, found := p.State.On(name, p.Node)
+		if p.CIB.FailCount(p.Node, name) == 0 && !p.CIB.IsNotInstalled(p.Node, name) || found &&
+			i.Role != crm.RoleStopped {
 			continue
 		}
 		p.Add("have Pacemaker forget the failures of "+name+" on "+p.Node, shell.Line("crm_resource", "--cleanup", "-r", name, "-N", p.Node),
@@ -31,8 +32,8 @@ func (p *planner) addCleanup(resources ...string) {
 }
 
 // newFailure returns a failure of one of the resources on this node that the plan has not seen.
-func (p *planner) newFailure(now crm.State, resources ...string) error {
-	if f, failed := now.NewFailure(p.state, p.Node, resources...); failed {
+func (p *Planner) newFailure(now crm.State, resources ...string) error {
+	if f, failed := now.NewFailure(p.State, p.Node, resources...); failed {
 		return fmt.Errorf("%s of %s failed: %s", f.Task, f.Resource(), cmp.Or(f.Reason, f.Text))
 	}
 	return nil
@@ -44,10 +45,11 @@ func (p *initPlanner) addFirstScore() {
 	isFirst := func(cib crm.CIB) bool {
 		return cib.Record(p.Resource) == "" && slices.Equal(cib.DatabaseNodes(p.Resource), []string{p.Node})
 	}
-	if !isFirst(p.cib) {
+	if !isFirst(p.CIB) {
 		return
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started PostgreSQL", ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started PostgreSQL",
+		ByHand: "crm_resource --wait", Until: p.notStarted, Timeout: StartWait})
 	set := shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart))
 	p.Add("give "+p.Node+" a promotion score, unless it has one", set, func(ctx context.Context) error {
 		cib, err := p.Cluster.CIB(ctx)
@@ -59,7 +61,7 @@ func (p *initPlanner) addFirstScore() {
 }
 
 // notStarted is the condition that Pacemaker has started the instance on this node.
-func (p *planner) notStarted(ctx context.Context) (missing, fatal error) {
+func (p *Planner) notStarted(ctx context.Context) (missing, fatal error) {
 	now, err := p.Cluster.State(ctx)
 	if err != nil {
 		return err, nil
@@ -74,17 +76,18 @@ func (p *planner) notStarted(ctx context.Context) (missing, fatal error) {
 func (p *joinPlanner) addWaitForStop() {
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
-		if err == nil && runsOn(now, p.Resource, p.Node) {
+		if err == nil && RunsOn(now, p.Resource, p.Node) {
 			err = host.ErrStillRuns
 		}
 		return err, nil
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker runs nothing here", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker runs nothing here", ByHand: "crm_resource --wait",
+		Until: until, Timeout: StartWait})
 }
 
-// addWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
-func (p *planner) addWaitForPrimary(params map[string]string, followers []string) {
-	goesOnAlone := parametersOf(params).Sync == metadata.SyncPrefer
+// AddWaitForPrimary appends the step that waits until clients can write. followers are the resources that run with the primary.
+func (p *Planner) AddWaitForPrimary(params map[string]string, followers []string) {
+	goesOnAlone := ParametersOf(params).Sync == metadata.SyncPrefer
 	until := func(ctx context.Context) (missing, fatal error) {
 		now, err := p.Cluster.State(ctx)
 		if err != nil {
@@ -107,12 +110,13 @@ func (p *planner) addWaitForPrimary(params map[string]string, followers []string
 		}
 		return nil, nil
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started and promoted PostgreSQL", ByHand: "crm_resource --wait", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started and promoted PostgreSQL",
+		ByHand: "crm_resource --wait", Until: until, Timeout: StartWait})
 }
 
 // commitsMayWait returns an error until a new primary's commits go through. Its first monitor makes them wait for the other
 // nodes, and a later one lets it go on alone.
-func (p *planner) commitsMayWait(ctx context.Context) error {
+func (p *Planner) commitsMayWait(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	if err != nil {
 		return err
@@ -122,11 +126,11 @@ func (p *planner) commitsMayWait(ctx context.Context) error {
 	}) {
 		return errors.New("the primary has not been monitored yet")
 	}
-	return p.withStatus(ctx, commitsWait)
+	return p.WithStatus(ctx, CommitsWait)
 }
 
-// commitsWait returns an error while a primary's commits wait for a standby that is not there.
-func commitsWait(s query.Status) error {
+// CommitsWait returns an error while a primary's commits wait for a standby that is not there.
+func CommitsWait(s query.Status) error {
 	if s.SynchronousStandbyNames != "" && !slices.ContainsFunc(s.Standbys, func(s query.Standby) bool { return s.SyncState != "async" }) {
 		return errors.New("commits wait for a standby")
 	}
@@ -139,9 +143,10 @@ func (p *joinPlanner) addWaitForStreaming() {
 		if missing, fatal := p.notStarted(ctx); missing != nil {
 			return missing, fatal
 		}
-		return p.withStatus(ctx, doesNotStream), nil
+		return p.WithStatus(ctx, doesNotStream), nil
 	}
-	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started the standby, and it streams", ByHand: "pgsqlms status", Until: until, Timeout: startWait})
+	p.Steps = append(p.Steps, plan.Step{Text: "wait until Pacemaker has started the standby, and it streams",
+		ByHand: "pgsqlms status", Until: until, Timeout: StartWait})
 }
 
 // doesNotStream returns an error for a standby that does not stream.
@@ -159,9 +164,9 @@ func isNoStreamingStandby(s query.Status) error {
 	return doesNotStream(s)
 }
 
-// withStatus returns what judge finds in the local instance's status, or why there is none.
-func (p *planner) withStatus(ctx context.Context, judge func(query.Status) error) error {
-	return p.withConn(ctx, func(conn *query.Conn) error {
+// WithStatus returns what judge finds in the local instance's status, or why there is none.
+func (p *Planner) WithStatus(ctx context.Context, judge func(query.Status) error) error {
+	return p.WithConn(ctx, func(conn *query.Conn) error {
 		s, err := conn.Status(ctx)
 		if err != nil {
 			return err

@@ -10,7 +10,10 @@ import (
 	"strings"
 )
 
-const module = "pgsqlms"
+const (
+	module    = "pgsqlms"
+	setupTest = "internal/setup/setuptest"
+)
 
 // mayImport names, for each package of the agent, the packages of ours that it may import. A package that is not named
 // here is refused: give it a place first.
@@ -32,6 +35,10 @@ var mayImport = map[string][]string{
 		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey", "internal/nodereport", "internal/past",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
+	},
+	setupTest: {
+		"internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/crm", "internal/pg",
+		"internal/pg/pgtest", "internal/command",
 	},
 	"internal/setup/hba": {
 		"internal/setup/network", "internal/setup/plan", "internal/crm", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/query", "internal/console",
@@ -138,13 +145,13 @@ var forAll = []string{"internal/probe", "internal/secret", "internal/shell", "in
 // onlyIn names the imports that have one home among the packages of the agent, or none (their home is the tests).
 // An import is meant with everything below it.
 var onlyIn = map[string][]string{
-	"os/exec":                         {"internal/command", agentTest},
+	"os/exec":                         {"internal/command", agentTest, setupTest},
 	"regexp":                          {"internal/pattern", "internal/crm", "metadata"}, // read the output of programs, never our own words
 	"github.com/jackc/pgx":            {"internal/pg", "internal/pg/query", "internal/pg/remote", "internal/pg/conninfo", "internal/pg/walcopy", "internal/pool", "internal/libpq"},
 	"github.com/beevik/etree":         {"internal/crm"},
 	"github.com/vishvananda":          {"internal/virtualip"},
 	"github.com/spf13":                {"internal/operator"},
-	"github.com/stretchr/testify":     {agentTest, operatorTest},
+	"github.com/stretchr/testify":     {agentTest, operatorTest, setupTest},
 	"github.com/rogpeppe/go-internal": nil,
 	"pgregory.net/rapid":              nil,
 }
