@@ -1,8 +1,9 @@
-// Package setup brings a node's PostgreSQL under Pacemaker: Init for the first node, Join for each other one, and Adopt for
-// restored or upgraded data. Leave undoes Init and Join.
+// Package setup brings a node's PostgreSQL under Pacemaker: Init for the first node, and Join for each other one.
+// The packages adopt and leave plan their commands with the same Planner.
 //
-// They only look and return a plan. Its steps are those that are still missing, found from the machine and the CIB, so that
-// another run continues an interrupted one and then has nothing left to do. The caller shows the plan and runs the steps.
+// All of them only look and return a plan. Its steps are those that are still missing, found from the machine and the
+// CIB, so that another run continues an interrupted one and then has nothing left to do. The caller shows the plan and
+// runs the steps.
 //
 // The step that lets Pacemaker start the instance comes after all that prepares it. Files of PostgreSQL are read and written
 // as its system user.

@@ -32,9 +32,20 @@ var mayImport = map[string][]string{
 	"internal/setup": {
 		"internal/diagnosis", "internal/parameters", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election",
 		"internal/pg", "internal/pg/conftext", "internal/pg/conninfo", "internal/pg/hostlist", "internal/pg/rejoin",
-		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey", "internal/nodereport", "internal/past",
+		"internal/pg/safefile", "internal/pg/settings", "internal/pg/volumes", "internal/survey",
 		"internal/command", "internal/console", "internal/libpq", "internal/pg/unlogged", "internal/wal", "metadata",
 		"internal/setup/hba", "internal/setup/host", "internal/setup/local", "internal/setup/network", "internal/setup/plan", "internal/virtualip",
+	},
+	"internal/setup/adopt": {
+		"internal/setup", "internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/nodereport",
+		"internal/past", "internal/recordfile", "internal/crm", "internal/ocf", "internal/election", "internal/wal",
+		"internal/pg", "internal/pg/conftext", "internal/pg/settings", "internal/pg/unlogged", "internal/console",
+		"metadata",
+	},
+	"internal/setup/leave": {
+		"internal/setup", "internal/setup/local", "internal/setup/network", "internal/setup/plan",
+		"internal/recordfile", "internal/crm", "internal/wal", "internal/pg/conftext", "internal/pg/query",
+		"internal/pg/settings", "internal/console", "metadata",
 	},
 	setupTest: {
 		"internal/setup/local", "internal/setup/plan", "internal/diagnosis", "internal/crm", "internal/pg",

@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/operator/cli"
 	"pgsqlms/internal/operator/procedure"
 	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/adopt"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 )
@@ -28,7 +29,7 @@ func AdoptCommand() cli.Command {
 			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var s setupFlags
-			var o setup.AdoptOptions
+			var o adopt.AdoptOptions
 			s.Flags(f, "print every file and command, and do nothing")
 			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
 			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's", directoryFlag(&o.BinDir))
@@ -39,7 +40,7 @@ func AdoptCommand() cli.Command {
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource = c.Resource
-					return setup.Adopt(ctx, m, o)
+					return adopt.Adopt(ctx, m, o)
 				})
 			}
 		},

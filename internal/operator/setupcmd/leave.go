@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"pgsqlms/internal/operator/cli"
-	"pgsqlms/internal/setup"
+	"pgsqlms/internal/setup/leave"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 )
@@ -23,7 +23,7 @@ func LeaveCommand() cli.Command {
 			var s setupFlags
 			s.Flags(f, "print every file and command, and do nothing")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) { return setup.Leave(ctx, m, c.Resource) })
+				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) { return leave.Leave(ctx, m, c.Resource) })
 			}
 		},
 	}

@@ -1,18 +1,39 @@
 //go:build realpg
 
-package setup
+package leave
 
 import (
+	"os"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"pgsqlms/internal/crm"
+	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/setuptest"
 )
+
+var here pgtest.Machine
+
+func TestMain(m *testing.M) { os.Exit(here.Run(m)) }
+
+// instance is a node with an instance that is fresh from initdb.
+type instance struct {
+	setup.Planner
+	setuptest.Server
+}
+
+func newInstance(t *testing.T) *instance {
+	i := &instance{}
+	i.Server = setuptest.NewServer(t, &here, &i.Builder)
+	i.DB = pg.New(i.Layout.Config)
+	return i
+}
 
 func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i := newInstance(t)
@@ -49,12 +70,12 @@ func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 	i := newInstance(t)
 	require.NoError(t, here.Configure(i.Layout.ConfigFile, "synchronous_standby_names = n2"))
-	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
+	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
 	require.NoError(t, (&leavePlanner{Planner: i.Planner}).endSynchronous(t.Context()))
 	assert.NotContains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "pgsqlms")
 	assert.Contains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "work_mem")
 	i.Ctl("start")
-	require.NoError(t, i.WithStatus(t.Context(), CommitsWait))
+	require.NoError(t, i.WithStatus(t.Context(), setup.CommitsWait))
 
 	i.CreateRole()
 	i.SQL("postgres", "select pg_create_physical_replication_slot(unnest(array['pgsqlms_n2', 'barman']))")

@@ -1,4 +1,4 @@
-package setup
+package leave
 
 import (
 	"cmp"
@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/setup/plan"
@@ -23,7 +24,7 @@ import (
 
 // leavePlanner plans `pgsqlms leave`.
 type leavePlanner struct {
-	Planner
+	setup.Planner
 
 	deletion crm.Deletion
 	note     leaveNote
@@ -34,7 +35,7 @@ type leavePlanner struct {
 // Leave plans what undoes Init and Join. While the cluster has the resource, that begins on the primary, which becomes a single server
 // under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished run, or the only resource.
 func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, PlanWait)
+	ctx, cancel := context.WithTimeout(ctx, setup.PlanWait)
 	defer cancel()
 	p := &leavePlanner{}
 	p.Machine, p.Resource, p.IgnoresFencing = m, resource, true
@@ -136,7 +137,7 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 		return nil
 	}
 	p.unit = units[0]
-	options, err := WithoutConfigFile(p.Layout.StartOpts)
+	options, err := setup.WithoutConfigFile(p.Layout.StartOpts)
 	isUsual := p.IsDebian() || filepath.Dir(p.Layout.ConfigFile) == filepath.Clean(p.Layout.DataDir)
 	if !isUsual || options != "" {
 		p.Checks.Fail("service", "",
@@ -159,7 +160,7 @@ func (p *leavePlanner) findAddresses(context.Context) error {
 			found, err = network.Assignment{Address: configured, Interface: nic}, nil // an earlier run has stopped it
 		}
 		if err != nil {
-			p.Checks.Fail(AddressCheck, "", console.FirstLine(err), "an address that this server can keep",
+			p.Checks.Fail(setup.AddressCheck, "", console.FirstLine(err), "an address that this server can keep",
 				"set nic and a numeric cidr_netmask in its resource, or delete that")
 		}
 		p.note.Addresses = append(p.note.Addresses, found)

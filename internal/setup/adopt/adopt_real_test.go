@@ -1,6 +1,6 @@
 //go:build realpg
 
-package setup
+package adopt
 
 import (
 	"context"
@@ -17,10 +17,30 @@ import (
 
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
+	"pgsqlms/internal/pg/pgtest"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/setup/setuptest"
 )
+
+var here pgtest.Machine
+
+func TestMain(m *testing.M) { os.Exit(here.Run(m)) }
+
+// instance is a node with an instance that is fresh from initdb.
+type instance struct {
+	setup.Planner
+	setuptest.Server
+	t *testing.T
+}
+
+func newInstance(t *testing.T) *instance {
+	i := &instance{t: t}
+	i.Server = setuptest.NewServer(t, &here, &i.Builder)
+	i.DB = pg.New(i.Layout.Config)
+	return i
+}
 
 // withTable returns the stopped instance of node a, with user data.
 func withTable(t *testing.T) *instance {
@@ -135,7 +155,7 @@ func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
 func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 	i := withTable(t)
 	require.NoError(t,
-		here.Configure(i.DB.Path(AutoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))
+		here.Configure(i.DB.Path(setup.AutoConfigName), "recovery_target_name = 'later'", "restore_command = 'false'"))
 	assert.Contains(t, setuptest.CommandsIn(i.adoption(nil)), "recovery_target_name or restore_command",
 		"the recovery has ended")
 	require.NoError(t, i.DB.SetStandby(t.Context()))
@@ -147,7 +167,7 @@ func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 func TestRealAdoptRemovesTheSlotNameOfAnotherNode(t *testing.T) {
 	i := withTable(t)
 	for slot, removed := range map[string]bool{"pgsqlms_c": true, "pgsqlms_a": false, "by_hand": false} {
-		require.NoError(t, os.WriteFile(i.DB.Path(AutoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
+		require.NoError(t, os.WriteFile(i.DB.Path(setup.AutoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
 		assert.Equal(t, removed, strings.Contains(setuptest.CommandsIn(i.adoption(nil)), "sets primary_slot_name"),
 			slot)
 	}
@@ -216,7 +236,7 @@ func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
 func TestRealAdoptUsesTheArchiveOfTheClustersSettings(t *testing.T) {
 	i, fork := keptAfterRestore(t)
 	require.NoError(t, os.WriteFile(i.Root+"/00000004.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
-	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "archive_mode = on", "archive_command = false"))
+	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "archive_mode = on", "archive_command = false"))
 	assert.Contains(t, fmt.Sprint(i.adoption(nil).Checks), "as Barman leaves it")
 	made := i.adoption(func(p *adoptPlanner) {
 		p.Primitive.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
@@ -290,7 +310,7 @@ func restoredBefore(t *testing.T) *instance {
 	i := withTable(t)
 	backup := i.Layout.DataDir + ".backup"
 	require.NoError(t, exec.Command("cp", "-a", i.Layout.DataDir, backup).Run())
-	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "max_connections = 150", "wal_level = replica"))
+	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "max_connections = 150", "wal_level = replica"))
 	i.Ctl("start")
 	i.SQL("postgres", "select pg_create_restore_point('target')")
 	i.SQL("postgres", "insert into t default values") // its commit flushes the restore point
@@ -298,7 +318,7 @@ func restoredBefore(t *testing.T) *instance {
 	script := `cp -a "$1"/pg_wal/0* "$2"/pg_wal/ && rm -r "$1" && mv "$2" "$1" && touch "$1"/recovery.signal`
 	require.NoError(t, exec.Command("sh", "-c", script, "sh", i.Layout.DataDir, backup).Run())
 	require.NoError(t,
-		here.Configure(i.DB.Path(AutoConfigName), "recovery_target_name = 'target'", "restore_command = 'false'"))
+		here.Configure(i.DB.Path(setup.AutoConfigName), "recovery_target_name = 'target'", "restore_command = 'false'"))
 	return i
 }
 
@@ -322,7 +342,7 @@ func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 	_, fatal = p.resumeRecovery(t.Context())
 	require.ErrorContains(t, fatal, "has exited")
 
-	require.NoError(t, here.Configure(i.DB.Path(AutoConfigName), "max_connections = 150"))
+	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "max_connections = 150"))
 	pauses()
 	require.Empty(t, setuptest.RefusalsIn(i.adoption(nil)))
 	require.Eventually(t, func() bool { missing, _ := p.resumeRecovery(t.Context()); return missing == nil }, time.Minute, 10*time.Millisecond)
@@ -330,7 +350,7 @@ func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 
 func TestRealAdoptNamesTheLogicalSlotsThatAnUpgradeLoses(t *testing.T) {
 	old := newInstance(t)
-	require.NoError(t, here.Configure(old.DB.Path(AutoConfigName), "wal_level = logical"))
+	require.NoError(t, here.Configure(old.DB.Path(setup.AutoConfigName), "wal_level = logical"))
 	old.Ctl("start")
 	old.SQL("postgres",
 		"select pg_create_logical_replication_slot('feed', 'pgoutput'), pg_create_physical_replication_slot('standby')")

@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -60,7 +61,7 @@ func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
 	for _, name := range slices.Sorted(maps.Keys(low)) {
 		needed = append(needed, fmt.Sprintf("%s=%d", name, low[name]))
 	}
-	file, restart := p.DB.Path(AutoConfigName), []string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
+	file, restart := p.DB.Path(setup.AutoConfigName), []string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
 	restartLine := shell.As(p.Layout.User.Name, restart...)
 	if major, name := p.DebianName(p.Layout); major != "" {
 		restartLine = shell.Line("pg_ctlcluster", major, name, "restart")

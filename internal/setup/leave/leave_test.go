@@ -1,4 +1,4 @@
-package setup
+package leave
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/conftext"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/setup/setuptest"
@@ -18,7 +19,7 @@ import (
 
 // leaving returns a planner on n1, the primary.
 func leaving(t *testing.T, constraints string) *leavePlanner {
-	p := &leavePlanner{Planner: Planner{Builder: setuptest.NewBuilder(t)}}
+	p := &leavePlanner{Planner: setup.Planner{Builder: setuptest.NewBuilder(t)}}
 	var err error
 	p.CIB, err = crm.ParseCIB(setuptest.CIBWith(constraints))
 	require.NoError(t, err)

@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"fmt"
@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/setuptest"
 	"pgsqlms/internal/wal"
 )
@@ -27,7 +28,7 @@ func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 func adopting(t *testing.T, constraints string) *adoptPlanner {
 	cib, err := crm.ParseCIB(setuptest.AdoptionCIB("Stopped", "old", constraints))
 	require.NoError(t, err)
-	p := &adoptPlanner{Planner: Planner{CIB: cib, Primitive: cib.Resources[0]}}
+	p := &adoptPlanner{Planner: setup.Planner{CIB: cib, Primitive: cib.Resources[0]}}
 	p.Root, p.Node, p.Resource = t.TempDir(), "a", "pgsqld"
 	p.Cluster = crm.New(p.Root, nil)
 	return p

@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/plan"
 )
 
@@ -100,7 +101,7 @@ func (w *rebuildWatch) notRebuilt(ctx context.Context) (missing, fatal error) {
 			missing = w.WithStatus(ctx, func(s query.Status) error { return lacksStandby(s, node) })
 		}
 	}
-	if missing == nil || time.Since(w.active) > StartWait {
+	if missing == nil || time.Since(w.active) > setup.StartWait {
 		return nil, missing
 	}
 	return missing, w.newFailure(ctx)

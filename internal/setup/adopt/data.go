@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"cmp"
@@ -13,6 +13,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/metadata"
@@ -27,13 +28,13 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 	}
 	if p.o.DataDir != "" {
 		if !local.Exists(old.User, filepath.Join(p.o.DataDir, "PG_VERSION")) {
-			p.Checks.Fail(DataCheck, "", p.o.DataDir+" has no PG_VERSION", "a data directory",
+			p.Checks.Fail(setup.DataCheck, "", p.o.DataDir+" has no PG_VERSION", "a data directory",
 				"correct --pgdata, or run the command on the node with the new data")
 			return nil
 		}
 		p.ChooseInstance(ctx, old.User, p.o.DataDir, p.o.BinDir)
 		l := &p.Layout
-		others, err := WithoutConfigFile(old.StartOpts)
+		others, err := setup.WithoutConfigFile(old.StartOpts)
 		if err != nil {
 			return err
 		}
@@ -53,16 +54,16 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an upgrade, add --pgdata DIRECTORY"
 	dir := p.Layout.DataDir
 	switch d := p.Data; {
-	case d.IsVacant() || d.Contents == ForeignData:
-		p.Checks.Fail(DataCheck, "", dir+" has no usable data: "+cmp.Or(d.Why, "it is empty, or an unfinished copy"),
+	case d.IsVacant() || d.Contents == setup.ForeignData:
+		p.Checks.Fail(setup.DataCheck, "", dir+" has no usable data: "+cmp.Or(d.Why, "it is empty, or an unfinished copy"),
 			expected, todo)
-	case d.Contents == UnusedData:
-		p.Checks.Fail(DataCheck, "", dir+" has an instance without user data", expected, todo)
+	case d.Contents == setup.UnusedData:
+		p.Checks.Fail(setup.DataCheck, "", dir+" has an instance without user data", expected, todo)
 	case d.Standby:
-		p.Checks.Warn(DataCheck, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
+		p.Checks.Warn(setup.DataCheck, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
 			expected, "make sure that this is the right node")
 	default:
-		p.Checks.Pass(DataCheck, "", dir+" becomes the primary's data")
+		p.Checks.Pass(setup.DataCheck, "", dir+" becomes the primary's data")
 	}
 	if p.Refused() || !p.ReadPlaces(ctx) {
 		return nil
@@ -73,7 +74,7 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 			"correct it in "+p.Layout.ConfigFile)
 	}
 	if s.Number("recovery_min_apply_delay") > 0 {
-		p.Checks.Fail(DataCheck, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
+		p.Checks.Fail(setup.DataCheck, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
 			"remove that setting; the instance then replays all its WAL")
 	}
 	if err == nil {
@@ -89,7 +90,7 @@ func (p *adoptPlanner) clusterSettings() settings.List {
 }
 
 // settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its files.
-func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (Values, error) {
+func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (setup.Values, error) {
 	s, err := p.DB.Settings(ctx, names...)
 	if err == nil {
 		maps.Copy(s, p.clusterSettings())
@@ -97,7 +98,7 @@ func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (Va
 	return s, err
 }
 
-func (p *adoptPlanner) warnOfArchive(s Values) {
+func (p *adoptPlanner) warnOfArchive(s setup.Values) {
 	record, _ := p.PromotionRecord()
 	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
 	if record.IsOfOtherSystem(p.Data.Control.SystemIdentifier) && (archives || s["restore_command"] != "") {
@@ -164,8 +165,8 @@ func fetchesPartialWAL(restoreCommand string) bool {
 func (p *adoptPlanner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)
-	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), DebianLogName(major, name)
-	if isInits, _ := filepath.Match(DebianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
+	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), setup.DebianLogName(major, name)
+	if isInits, _ := filepath.Match(setup.DebianLogName("[0-9][0-9]", name), old); isInits && old != wanted {
 		p.AddEdit(p.SettingsEdit([]conftext.Setting{{Name: "log_filename", Value: wanted}}))
 	}
 }

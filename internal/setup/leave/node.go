@@ -1,4 +1,4 @@
-package setup
+package leave
 
 import (
 	"cmp"
@@ -14,6 +14,7 @@ import (
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/recordfile"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/network"
 	"pgsqlms/internal/setup/plan"
@@ -58,7 +59,7 @@ func (p *leavePlanner) storeNote(ctx context.Context) error {
 }
 
 // decode reads a file of JSON, unless it is missing.
-func decode[T leaveNote | BlockCopy](p *leavePlanner, file plan.Edit, into *T) error {
+func decode[T leaveNote | setup.BlockCopy](p *leavePlanner, file plan.Edit, into *T) error {
 	text, err := p.Read(file)
 	if text != "" {
 		err = json.Unmarshal([]byte(text), into)
@@ -99,13 +100,13 @@ func (p *leavePlanner) chooseRemains(context.Context) error {
 		p.Checks.Fail("resource", "", "this node has files of the resources "+strings.Join(names, ", "),
 			"one of them to be named", "add --resource NAME")
 	}
-	p.Resource = cmp.Or(append(names, DefaultResource)...)
+	p.Resource = cmp.Or(append(names, setup.DefaultResource)...)
 	return nil
 }
 
 // finishLeaving plans what is left on this node once the resource is deleted.
 func (p *leavePlanner) finishLeaving(ctx context.Context) error {
-	var blocks BlockCopy
+	var blocks setup.BlockCopy
 	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.BlockCopyFile(), &blocks)); err != nil {
 		return err
 	}
@@ -119,7 +120,7 @@ func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 		}
 		return nil
 	}
-	params := ParametersOf(p.note.Params)
+	params := setup.ParametersOf(p.note.Params)
 	user, found := p.SystemUser(ctx, params.SystemUser)
 	if p.Layout = local.LayoutOf(user, params); found && p.note.Params == nil {
 		p.ChooseInstance(ctx, user, blocks.DataDir, "")
@@ -137,21 +138,21 @@ func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
 		if p.note.Params != nil && control.Timeline == p.note.Timeline && (p.note.Deleted || p.liveCIB) {
 			return p.Run(ctx, p.findService, p.startAlone)
 		}
-		p.Checks.Warn(DataCheck, "", "this node is no standby, and is not known to be the last primary",
+		p.Checks.Warn(setup.DataCheck, "", "this node is no standby, and is not known to be the last primary",
 			"that pgsqlms leave has deleted the resource",
-			"only if it was the last primary: remove "+syncSetting+" from "+AutoConfigName+
+			"only if it was the last primary: remove "+syncSetting+" from "+setup.AutoConfigName+
 				", enable and start PostgreSQL's service, "+
 				"add the virtual IP, and drop the slots pgsqlms_* and the role "+query.ReplicationRole)
 	}
 	p.ReadPlaces(ctx)
-	p.Checks.Pass(DataCheck, "", p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
+	p.Checks.Pass(setup.DataCheck, "", p.Layout.DataDir+" stays as it is, and PostgreSQL is not started here")
 	return err
 }
 
 const syncSetting = "synchronous_standby_names"
 
 // agentsSettings are those that the agent writes to postgresql.auto.conf.
-var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", ConninfoSetting}
+var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", setup.ConninfoSetting}
 
 // startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
 func (p *leavePlanner) startAlone(ctx context.Context) error {
@@ -159,12 +160,12 @@ func (p *leavePlanner) startAlone(ctx context.Context) error {
 	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+", set it to '' there", p.endSynchronous)
 	err := p.Host().GiveToService(ctx, p.unit, p.note.Addresses)
 	p.Steps = append(p.Steps, plan.Step{ // Debian's service reports success even if the start has failed
-		Text: "wait until PostgreSQL accepts commits", ByHand: p.SQLByHand("SELECT 1"), Timeout: StartWait,
+		Text: "wait until PostgreSQL accepts commits", ByHand: p.SQLByHand("SELECT 1"), Timeout: setup.StartWait,
 		Until: func(ctx context.Context) (missing, fatal error) {
 			if found, err := p.DB.Processes(); err == nil && !found.Running() {
 				return nil, fmt.Errorf("PostgreSQL has not started: see journalctl --unit %s", shell.Word(p.unit))
 			}
-			return p.WithStatus(ctx, CommitsWait), nil
+			return p.WithStatus(ctx, setup.CommitsWait), nil
 		},
 	})
 	p.MarkDown(firstDown)
@@ -199,7 +200,7 @@ func (p *leavePlanner) endSynchronous(ctx context.Context) error {
 
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
 func (p *leavePlanner) cleanUp(ctx context.Context) error {
-	forStandbys := []string{ConninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
+	forStandbys := []string{setup.ConninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
 	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
 	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
 		return !strings.HasSuffix(line, `\`) && conftext.Rules(line + "\n")[0].Users == query.ReplicationRole

@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"pgsqlms/internal/diagnosis"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/past"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/local"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/shell"
@@ -30,7 +31,7 @@ type AdoptOptions struct {
 
 // adoptPlanner plans `pgsqlms adopt`.
 type adoptPlanner struct {
-	Planner
+	setup.Planner
 	o AdoptOptions
 
 	oldDataDir string            // the resource's
@@ -41,7 +42,7 @@ const targetRole = "target-role"
 
 // Adopt plans what makes this node's data the primary, in place of the data that the cluster has had.
 func Adopt(ctx context.Context, m local.Machine, o AdoptOptions) (plan.Plan, error) {
-	ctx, cancel := context.WithTimeout(ctx, PlanWait)
+	ctx, cancel := context.WithTimeout(ctx, setup.PlanWait)
 	defer cancel()
 	p := &adoptPlanner{o: o}
 	p.Machine, p.Resource, p.Adopts = m, o.Resource, true
@@ -76,7 +77,7 @@ func isDisabled(r crm.Resource) bool {
 }
 
 func (p *adoptPlanner) runsAnywhere(s crm.State) bool {
-	return slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return RunsOn(s, p.Resource, node) })
+	return slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return setup.RunsOn(s, p.Resource, node) })
 }
 
 // addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The consent does not cover
@@ -170,7 +171,7 @@ func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 func (p *adoptPlanner) handOver(ctx context.Context) error {
 	p.addRecheck()
 	p.AddAdminEpoch()
-	repairs := ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff
+	repairs := setup.ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff
 	rebuilt := p.banStandbys(func(node string) bool { return repairs && !p.CIB.KeepsOldData(p.Primitive.Clone, node) })
 	for _, name := range slices.Sorted(maps.Keys(p.changed)) {
 		value := p.changed[name]
@@ -210,7 +211,7 @@ func (p *adoptPlanner) addNote() {
 func (p *adoptPlanner) downtime() string {
 	connect := "Clients can connect once " + p.Node + " is promoted. "
 	switch {
-	case ParametersOf(p.Primitive.Params).Sync != metadata.SyncPrefer:
+	case setup.ParametersOf(p.Primitive.Params).Sync != metadata.SyncPrefer:
 		return connect + "With synchronous replication, their commits wait until a standby streams."
 	case 2*len(p.online(p.CIB.NodeNames)) < len(p.CIB.NodeNames):
 		return connect + "Most nodes are offline, so their commits may wait until another node is back."
@@ -253,7 +254,7 @@ func (p *adoptPlanner) addWaitForRecord() {
 		return err, nil
 	}
 	p.Steps = append(p.Steps, plan.Step{Text: "wait for the new promotion record", ByHand: "pgsqlms history",
-		Until: until, Timeout: StartWait})
+		Until: until, Timeout: setup.StartWait})
 }
 
 // banStandbys appends the steps that ban the nodes with old data, and returns those that are to be rebuilt.

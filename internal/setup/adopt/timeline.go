@@ -1,4 +1,4 @@
-package setup
+package adopt
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/pg/settings"
 	"pgsqlms/internal/pg/unlogged"
+	"pgsqlms/internal/setup"
 	"pgsqlms/internal/setup/plan"
 	"pgsqlms/internal/wal"
 )
@@ -55,13 +56,13 @@ func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
 	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
 	switch at.Timeline {
 	case latest:
-		p.Checks.Pass(HistoryCheck, "", fork+", the latest one")
+		p.Checks.Pass(setup.HistoryCheck, "", fork+", the latest one")
 	case 0:
-		p.Checks.Warn(HistoryCheck, "",
+		p.Checks.Warn(setup.HistoryCheck, "",
 			fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest),
 			expected, todo)
 	default:
-		p.Checks.Warn(HistoryCheck, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
+		p.Checks.Warn(setup.HistoryCheck, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
 			expected, todo)
 	}
 }
