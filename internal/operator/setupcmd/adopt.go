@@ -29,7 +29,7 @@ func AdoptCommand() cli.Command {
 			"pgsqlms adopt --pgdata /srv/pg/17    # after pg_upgrade\n",
 		Setup: func(f *pflag.FlagSet) cli.Action {
 			var s setupFlags
-			var o adopt.AdoptOptions
+			var o adopt.Options
 			s.Flags(f, "print every file and command, and do nothing")
 			f.Func("pgdata", "new data `directory`, for all nodes", directoryFlag(&o.DataDir))
 			f.Func("bindir", "`directory` of its binaries, if they are not the distribution's", directoryFlag(&o.BinDir))
@@ -40,7 +40,7 @@ func AdoptCommand() cli.Command {
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
 				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) {
 					o.Resource = c.Resource
-					return adopt.Adopt(ctx, m, o)
+					return adopt.Plan(ctx, m, o)
 				})
 			}
 		},

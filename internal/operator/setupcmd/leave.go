@@ -23,7 +23,10 @@ func LeaveCommand() cli.Command {
 			var s setupFlags
 			s.Flags(f, "print every file and command, and do nothing")
 			return func(ctx context.Context, c *cli.Call) (cli.ExitCode, error) {
-				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan, error) { return leave.Leave(ctx, m, c.Resource) })
+				return runSetup(ctx, c, &s, func(ctx context.Context, m local.Machine) (plan.Plan,
+					error) {
+					return leave.Plan(ctx, m, c.Resource)
+				})
 			}
 		},
 	}

@@ -22,17 +22,17 @@ import (
 	"pgsqlms/metadata"
 )
 
-// AdoptOptions are the choices of `pgsqlms adopt`.
-type AdoptOptions struct {
+// Options are the choices of `pgsqlms adopt`.
+type Options struct {
 	Resource        string   // empty for the only one
 	DataDir, BinDir string   // empty for the resource's
 	Keep            []string // the nodes that are not rebuilt
 }
 
-// adoptPlanner plans `pgsqlms adopt`.
-type adoptPlanner struct {
+// planner plans `pgsqlms adopt`.
+type planner struct {
 	setup.Planner
-	o AdoptOptions
+	o Options
 
 	oldDataDir string            // the resource's
 	changed    map[string]string // the parameters that get another value; an empty one is deleted
@@ -40,18 +40,18 @@ type adoptPlanner struct {
 
 const targetRole = "target-role"
 
-// Adopt plans what makes this node's data the primary, in place of the data that the cluster has had.
-func Adopt(ctx context.Context, m local.Machine, o AdoptOptions) (plan.Plan, error) {
+// Plan plans what makes this node's data the primary, in place of the data that the cluster has had.
+func Plan(ctx context.Context, m local.Machine, o Options) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, setup.PlanWait)
 	defer cancel()
-	p := &adoptPlanner{o: o}
+	p := &planner{o: o}
 	p.Machine, p.Resource, p.Adopts = m, o.Resource, true
 	return p.Result(p.Run(ctx, p.LookAtCluster, p.LookAtNetwork, p.ChooseResource, p.TakeResourcesInstance,
 		p.checkVersions, p.chooseWay))
 }
 
 // chooseWay plans by how far an earlier run has come. Enabling the resource is the last change, so all before it can be repeated.
-func (p *adoptPlanner) chooseWay(ctx context.Context) error {
+func (p *planner) chooseWay(ctx context.Context) error {
 	if err := p.Run(ctx, p.checkNodes, p.locate, p.CheckPrograms); err != nil || p.Refused() {
 		return err
 	}
@@ -76,17 +76,17 @@ func isDisabled(r crm.Resource) bool {
 	return strings.EqualFold(r.Meta[targetRole], string(crm.RoleStopped))
 }
 
-func (p *adoptPlanner) runsAnywhere(s crm.State) bool {
+func (p *planner) runsAnywhere(s crm.State) bool {
 	return slices.ContainsFunc(p.CIB.NodeNames, func(node string) bool { return setup.RunsOn(s, p.Resource, node) })
 }
 
 // addRecheck appends the step that fails if the resource has run since the plan, or another adopt has begun. The consent does not cover
 // later commits.
-func (p *adoptPlanner) addRecheck() {
+func (p *planner) addRecheck() {
 	p.Add("check that "+p.Primitive.Clone+" is still disabled and stopped", "pgsqlms status", p.recheck)
 }
 
-func (p *adoptPlanner) recheck(ctx context.Context) error {
+func (p *planner) recheck(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	state, unread := p.Cluster.State(ctx)
 	if err := errors.Join(err, unread); err != nil {
@@ -106,7 +106,7 @@ func (p *adoptPlanner) recheck(ctx context.Context) error {
 }
 
 // checkVersions warns of agents that may not know how to rebuild their node. An agent that has not run since a reboot has published no version.
-func (p *adoptPlanner) checkVersions(ctx context.Context) error {
+func (p *planner) checkVersions(ctx context.Context) error {
 	versions, err := p.Cluster.PrivateOfAll(ctx, crm.VersionAttribute(p.Resource))
 	for _, node := range p.standbys() {
 		if own, theirs := versions[p.Node], versions[node]; own != "" && theirs != "" && theirs != own {
@@ -118,17 +118,17 @@ func (p *adoptPlanner) checkVersions(ctx context.Context) error {
 }
 
 // standbys returns the other nodes that may have data.
-func (p *adoptPlanner) standbys() []string {
+func (p *planner) standbys() []string {
 	return slices.DeleteFunc(p.CIB.DatabaseNodes(p.Resource), func(node string) bool { return node == p.Node })
 }
 
-func (p *adoptPlanner) isOnlyAdmitted() bool {
+func (p *planner) isOnlyAdmitted() bool {
 	return p.IsAdmitted() &&
 		!slices.ContainsFunc(p.standbys(), func(node string) bool { return !p.CIB.HasOldData(p.Primitive.Clone, node) })
 }
 
 // checkNodes checks that Pacemaker knows what runs on each node, and may promote this one.
-func (p *adoptPlanner) checkNodes(context.Context) error {
+func (p *planner) checkNodes(context.Context) error {
 	for _, n := range p.State.Nodes {
 		if !n.IsKnown() || n.Maintenance {
 			p.Checks.Fail("nodes", "", "PostgreSQL may run on "+n.Name+", which is unclean, pending or in maintenance",
@@ -157,7 +157,7 @@ func (p *adoptPlanner) checkNodes(context.Context) error {
 }
 
 // otherBan returns a constraint that keeps a role off a node, and that join does not remove; empty if there is none.
-func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
+func (p *planner) otherBan(node string, role crm.Role) string {
 	for _, l := range p.CIB.InEffect(p.State, p.Primitive) {
 		if l.Node == node && l.Score <= -crm.Infinity && slices.Contains([]crm.Role{"", crm.RoleStarted, role}, l.Role) && !crm.IsJoinBan(l.ID) {
 			return l.ID
@@ -168,7 +168,7 @@ func (p *adoptPlanner) otherBan(node string, role crm.Role) string {
 
 // handOver appends the changes in Pacemaker. The bans come first: without the record, nothing else keeps old data from a promotion.
 // admin_epoch is raised twice, since an absent node may have raised its own once without the others' knowledge.
-func (p *adoptPlanner) handOver(ctx context.Context) error {
+func (p *planner) handOver(ctx context.Context) error {
 	p.addRecheck()
 	p.AddAdminEpoch()
 	repairs := setup.ParametersOf(p.Primitive.Params).Repair != metadata.RepairOff
@@ -198,7 +198,7 @@ func (p *adoptPlanner) handOver(ctx context.Context) error {
 }
 
 // addNote appends the step by which pgsqlms history can name this run.
-func (p *adoptPlanner) addNote() {
+func (p *planner) addNote() {
 	notes := func() string {
 		return past.AdoptionNotes(append(past.Adoptions(p.CIB, p.Resource),
 			past.Adoption{Node: p.Node, Time: time.Now()}))
@@ -208,7 +208,7 @@ func (p *adoptPlanner) addNote() {
 }
 
 // downtime says when clients can commit again. A primary runs without a synchronous standby only if half of the nodes know it.
-func (p *adoptPlanner) downtime() string {
+func (p *planner) downtime() string {
 	connect := "Clients can connect once " + p.Node + " is promoted. "
 	switch {
 	case setup.ParametersOf(p.Primitive.Params).Sync != metadata.SyncPrefer:
@@ -220,7 +220,7 @@ func (p *adoptPlanner) downtime() string {
 }
 
 // finish plans what may be left once the resource is enabled.
-func (p *adoptPlanner) finish(ctx context.Context) {
+func (p *planner) finish(ctx context.Context) {
 	if p.CIB.NeedsJoin(p.Primitive) && p.ReadPlaces(ctx) {
 		p.Remember = p.CopyBlocks
 	}
@@ -244,7 +244,7 @@ func (p *adoptPlanner) finish(ctx context.Context) {
 }
 
 // addWaitForRecord appends the steps that wait for the primary and its first record, without which no node deletes its data.
-func (p *adoptPlanner) addWaitForRecord() {
+func (p *planner) addWaitForRecord() {
 	p.AddWaitForPrimary(p.Primitive.Params, p.CIB.MandatoryFollowers(p.Primitive))
 	until := func(ctx context.Context) (missing, fatal error) {
 		_, written, err := p.Cluster.Property(ctx, p.Resource)
@@ -258,7 +258,7 @@ func (p *adoptPlanner) addWaitForRecord() {
 }
 
 // banStandbys appends the steps that ban the nodes with old data, and returns those that are to be rebuilt.
-func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt []string) {
+func (p *planner) banStandbys(mayRebuild func(node string) bool) (rebuilt []string) {
 	for _, node := range p.standbys() {
 		if p.Primary() != "" && !p.CIB.HasOldData(p.Primitive.Clone, node) { // it has the new data
 			continue
@@ -287,7 +287,7 @@ func (p *adoptPlanner) banStandbys(mayRebuild func(node string) bool) (rebuilt [
 
 // addOnlyScore appends the step that makes this node the candidate. It also clears all failures, which could prevent its start, or the
 // probes that it needs to run without a standby.
-func (p *adoptPlanner) addOnlyScore() {
+func (p *planner) addOnlyScore() {
 	byHand := shell.Line("crm_resource", "--cleanup", "-r", p.Resource) + "\n" +
 		shell.Line("attrd_updater", "--name", crm.ScoreAttribute(p.Resource), "--update", strconv.Itoa(election.ScoreFirstStart)) +
 		"\n# on each other node, delete that attribute"
@@ -302,7 +302,7 @@ func (p *adoptPlanner) addOnlyScore() {
 	})
 }
 
-func (p *adoptPlanner) online(nodes []string) []string {
+func (p *planner) online(nodes []string) []string {
 	return slices.DeleteFunc(slices.Clone(nodes),
 		func(name string) bool { n, _ := p.State.Node(name); return !n.Online })
 }

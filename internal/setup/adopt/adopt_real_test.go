@@ -53,8 +53,8 @@ func withTable(t *testing.T) *instance {
 }
 
 // adoption returns the plan for a disabled resource, with c offline.
-func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
-	p := &adoptPlanner{Planner: i.Planner}
+func (i *instance) adoption(change func(*planner)) plan.Plan {
+	p := &planner{Planner: i.Planner}
 	p.Cluster = crm.New(i.t.TempDir(), nil) // without tools, so no other node has published anything
 	p.Primitive = crm.Resource{Name: "pgsqld", Clone: "db", Params: map[string]string{"repair": "rewind"},
 		Meta: map[string]string{targetRole: "Stopped"}}
@@ -70,21 +70,21 @@ func (i *instance) adoption(change func(*adoptPlanner)) plan.Plan {
 
 func TestRealAdoptRefuses(t *testing.T) {
 	i := withTable(t)
-	for found, change := range map[string]func(*adoptPlanner){
-		"is enabled": func(p *adoptPlanner) { clear(p.Primitive.Meta) },
-		"has not stopped": func(p *adoptPlanner) {
+	for found, change := range map[string]func(*planner){
+		"is enabled": func(p *planner) { clear(p.Primitive.Meta) },
+		"has not stopped": func(p *planner) {
 			p.State.Instances = []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted}}
 		},
-		"may run on c":     func(p *adoptPlanner) { p.State.Nodes[2].Unclean = true },
-		`--keep names "a"`: func(p *adoptPlanner) { p.o.Keep = []string{"a"} },
-		"bans a":           func(p *adoptPlanner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("rejoin", "a")} },
-		"by-rule bans a": func(p *adoptPlanner) {
+		"may run on c":     func(p *planner) { p.State.Nodes[2].Unclean = true },
+		`--keep names "a"`: func(p *planner) { p.o.Keep = []string{"a"} },
+		"bans a":           func(p *planner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("rejoin", "a")} },
+		"by-rule bans a": func(p *planner) {
 			p.State.Bans = []crm.Ban{{ID: "by-rule", Resource: "db", Node: "a", Score: -crm.Infinity}}
 		},
-		"apply_delay":       func(p *adoptPlanner) { p.Layout.StartOpts = "-c recovery_min_apply_delay=1h" },
-		"has no PG_VERSION": func(p *adoptPlanner) { p.o.DataDir = p.Root },
-		"has port":          func(p *adoptPlanner) { p.Layout.Port++ },
-		"without user data": func(p *adoptPlanner) { p.Layout = newInstance(t).Layout },
+		"apply_delay":       func(p *planner) { p.Layout.StartOpts = "-c recovery_min_apply_delay=1h" },
+		"has no PG_VERSION": func(p *planner) { p.o.DataDir = p.Root },
+		"has port":          func(p *planner) { p.Layout.Port++ },
+		"without user data": func(p *planner) { p.Layout = newInstance(t).Layout },
 	} {
 		assert.Contains(t, setuptest.RefusalsIn(i.adoption(change)), found)
 	}
@@ -97,17 +97,17 @@ func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
 		setuptest.CommandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`,
-		setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { p.o.Keep = []string{"b"} })))
-	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { clear(p.Primitive.Params) })),
+		setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.Keep = []string{"b"} })))
+	assert.NotContains(t, setuptest.CommandsIn(i.adoption(func(p *planner) { clear(p.Primitive.Params) })),
 		"rebuild-db")
 	assert.NotContains(t,
-		setuptest.CommandsIn(i.adoption(func(p *adoptPlanner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")} })), "db-on-b", "it stays kept")
+		setuptest.CommandsIn(i.adoption(func(p *planner) { p.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "b")} })), "db-on-b", "it stays kept")
 }
 
 func TestRealAdoptContinues(t *testing.T) {
 	i := withTable(t)
 	enabled := func(role crm.Role, bans ...crm.Location) string {
-		made := i.adoption(func(p *adoptPlanner) {
+		made := i.adoption(func(p *planner) {
 			clear(p.Primitive.Meta)
 			p.CIB.Locations, p.State.Instances = bans, []crm.Instance{{Resource: "pgsqld", Node: "a", Role: role}}
 		})
@@ -121,7 +121,7 @@ func TestRealAdoptContinues(t *testing.T) {
 	assert.Empty(t, enabled(crm.RolePromoted, setuptest.BanOf("kept", "b")))
 
 	i.CIB = adopting(t, crm.Join("db", "a").XML).CIB
-	assert.NotNil(t, i.adoption(func(p *adoptPlanner) { clear(p.Primitive.Meta) }).Remember, "the copy of the blocks")
+	assert.NotNil(t, i.adoption(func(p *planner) { clear(p.Primitive.Meta) }).Remember, "the copy of the blocks")
 }
 
 func TestRealAdoptUpdatesTheFunctionBeforeTheRebuilds(t *testing.T) {
@@ -238,7 +238,7 @@ func TestRealAdoptUsesTheArchiveOfTheClustersSettings(t *testing.T) {
 	require.NoError(t, os.WriteFile(i.Root+"/00000004.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
 	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "archive_mode = on", "archive_command = false"))
 	assert.Contains(t, fmt.Sprint(i.adoption(nil).Checks), "as Barman leaves it")
-	made := i.adoption(func(p *adoptPlanner) {
+	made := i.adoption(func(p *planner) {
 		p.Primitive.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
 	})
 	assert.NotContains(t, fmt.Sprint(made.Checks), "as Barman leaves it")
@@ -335,7 +335,7 @@ func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 	}
 	pauses()
 	assert.Contains(t, setuptest.RefusalsIn(i.adoption(nil)), "max_connections=150")
-	p := &adoptPlanner{Planner: i.Planner}
+	p := &planner{Planner: i.Planner}
 	_, fatal := p.resumeRecovery(t.Context())
 	require.ErrorContains(t, fatal, "max_connections=150")
 	i.Ctl("stop")
@@ -355,7 +355,7 @@ func TestRealAdoptNamesTheLogicalSlotsThatAnUpgradeLoses(t *testing.T) {
 	old.SQL("postgres",
 		"select pg_create_logical_replication_slot('feed', 'pgoutput'), pg_create_physical_replication_slot('standby')")
 	old.Ctl("stop")
-	p := &adoptPlanner{Planner: newInstance(t).Planner, oldDataDir: old.Layout.DataDir}
+	p := &planner{Planner: newInstance(t).Planner, oldDataDir: old.Layout.DataDir}
 	require.NoError(t, p.warnOfLostSlots(t.Context()))
 	require.Len(t, p.Checks, 1)
 	assert.Contains(t, p.Checks[0].Found, `are lost: ["feed"]`)

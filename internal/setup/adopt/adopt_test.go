@@ -25,10 +25,10 @@ func TestBarmansCommandForARecoveryIsRecognized(t *testing.T) {
 	}
 }
 
-func adopting(t *testing.T, constraints string) *adoptPlanner {
+func adopting(t *testing.T, constraints string) *planner {
 	cib, err := crm.ParseCIB(setuptest.AdoptionCIB("Stopped", "old", constraints))
 	require.NoError(t, err)
-	p := &adoptPlanner{Planner: setup.Planner{CIB: cib, Primitive: cib.Resources[0]}}
+	p := &planner{Planner: setup.Planner{CIB: cib, Primitive: cib.Resources[0]}}
 	p.Root, p.Node, p.Resource = t.TempDir(), "a", "pgsqld"
 	p.Cluster = crm.New(p.Root, nil)
 	return p
@@ -102,7 +102,8 @@ func TestAdoptWaitsForNoRebuildThatWillNotSucceed(t *testing.T) {
 	}
 	report(nodereport.RebuildRefused, 1)
 	watch := func() *rebuildWatch {
-		return &rebuildWatch{adoptPlanner: p, nodes: []string{"b"}, seen: p.failedRebuilds(t.Context()), failures: map[string]int{}}
+		return &rebuildWatch{planner: p, nodes: []string{"b"}, seen: p.failedRebuilds(t.Context()),
+			failures: map[string]int{}}
 	}
 	w := watch()
 	require.NoError(t, w.newFailure(t.Context()), "that is of an earlier run")

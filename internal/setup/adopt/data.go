@@ -20,7 +20,7 @@ import (
 )
 
 // locate finds the instance that the options name, and the parameters that have to change for it.
-func (p *adoptPlanner) locate(ctx context.Context) error {
+func (p *planner) locate(ctx context.Context) error {
 	old := p.Layout
 	p.changed, p.oldDataDir = map[string]string{}, old.DataDir
 	if p.o.BinDir != "" {
@@ -50,7 +50,7 @@ func (p *adoptPlanner) locate(ctx context.Context) error {
 }
 
 // checkNewData checks that the data can be the primary's. It also looks for signs of the wrong node or directory.
-func (p *adoptPlanner) checkNewData(ctx context.Context) error {
+func (p *planner) checkNewData(ctx context.Context) error {
 	const expected, todo = "the restored or upgraded data", "run the command on the node with that data; after an upgrade, add --pgdata DIRECTORY"
 	dir := p.Layout.DataDir
 	switch d := p.Data; {
@@ -84,13 +84,13 @@ func (p *adoptPlanner) checkNewData(ctx context.Context) error {
 }
 
 // clusterSettings returns those of `pgsqlms config`. The agent writes them before it starts the new data, unless it cannot parse them.
-func (p *adoptPlanner) clusterSettings() settings.List {
+func (p *planner) clusterSettings() settings.List {
 	list, _ := settings.Parse(p.Primitive.Params[metadata.Settings])
 	return list
 }
 
 // settingsAtStart returns the values with which the agent will start the new data: the cluster's, or else those of its files.
-func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (setup.Values, error) {
+func (p *planner) settingsAtStart(ctx context.Context, names ...string) (setup.Values, error) {
 	s, err := p.DB.Settings(ctx, names...)
 	if err == nil {
 		maps.Copy(s, p.clusterSettings())
@@ -98,7 +98,7 @@ func (p *adoptPlanner) settingsAtStart(ctx context.Context, names ...string) (se
 	return s, err
 }
 
-func (p *adoptPlanner) warnOfArchive(s setup.Values) {
+func (p *planner) warnOfArchive(s setup.Values) {
 	record, _ := p.PromotionRecord()
 	archives := !slices.Contains([]string{"", settings.ArchivingOff}, s["archive_command"])
 	if record.IsOfOtherSystem(p.Data.Control.SystemIdentifier) && (archives || s["restore_command"] != "") {
@@ -113,7 +113,7 @@ func (p *adoptPlanner) warnOfArchive(s setup.Values) {
 }
 
 // prepareInstance appends the steps that stop the instance, and make it one that the agent can start.
-func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
+func (p *planner) prepareInstance(ctx context.Context) error {
 	if err := p.Host().TakeFromService(ctx); err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func (p *adoptPlanner) prepareInstance(ctx context.Context) error {
 
 // addTargetRemoval appends the step that removes what a backup tool has written for the recovery. Barman's restore_command
 // delivers partial segments, which would replace a standby's own WAL.
-func (p *adoptPlanner) addTargetRemoval() {
+func (p *planner) addTargetRemoval() {
 	text, _ := p.Read(p.ResetEdit()) // the validation reports that error
 	set := func(names ...string) []string {
 		return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !conftext.Sets(text, name) })
@@ -146,7 +146,7 @@ func (p *adoptPlanner) addTargetRemoval() {
 
 // addSlotRemoval appends the step that removes the slot name which the agent has set on the node that was backed up. After a demotion,
 // two standbys would otherwise compete for that slot.
-func (p *adoptPlanner) addSlotRemoval() {
+func (p *planner) addSlotRemoval() {
 	reset := p.ResetEdit(diagnosis.SlotSetting)
 	text, _ := p.Read(reset) // the validation reports that error
 	if slot := conftext.ValueIn(strings.Split(text, "\n"), diagnosis.SlotSetting); query.IsMemberSlot(slot) && slot != query.MemberSlot(p.Node) {
@@ -162,7 +162,7 @@ func fetchesPartialWAL(restoreCommand string) bool {
 }
 
 // addLogName appends the step that renames the log file which init has chosen for an earlier version. pg_dropcluster deletes that one.
-func (p *adoptPlanner) addLogName(major, name string) {
+func (p *planner) addLogName(major, name string) {
 	text, _ := p.Read(plan.Edit{Path: p.Layout.ConfigFile}) // refresh reports these errors
 	found, _ := conftext.Cluster.Find(text)
 	old, wanted := conftext.ValueIn(found.Lines, "log_filename"), setup.DebianLogName(major, name)

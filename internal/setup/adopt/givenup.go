@@ -18,7 +18,7 @@ import (
 // This file has the warnings by which adopt says what it is about to give up.
 
 // warnOfOtherSystem warns of data that is no copy of the cluster's database. An older agent leaves the system identifier out of the record.
-func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
+func (p *planner) warnOfOtherSystem(context.Context) error {
 	record, _ := p.PromotionRecord()
 	stored, _ := recordfile.Of(p.Environ, p.Resource).Read()
 	known, found := cmp.Or(record.System, stored.System), p.Data.Control.SystemIdentifier
@@ -36,7 +36,7 @@ func (p *adoptPlanner) warnOfOtherSystem(context.Context) error {
 
 // warnOfLostSlots names the logical slots that the old data directory has, and the new one lacks. pg_upgrade drops those of
 // PostgreSQL 16 and older without a word.
-func (p *adoptPlanner) warnOfLostSlots(context.Context) error {
+func (p *planner) warnOfLostSlots(context.Context) error {
 	if p.oldDataDir == p.Layout.DataDir {
 		return nil
 	}
@@ -58,7 +58,7 @@ func (p *adoptPlanner) warnOfLostSlots(context.Context) error {
 }
 
 // walEnds returns where the WAL of each node ended when the resource was disabled. A node that was stopped before has published nothing.
-func (p *adoptPlanner) walEnds(ctx context.Context) map[string]wal.Position {
+func (p *planner) walEnds(ctx context.Context) map[string]wal.Position {
 	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.SelfTestAttribute(p.Resource)) // compareWAL names the nodes without an answer
 	reports, _ := nodereport.Decode[nodereport.SelfTest](values)
 	ends := map[string]wal.Position{}
@@ -72,7 +72,7 @@ func (p *adoptPlanner) walEnds(ctx context.Context) map[string]wal.Position {
 
 // compareWAL says which other nodes hold WAL that the data lacks: beyond at, where the data leaves the cluster's history, or outside that
 // history, as an old primary does after a forced failover.
-func (p *adoptPlanner) compareWAL(record election.Record, at wal.Position, ends map[string]wal.Position) {
+func (p *planner) compareWAL(record election.Record, at wal.Position, ends map[string]wal.Position) {
 	const check = "commits"
 	var found, unknown []string
 	for _, node := range p.standbys() {

@@ -25,7 +25,7 @@ import (
 const rebuildWait = 24 * time.Hour
 
 // addRebuilds appends the steps that have these nodes rebuilt, as far as they can run PostgreSQL now.
-func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
+func (p *planner) addRebuilds(ctx context.Context, all []string) {
 	var nodes []string
 	for _, node := range all {
 		if n, _ := p.State.Node(node); !n.Online || n.Standby {
@@ -38,7 +38,7 @@ func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
 	if len(nodes) == 0 {
 		return
 	}
-	w := &rebuildWatch{adoptPlanner: p, nodes: nodes, seen: p.failedRebuilds(ctx), failures: map[string]int{}}
+	w := &rebuildWatch{planner: p, nodes: nodes, seen: p.failedRebuilds(ctx), failures: map[string]int{}}
 	p.Steps = append(p.Steps, plan.Step{
 		Text: "wait for streaming on " + console.And(nodes) + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
 		Timeout: rebuildWait, Every: 2 * time.Second, Until: w.notRebuilt,
@@ -47,7 +47,7 @@ func (p *adoptPlanner) addRebuilds(ctx context.Context, all []string) {
 }
 
 // failedRebuilds returns the last report of each node whose rebuild has failed, now or in an earlier run.
-func (p *adoptPlanner) failedRebuilds(ctx context.Context) map[string]nodereport.Status {
+func (p *planner) failedRebuilds(ctx context.Context) map[string]nodereport.Status {
 	values, _ := p.Cluster.PrivateOfAll(ctx, nodereport.StatusAttribute(p.Resource)) // the wait ends without it, only later
 	decoded, _ := nodereport.Decode[nodereport.Status](values)
 	all := map[string]nodereport.Status{}
@@ -60,7 +60,7 @@ func (p *adoptPlanner) failedRebuilds(ctx context.Context) map[string]nodereport
 
 // rebuildWatch follows the rebuilds of some nodes.
 type rebuildWatch struct {
-	*adoptPlanner
+	*planner
 	nodes    []string
 	active   time.Time                    // when a node was last under repair
 	seen     map[string]nodereport.Status // the failure of each node that was counted last, or is older than this run

@@ -23,7 +23,7 @@ const checkRecovery = "recovery"
 
 // endRecovery appends the step that ends a recovery which pauses at its target. It refuses any other unfinished one: the agent would
 // start it as a standby, which replays past the target.
-func (p *adoptPlanner) endRecovery(ctx context.Context) error {
+func (p *planner) endRecovery(ctx context.Context) error {
 	targets, err := p.DB.Settings(ctx, datadir.RecoveryTargets...)
 	hasTarget := cmp.Or(slices.Collect(maps.Values(targets))...) != ""
 	has := func(name string) bool { return local.Exists(p.Layout.User, p.DB.Path(name)) }
@@ -56,7 +56,7 @@ func (p *adoptPlanner) endRecovery(ctx context.Context) error {
 
 // describeLimits returns the message for a replay that cannot go on, as when max_connections was raised after the backup. A backup
 // brings its own postgresql.auto.conf, which overrides the other files.
-func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
+func (p *planner) describeLimits(low map[string]int) (found, todo string) {
 	var needed []string
 	for _, name := range slices.Sorted(maps.Keys(low)) {
 		needed = append(needed, fmt.Sprintf("%s=%d", name, low[name]))
@@ -73,7 +73,7 @@ func (p *adoptPlanner) describeLimits(low map[string]int) (found, todo string) {
 
 // resumeRecovery is the condition that the recovery has ended. It resumes the replay whenever that pauses: an administrator may have
 // paused it before its target, where it then pauses again.
-func (p *adoptPlanner) resumeRecovery(ctx context.Context) (missing, fatal error) {
+func (p *planner) resumeRecovery(ctx context.Context) (missing, fatal error) {
 	missing = p.WithConn(ctx, func(conn *query.Conn) error {
 		report, err := conn.Report(ctx)
 		if err != nil || !report.InRecovery {

@@ -18,7 +18,7 @@ import (
 
 // leaveHistory says where the data forks from the record's history, and appends the step that gives it the newest timeline. The agent
 // starts it as a standby, which would otherwise follow a later timeline in the archive, or fail on it, or use its number again.
-func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
+func (p *planner) leaveHistory(ctx context.Context) error {
 	record, found := p.RecordOfData()
 	if !found && !p.CIB.HasOldData(p.Primitive.Clone, p.Node) { // an unfinished adopt on another node leaves the ban, and no record
 		return nil
@@ -51,7 +51,7 @@ func (p *adoptPlanner) leaveHistory(ctx context.Context) error {
 	return nil
 }
 
-func (p *adoptPlanner) reportFork(at wal.Position, latest wal.Timeline) {
+func (p *planner) reportFork(at wal.Position, latest wal.Timeline) {
 	const expected, todo = "that you do not need those commits", "otherwise choose another node, or restore with another target timeline"
 	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
 	switch at.Timeline {
@@ -72,7 +72,7 @@ const isolated = "-c listen_addresses= -c primary_conninfo= -c max_logical_repli
 
 // beginTimeline promotes the stopped instance at the end of its own timeline, and stops it again. PostgreSQL numbers the new timeline
 // after last, and after those in the archive.
-func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) error {
+func (p *planner) beginTimeline(ctx context.Context, last wal.Timeline) error {
 	control, err := p.DB.Control(ctx)
 	if err != nil {
 		return err
@@ -102,7 +102,7 @@ func (p *adoptPlanner) beginTimeline(ctx context.Context, last wal.Timeline) err
 	}
 }
 
-func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
+func (p *planner) promotePast(ctx context.Context, server *pg.Launched, own, last wal.Timeline) error {
 	err := awaitWhileRunning(ctx, server, func() error { return p.checkPromotable(ctx) })
 	for t := own + 1; t <= last && err == nil; t++ {
 		err = p.DB.SkipTimeline(ctx, t)
@@ -118,7 +118,7 @@ func (p *adoptPlanner) promotePast(ctx context.Context, server *pg.Launched, own
 
 // checkPromotable returns an error until the server is in standby mode. It uses no connection, because after a crash a standby may
 // accept none without a primary.
-func (p *adoptPlanner) checkPromotable(ctx context.Context) error {
+func (p *planner) checkPromotable(ctx context.Context) error {
 	started := p.DB.PostmasterStatus() == pg.StatusStandby
 	control, err := p.DB.Control(ctx)
 	if err == nil && (!started || control.State != datadir.StateArchiveRecovery) {

@@ -22,8 +22,8 @@ import (
 	"pgsqlms/internal/shell"
 )
 
-// leavePlanner plans `pgsqlms leave`.
-type leavePlanner struct {
+// planner plans `pgsqlms leave`.
+type planner struct {
 	setup.Planner
 
 	deletion crm.Deletion
@@ -32,12 +32,12 @@ type leavePlanner struct {
 	liveCIB  bool   // Pacemaker has answered
 }
 
-// Leave plans what undoes Init and Join. While the cluster has the resource, that begins on the primary, which becomes a single server
+// Plan plans what undoes init and join. While the cluster has the resource, that begins on the primary, which becomes a single server
 // under systemd. Afterwards it only cleans up the other nodes. An empty name means that of an unfinished run, or the only resource.
-func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
+func Plan(ctx context.Context, m local.Machine, resource string) (plan.Plan, error) {
 	ctx, cancel := context.WithTimeout(ctx, setup.PlanWait)
 	defer cancel()
-	p := &leavePlanner{}
+	p := &planner{}
 	p.Machine, p.Resource, p.IgnoresFencing = m, resource, true
 	var err error
 	p.CIB, err = m.Cluster.CIB(ctx)
@@ -64,7 +64,7 @@ func Leave(ctx context.Context, m local.Machine, resource string) (plan.Plan, er
 }
 
 // checkLeaving checks that this node has the cluster's data, and that the resource can be deleted on all nodes.
-func (p *leavePlanner) checkLeaving(context.Context) error {
+func (p *planner) checkLeaving(context.Context) error {
 	if !p.FindResource(p.Resource) { // again, for the parameters on this node
 		return fmt.Errorf("the resource %s has just been deleted; to do: run the command again", p.Resource)
 	}
@@ -107,12 +107,12 @@ func notAllOnline(s crm.State) error {
 }
 
 // deleted returns the names of the primitives that are deleted.
-func (p *leavePlanner) deleted() []string {
+func (p *planner) deleted() []string {
 	return append([]string{p.Resource}, p.deletion.VirtualIPs...)
 }
 
 // notPrimary returns an error unless this node is the only primary, has the virtual IPs, and is not losing either.
-func (p *leavePlanner) notPrimary(s crm.State) error {
+func (p *planner) notPrimary(s crm.State) error {
 	if promoted := s.Promoted(p.Resource); !slices.Equal(promoted, []string{p.Node}) {
 		return fmt.Errorf("%s is not the primary (promoted: %s)", p.Node, console.OrNone(promoted))
 	}
@@ -125,7 +125,7 @@ func (p *leavePlanner) notPrimary(s crm.State) error {
 }
 
 // findService checks that the distribution has a service that starts the instance as Pacemaker does.
-func (p *leavePlanner) findService(ctx context.Context) error {
+func (p *planner) findService(ctx context.Context) error {
 	if !p.ReadPlaces(ctx) {
 		return nil
 	}
@@ -148,7 +148,7 @@ func (p *leavePlanner) findService(ctx context.Context) error {
 	return err
 }
 
-func (p *leavePlanner) findAddresses(context.Context) error {
+func (p *planner) findAddresses(context.Context) error {
 	for _, name := range p.deletion.VirtualIPs {
 		ip, netmask, nic := p.CIB.VirtualIP(name, p.Node)
 		a, err := netip.ParseAddr(ip)
@@ -169,7 +169,7 @@ func (p *leavePlanner) findAddresses(context.Context) error {
 }
 
 // takeFromPacemaker appends the steps that stop all instances, and delete the resource.
-func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
+func (p *planner) takeFromPacemaker(ctx context.Context) (err error) {
 	clone, firstDown := p.Primitive.Clone, 0
 	id := crm.LeaveID(clone, p.Node)
 	if !p.CIB.IsStoppedForLeave(clone, p.Node) {
@@ -193,7 +193,7 @@ func (p *leavePlanner) takeFromPacemaker(ctx context.Context) (err error) {
 }
 
 // warnOfOutsiders names the receivers of WAL that are no nodes, and use their role.
-func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
+func (p *planner) warnOfOutsiders(ctx context.Context, conn *query.Conn) error {
 	senders, err := conn.WALSenders(ctx)
 	for _, s := range senders {
 		if s.User == query.ReplicationRole && !slices.Contains(p.CIB.NodeNames, s.Name) {
@@ -206,7 +206,7 @@ func (p *leavePlanner) warnOfOutsiders(ctx context.Context, conn *query.Conn) er
 
 // confirmPrimary checks that this node is the primary while no other can become one. Only then does the constraint ban all nodes, so
 // that form of it proves to a later run that this node has every commit. The record does not, because a switchover writes it late.
-func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
+func (p *planner) confirmPrimary(ctx context.Context) error {
 	now, err := p.Cluster.State(ctx)
 	if err = cmp.Or(err, notAllOnline(now), p.notPrimary(now)); err == nil {
 		return nil
@@ -219,7 +219,7 @@ func (p *leavePlanner) confirmPrimary(ctx context.Context) error {
 var errBanRemoved = errors.New("the constraint was removed meanwhile, so another node may have been promoted")
 
 // notStopped is the condition that the instances and the virtual IPs are known to be stopped on all nodes.
-func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
+func (p *planner) notStopped(ctx context.Context) (missing, fatal error) {
 	if cib, err := p.Cluster.CIB(ctx); err == nil && !cib.IsStoppedForLeave(p.Primitive.Clone, p.Node) {
 		return nil, errBanRemoved
 	}
@@ -236,7 +236,7 @@ func (p *leavePlanner) notStopped(ctx context.Context) (missing, fatal error) {
 }
 
 // deleteResource stores what a later run needs of the resource, and deletes it.
-func (p *leavePlanner) deleteResource(ctx context.Context) error {
+func (p *planner) deleteResource(ctx context.Context) error {
 	cib, err := p.Cluster.CIB(ctx)
 	standby, unread := p.DB.StandbySignal()
 	switch id := crm.LeaveID(p.Primitive.Clone, p.Node); {
@@ -258,12 +258,12 @@ func (p *leavePlanner) deleteResource(ctx context.Context) error {
 }
 
 // isShared reports whether the cluster has another resource of this agent.
-func (p *leavePlanner) isShared() bool {
+func (p *planner) isShared() bool {
 	return slices.ContainsFunc(p.CIB.Resources, func(r crm.Resource) bool { return r.Name != p.Resource })
 }
 
 // adviseDestroy says how fencing ends. systemd stops sbd right after Pacemaker, while pcs can take so long that the watchdog fires.
-func (p *leavePlanner) adviseDestroy(context.Context) error {
+func (p *planner) adviseDestroy(context.Context) error {
 	if len(p.CIB.NodeNames) == 0 || p.isShared() {
 		return nil
 	}

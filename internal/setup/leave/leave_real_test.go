@@ -39,7 +39,7 @@ func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 	i := newInstance(t)
 	liveCIB := false
 	starts := func(note leaveNote) bool {
-		p := &leavePlanner{Planner: i.Planner, note: note, liveCIB: liveCIB}
+		p := &planner{Planner: i.Planner, note: note, liveCIB: liveCIB}
 		require.NoError(t, p.startIfLastPrimary(t.Context()))
 		return len(p.Steps) > 0
 	}
@@ -71,7 +71,7 @@ func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 	i := newInstance(t)
 	require.NoError(t, here.Configure(i.Layout.ConfigFile, "synchronous_standby_names = n2"))
 	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
-	require.NoError(t, (&leavePlanner{Planner: i.Planner}).endSynchronous(t.Context()))
+	require.NoError(t, (&planner{Planner: i.Planner}).endSynchronous(t.Context()))
 	assert.NotContains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "pgsqlms")
 	assert.Contains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "work_mem")
 	i.Ctl("start")

@@ -18,8 +18,8 @@ import (
 )
 
 // leaving returns a planner on n1, the primary.
-func leaving(t *testing.T, constraints string) *leavePlanner {
-	p := &leavePlanner{Planner: setup.Planner{Builder: setuptest.NewBuilder(t)}}
+func leaving(t *testing.T, constraints string) *planner {
+	p := &planner{Planner: setup.Planner{Builder: setuptest.NewBuilder(t)}}
 	var err error
 	p.CIB, err = crm.ParseCIB(setuptest.CIBWith(constraints))
 	require.NoError(t, err)
@@ -86,19 +86,19 @@ func TestLeaveDeletesOnlyTheResourceOfAStoppedPrimary(t *testing.T) {
 func TestAStoppedClusterIsNotTakenForADestroyedOne(t *testing.T) {
 	root := t.TempDir()
 	m := local.Machine{Root: root, Cluster: crm.New(root, nil)}
-	found, err := Leave(t.Context(), m, "")
+	found, err := Plan(t.Context(), m, "")
 	require.NoError(t, err)
 	assert.False(t, found.Refused())
 	assert.Empty(t, found.Steps)
 
 	setuptest.Write(t, root+crm.CIBFile, setuptest.CIBWith(""))
 	for _, name := range []string{"", "mistyped"} {
-		found, err = Leave(t.Context(), m, name)
+		found, err = Plan(t.Context(), m, name)
 		require.NoError(t, err)
 		assert.True(t, found.Refused(), name)
 	}
 	setuptest.Write(t, root+crm.CIBFile, "damaged")
-	_, err = Leave(t.Context(), m, "")
+	_, err = Plan(t.Context(), m, "")
 	assert.Error(t, err)
 }
 
@@ -170,11 +170,11 @@ func TestAnUnfinishedLeaveIsNotOverlooked(t *testing.T) {
 	p := leaving(t, "")
 	p.Resource = "second"
 	setuptest.Write(t, p.noteFile().Path, "damaged")
-	_, err := Leave(t.Context(), p.Machine, "")
+	_, err := Plan(t.Context(), p.Machine, "")
 	require.ErrorContains(t, err, "second.leave", "the remaining resource is not chosen")
 
 	setuptest.FakeTool(t, p.Root+"/cibadmin", "<cib><configuration/></cib>")
-	found, err := Leave(t.Context(), p.Machine, "second-clone")
+	found, err := Plan(t.Context(), p.Machine, "second-clone")
 	require.NoError(t, err)
 	require.True(t, found.Refused())
 	assert.Equal(t, "pgsqlms leave --resource second", found.Checks[0].ToDo)

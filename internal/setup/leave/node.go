@@ -37,11 +37,11 @@ type leaveNote struct {
 
 const noteSuffix = ".leave"
 
-func (p *leavePlanner) noteFile() plan.Edit {
+func (p *planner) noteFile() plan.Edit {
 	return plan.Edit{Path: filepath.Join(p.Root, recordfile.DefaultDir, p.Resource+noteSuffix), Root: true, Mode: 0o600}
 }
 
-func (p *leavePlanner) storeNote(ctx context.Context) error {
+func (p *planner) storeNote(ctx context.Context) error {
 	control, err := p.DB.Control(ctx)
 	if err != nil {
 		return err
@@ -59,7 +59,7 @@ func (p *leavePlanner) storeNote(ctx context.Context) error {
 }
 
 // decode reads a file of JSON, unless it is missing.
-func decode[T leaveNote | setup.BlockCopy](p *leavePlanner, file plan.Edit, into *T) error {
+func decode[T leaveNote | setup.BlockCopy](p *planner, file plan.Edit, into *T) error {
 	text, err := p.Read(file)
 	if text != "" {
 		err = json.Unmarshal([]byte(text), into)
@@ -71,7 +71,7 @@ func decode[T leaveNote | setup.BlockCopy](p *leavePlanner, file plan.Edit, into
 }
 
 // deletedWith returns the resources that the CIB lacks, and of which this node has a file with one of the suffixes.
-func (p *leavePlanner) deletedWith(suffixes ...string) (names []string) {
+func (p *planner) deletedWith(suffixes ...string) (names []string) {
 	files, _ := filepath.Glob(filepath.Join(p.Root, recordfile.DefaultDir, "*")) // only a malformed pattern fails
 	for _, path := range files {
 		name := strings.TrimSuffix(filepath.Base(path), filepath.Ext(path))
@@ -83,15 +83,15 @@ func (p *leavePlanner) deletedWith(suffixes ...string) (names []string) {
 }
 
 // unfinished returns a resource that an interrupted run on this node has deleted, or "".
-func (p *leavePlanner) unfinished() string { return cmp.Or(p.deletedWith(noteSuffix)...) }
+func (p *planner) unfinished() string { return cmp.Or(p.deletedWith(noteSuffix)...) }
 
 // remains returns the deleted resources that this node has yet to leave.
-func (p *leavePlanner) remains() []string {
+func (p *planner) remains() []string {
 	return p.deletedWith(noteSuffix, filepath.Ext(p.BlockCopyFile().Path))
 }
 
 // chooseRemains finds the name of a deleted resource by this node's files, unless it is known.
-func (p *leavePlanner) chooseRemains(context.Context) error {
+func (p *planner) chooseRemains(context.Context) error {
 	if p.Resource != "" {
 		return nil
 	}
@@ -105,7 +105,7 @@ func (p *leavePlanner) chooseRemains(context.Context) error {
 }
 
 // finishLeaving plans what is left on this node once the resource is deleted.
-func (p *leavePlanner) finishLeaving(ctx context.Context) error {
+func (p *planner) finishLeaving(ctx context.Context) error {
 	var blocks setup.BlockCopy
 	if err := errors.Join(decode(p, p.noteFile(), &p.note), decode(p, p.BlockCopyFile(), &blocks)); err != nil {
 		return err
@@ -128,7 +128,7 @@ func (p *leavePlanner) finishLeaving(ctx context.Context) error {
 	return p.Run(ctx, p.CheckPrograms, p.startIfLastPrimary, p.cleanUp)
 }
 
-func (p *leavePlanner) startIfLastPrimary(ctx context.Context) error {
+func (p *planner) startIfLastPrimary(ctx context.Context) error {
 	standby, err := p.DB.StandbySignal()
 	if err == nil && !standby {
 		control, err := p.DB.Control(ctx)
@@ -155,7 +155,7 @@ const syncSetting = "synchronous_standby_names"
 var agentsSettings = []string{syncSetting, "synchronized_standby_slots", "primary_slot_name", setup.ConninfoSetting}
 
 // startAlone appends the steps that start the last primary under systemd, and drop what served its standbys.
-func (p *leavePlanner) startAlone(ctx context.Context) error {
+func (p *planner) startAlone(ctx context.Context) error {
 	firstDown, reset := len(p.Steps), p.ResetEdit(agentsSettings...)
 	p.Add("turn synchronous replication off, and "+reset.Text, reset.Shown+"\n# if another file sets "+syncSetting+", set it to '' there", p.endSynchronous)
 	err := p.Host().GiveToService(ctx, p.unit, p.note.Addresses)
@@ -181,7 +181,7 @@ func (p *leavePlanner) startAlone(ctx context.Context) error {
 }
 
 // endSynchronous removes the agent's settings, and overrides a list of the administrator's, for which all commits would wait.
-func (p *leavePlanner) endSynchronous(ctx context.Context) error {
+func (p *planner) endSynchronous(ctx context.Context) error {
 	e := p.ResetEdit()
 	e.Change = func(old string) (string, error) {
 		return settings.WithoutNotes(conftext.Without(old, agentsSettings...)), nil
@@ -199,7 +199,7 @@ func (p *leavePlanner) endSynchronous(ctx context.Context) error {
 }
 
 // cleanUp appends the steps that undo the changes to this node's files. What clients rely on stays.
-func (p *leavePlanner) cleanUp(ctx context.Context) error {
+func (p *planner) cleanUp(ctx context.Context) error {
 	forStandbys := []string{setup.ConninfoSetting, "wal_keep_size", "wal_keep_segments", "wal_retrieve_retry_interval"}
 	p.AddEdit(p.unblockEdit(p.Layout.ConfigFile, strings.Join(forStandbys, ", "), func(line string) bool { return conftext.Without(line+"\n", forStandbys...) == "" }))
 	p.AddEdit(p.unblockEdit(p.Layout.HBAFile, "the rules for "+query.ReplicationRole, func(line string) bool {
@@ -218,7 +218,7 @@ func (p *leavePlanner) cleanUp(ctx context.Context) error {
 }
 
 // unblockEdit returns the edit that removes some lines from the cluster's block, and the marks of all blocks.
-func (p *leavePlanner) unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
+func (p *planner) unblockEdit(path, what string, goes func(line string) bool) plan.Edit {
 	text := "remove " + what + " from the block of pgsqlms, and keep all other lines"
 	return plan.Edit{Text: text, Path: path, Mode: 0o600, Shown: "# in " + shell.Word(path) + ", " + text, Change: func(old string) (string, error) {
 		found, err := conftext.Cluster.Find(old)
