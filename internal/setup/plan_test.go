@@ -247,7 +247,8 @@ func TestNewPasswordsSuitTheRulesForTheClients(t *testing.T) {
 
 func TestANewDataDirectoryKeepsTheOtherStartOptions(t *testing.T) {
 	for options, want := range map[string]string{
-		"": "", "-c 'config_file=/a b'": "", "-N 5 --config-file=/a -i": "-N 5 -i", "-cconfig_file=/a -c 'x=1 2'": "-c 'x=1 2'",
+		"": "", "-c 'config_file=/a b'": "", "-N 5 --config-file=/a -i": "-N 5 -i",
+		"-cconfig_file=/a -c 'x=1 2'": "-c 'x=1 2'",
 	} {
 		got, err := WithoutConfigFile(options)
 		require.NoError(t, err)

@@ -94,7 +94,8 @@ func TestRealAdoptRefuses(t *testing.T) {
 
 func TestRealAdoptBansOldDataBeforeItResetsTheRecord(t *testing.T) {
 	i := withTable(t)
-	assert.Regexp(t, `(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
+	assert.Regexp(t,
+		`(?s)admin_epoch\+\+.*rebuild-db-on-b.*rebuild-db-on-c.*--name pgsqlms-pgsqld.*admin_epoch\+\+.*--refresh.*target-role.*--refresh -r pgsqld -N b`,
 		setuptest.CommandsIn(i.adoption(nil)))
 	assert.Regexp(t, `(?s)kept-db-on-b.*rebuild-db-on-c`,
 		setuptest.CommandsIn(i.adoption(func(p *planner) { p.o.Keep = []string{"b"} })))
@@ -167,7 +168,8 @@ func TestRealAdoptRefusesAnUnfinishedRecovery(t *testing.T) {
 func TestRealAdoptRemovesTheSlotNameOfAnotherNode(t *testing.T) {
 	i := withTable(t)
 	for slot, removed := range map[string]bool{"pgsqlms_c": true, "pgsqlms_a": false, "by_hand": false} {
-		require.NoError(t, os.WriteFile(i.DB.Path(setup.AutoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
+		require.NoError(t,
+			os.WriteFile(i.DB.Path(setup.AutoConfigName), []byte("primary_slot_name = '"+slot+"'\n"), 0o600))
 		assert.Equal(t, removed, strings.Contains(setuptest.CommandsIn(i.adoption(nil)), "sets primary_slot_name"),
 			slot)
 	}
@@ -187,16 +189,20 @@ func TestRealAdoptLeavesTheTimelinesOfARestore(t *testing.T) {
 	for want, archived := range map[int][]int{4: nil, 5: {2, 3, 4}} {
 		i, fork := keptAfterRestore(t)
 		for _, timeline := range archived {
-			require.NoError(t, os.WriteFile(fmt.Sprintf("%s/%08X.history", i.Root, timeline), []byte("1\t"+fork+"\trestore\n"), 0o644))
+			require.NoError(t,
+				os.WriteFile(fmt.Sprintf("%s/%08X.history", i.Root, timeline), []byte("1\t"+fork+"\trestore\n"), 0o644))
 		}
 		require.NoError(t, here.Configure(i.Layout.ConfigFile, "restore_command = 'cp "+i.Root+"/%f %p'"))
 		require.NoError(t, i.DB.SetStandby(t.Context()))
 		if archived != nil {
-			require.Error(t, here.Tool("pg_ctl", "start", "-D", i.Layout.DataDir, "-l", i.Root+"/log"), "it cannot follow the archive")
+			require.Error(t, here.Tool("pg_ctl", "start", "-D", i.Layout.DataDir, "-l", i.Root+"/log"),
+				"it cannot follow the archive")
 		}
 		made := i.adoption(nil)
-		assert.Contains(t, fmt.Sprint(made.Checks), "at "+fork+" on timeline 1; all later timelines, up to 3, are given up")
-		n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+		assert.Contains(t, fmt.Sprint(made.Checks),
+			"at "+fork+" on timeline 1; all later timelines, up to 3, are given up")
+		n := slices.IndexFunc(made.Steps,
+			func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
 		require.Positive(t, n)
 		for range 2 { // the second run changes nothing
 			require.NoError(t, made.Steps[n].Do(t.Context(), nil))
@@ -220,8 +226,9 @@ func TestRealAdoptKnowsTheTimelineOfAPausedRecovery(t *testing.T) {
 	from.Ctl("promote")
 	from.SQL("postgres", "select pg_create_restore_point('target')")
 	from.Ctl("stop")
-	require.NoError(t, here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'", "recovery_target_name = 'target'",
-		"restore_command = 'cp "+from.DB.Path("pg_wal")+"/%f %p'"))
+	require.NoError(t,
+		here.Configure(i.Layout.ConfigFile, "unix_socket_directories = '"+i.Root+"'", "recovery_target_name = 'target'",
+			"restore_command = 'cp "+from.DB.Path("pg_wal")+"/%f %p'"))
 	i.Ctl("start")
 	i.SQL("postgres",
 		"set statement_timeout = '1min'; do $$begin while not pg_is_wal_replay_paused() loop perform pg_sleep(0.1); end loop; end$$")
@@ -242,7 +249,8 @@ func TestRealAdoptUsesTheArchiveOfTheClustersSettings(t *testing.T) {
 		p.Primitive.Params["settings"] = "archive_command=true 'restore_command=cp " + i.Root + "/%f %p'"
 	})
 	assert.NotContains(t, fmt.Sprint(made.Checks), "as Barman leaves it")
-	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+	n := slices.IndexFunc(made.Steps,
+		func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
 	require.Positive(t, n)
 	require.NoError(t, made.Steps[n].Do(t.Context(), nil))
 	require.NoError(t, i.LookAtData(t.Context()))
@@ -255,7 +263,8 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 	clear(i.CIB.Properties)
 	i.CIB.Locations = []crm.Location{setuptest.BanOf("kept", "a")}
 	require.NoError(t, os.WriteFile(i.Root+"/00000002.history", []byte("1\t"+fork+"\trestore\n"), 0o644))
-	require.NoError(t, here.Configure(i.Layout.ConfigFile, "max_prepared_transactions = 1\nrestore_command = 'cp "+i.Root+"/%f %p'"))
+	require.NoError(t,
+		here.Configure(i.Layout.ConfigFile, "max_prepared_transactions = 1\nrestore_command = 'cp "+i.Root+"/%f %p'"))
 	i.Ctl("start")
 	i.SQL("postgres", "create unlogged table cache ()")
 	i.SQL("postgres", `begin; do $$begin for n in 1..100 loop begin insert into t default values; exception when others then null; end; end loop; end$$;
@@ -266,7 +275,8 @@ func TestRealAdoptLeavesTheTimelineOfAnUnfinishedRestore(t *testing.T) {
 
 	made := i.adoption(nil)
 	assert.Contains(t, fmt.Sprint(made.Checks), "empties all unlogged tables")
-	n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 1") })
+	n := slices.IndexFunc(made.Steps,
+		func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 1") })
 	require.Positive(t, n, setuptest.RefusalsIn(made))
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -284,7 +294,8 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 		}
 		from.Ctl("start")
 		require.NoError(t, os.RemoveAll(i.Layout.DataDir))
-		require.NoError(t, here.Tool("pg_basebackup", "-h", from.Root, "-D", i.Layout.DataDir, "-c", "fast", "--no-sync"))
+		require.NoError(t,
+			here.Tool("pg_basebackup", "-h", from.Root, "-D", i.Layout.DataDir, "-c", "fast", "--no-sync"))
 		if here.Major >= 13 {
 			require.NoError(t, here.Tool("pg_verifybackup", i.Layout.DataDir))
 		}
@@ -297,7 +308,8 @@ func TestRealAdoptTakesABaseBackup(t *testing.T) {
 		made := i.adoption(nil)
 		require.Empty(t, setuptest.RefusalsIn(made))
 		i.Ctl("stop")
-		n := slices.IndexFunc(made.Steps, func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
+		n := slices.IndexFunc(made.Steps,
+			func(s plan.Step) bool { return strings.HasPrefix(s.Text, "begin a timeline after 3") })
 		require.Positive(t, n)
 		require.NoError(t, made.Steps[n].Do(t.Context(), nil))
 		i.Ctl("start")
@@ -345,7 +357,8 @@ func TestRealAdoptTellsARaisedLimitFromTheTarget(t *testing.T) {
 	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "max_connections = 150"))
 	pauses()
 	require.Empty(t, setuptest.RefusalsIn(i.adoption(nil)))
-	require.Eventually(t, func() bool { missing, _ := p.resumeRecovery(t.Context()); return missing == nil }, time.Minute, 10*time.Millisecond)
+	require.Eventually(t, func() bool { missing, _ := p.resumeRecovery(t.Context()); return missing == nil },
+		time.Minute, 10*time.Millisecond)
 }
 
 func TestRealAdoptNamesTheLogicalSlotsThatAnUpgradeLoses(t *testing.T) {

@@ -55,12 +55,14 @@ func (p *planner) checkNewData(ctx context.Context) error {
 	dir := p.Layout.DataDir
 	switch d := p.Data; {
 	case d.IsVacant() || d.Contents == setup.ForeignData:
-		p.Checks.Fail(setup.DataCheck, "", dir+" has no usable data: "+cmp.Or(d.Why, "it is empty, or an unfinished copy"),
+		p.Checks.Fail(setup.DataCheck, "",
+			dir+" has no usable data: "+cmp.Or(d.Why, "it is empty, or an unfinished copy"),
 			expected, todo)
 	case d.Contents == setup.UnusedData:
 		p.Checks.Fail(setup.DataCheck, "", dir+" has an instance without user data", expected, todo)
 	case d.Standby:
-		p.Checks.Warn(setup.DataCheck, "", dir+" has a standby, which may lack commits, and replays all WAL that it finds",
+		p.Checks.Warn(setup.DataCheck, "",
+			dir+" has a standby, which may lack commits, and replays all WAL that it finds",
 			expected, "make sure that this is the right node")
 	default:
 		p.Checks.Pass(setup.DataCheck, "", dir+" becomes the primary's data")
@@ -74,7 +76,8 @@ func (p *planner) checkNewData(ctx context.Context) error {
 			"correct it in "+p.Layout.ConfigFile)
 	}
 	if s.Number("recovery_min_apply_delay") > 0 {
-		p.Checks.Fail(setup.DataCheck, "", "recovery_min_apply_delay is set", "no delay: a delayed standby is never promoted",
+		p.Checks.Fail(setup.DataCheck, "", "recovery_min_apply_delay is set",
+			"no delay: a delayed standby is never promoted",
 			"remove that setting; the instance then replays all its WAL")
 	}
 	if err == nil {

@@ -40,7 +40,8 @@ func (p *planner) addRebuilds(ctx context.Context, all []string) {
 	}
 	w := &rebuildWatch{planner: p, nodes: nodes, seen: p.failedRebuilds(ctx), failures: map[string]int{}}
 	p.Steps = append(p.Steps, plan.Step{
-		Text: "wait for streaming on " + console.And(nodes) + "; an interruption does not stop the clones", ByHand: "pgsqlms status",
+		Text:    "wait for streaming on " + console.And(nodes) + "; an interruption does not stop the clones",
+		ByHand:  "pgsqlms status",
 		Timeout: rebuildWait, Every: 2 * time.Second, Until: w.notRebuilt,
 		Do: plan.WithoutProgress(func(context.Context) error { w.active = time.Now(); return nil }),
 	})
@@ -78,7 +79,8 @@ func (w *rebuildWatch) newFailure(ctx context.Context) error {
 		}
 		w.seen[node] = status
 		if w.failures[node]++; status.Code == nodereport.RebuildRefused || w.failures[node] > 1 {
-			return fmt.Errorf("%s is the primary, but %s is %s", w.Node, node, strings.ReplaceAll(status.Text, "on this node", "on "+node))
+			return fmt.Errorf("%s is the primary, but %s is %s", w.Node, node,
+				strings.ReplaceAll(status.Text, "on this node", "on "+node))
 		}
 	}
 	return nil

@@ -61,7 +61,8 @@ func (p *planner) describeLimits(low map[string]int) (found, todo string) {
 	for _, name := range slices.Sorted(maps.Keys(low)) {
 		needed = append(needed, fmt.Sprintf("%s=%d", name, low[name]))
 	}
-	file, restart := p.DB.Path(setup.AutoConfigName), []string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
+	file, restart := p.DB.Path(setup.AutoConfigName),
+		[]string{p.Layout.Program("pg_ctl"), "restart", "-D", p.Layout.DataDir}
 	restartLine := shell.As(p.Layout.User.Name, restart...)
 	if major, name := p.DebianName(p.Layout); major != "" {
 		restartLine = shell.Line("pg_ctlcluster", major, name, "restart")

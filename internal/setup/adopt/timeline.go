@@ -44,15 +44,17 @@ func (p *planner) leaveHistory(ctx context.Context) error {
 	}
 	p.addRecheck()
 	p.Steps = append(p.Steps, plan.Step{
-		Text: fmt.Sprintf("begin a timeline after %d, unless the data has one by then", last), Timeout: plan.ShutdownWait,
-		ByHand: "# start PostgreSQL as a standby with " + isolated + "current, promote it, and stop it",
-		Do:     plan.WithoutProgress(func(ctx context.Context) error { return p.beginTimeline(ctx, last) }),
+		Text:    fmt.Sprintf("begin a timeline after %d, unless the data has one by then", last),
+		Timeout: plan.ShutdownWait,
+		ByHand:  "# start PostgreSQL as a standby with " + isolated + "current, promote it, and stop it",
+		Do:      plan.WithoutProgress(func(ctx context.Context) error { return p.beginTimeline(ctx, last) }),
 	})
 	return nil
 }
 
 func (p *planner) reportFork(at wal.Position, latest wal.Timeline) {
-	const expected, todo = "that you do not need those commits", "otherwise choose another node, or restore with another target timeline"
+	const expected, todo = "that you do not need those commits",
+		"otherwise choose another node, or restore with another target timeline"
 	fork := fmt.Sprintf("the data leaves the cluster's history at %s on timeline %d", at.LSN, at.Timeline)
 	switch at.Timeline {
 	case latest:
@@ -62,7 +64,8 @@ func (p *planner) reportFork(at wal.Position, latest wal.Timeline) {
 			fmt.Sprintf("the data shares no recorded timeline with the cluster, which has reached timeline %d", latest),
 			expected, todo)
 	default:
-		p.Checks.Warn(setup.HistoryCheck, "", fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
+		p.Checks.Warn(setup.HistoryCheck, "",
+			fmt.Sprintf("%s; all later timelines, up to %d, are given up", fork, latest),
 			expected, todo)
 	}
 }

@@ -70,7 +70,8 @@ func TestRealOnlyTheLastPrimaryIsGivenToItsService(t *testing.T) {
 func TestRealASingleServerCommitsAndKeepsWhatIsTheUsers(t *testing.T) {
 	i := newInstance(t)
 	require.NoError(t, here.Configure(i.Layout.ConfigFile, "synchronous_standby_names = n2"))
-	require.NoError(t, here.Configure(i.DB.Path(setup.AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
+	require.NoError(t,
+		here.Configure(i.DB.Path(setup.AutoConfigName), "pgsqlms.settings = 'work_mem=5MB'", "work_mem = 5MB"))
 	require.NoError(t, (&planner{Planner: i.Planner}).endSynchronous(t.Context()))
 	assert.NotContains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "pgsqlms")
 	assert.Contains(t, setuptest.ContentOf(t, i.ResetEdit().Path), "work_mem")

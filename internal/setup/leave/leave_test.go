@@ -26,7 +26,8 @@ func leaving(t *testing.T, constraints string) *planner {
 	p.Primitive, p.Cluster, p.DB = p.CIB.Resources[0], crm.New(p.Root, nil), pg.New(p.Layout.Config)
 	p.State = crm.State{Nodes: []crm.Node{{Name: "n1", Online: true}, {Name: "n2", Online: true}},
 		Instances: []crm.Instance{
-			{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted, Managed: true}, {Resource: "ip", Node: "n1", Role: crm.RoleStarted, Managed: true},
+			{Resource: "pgsqld", Node: "n1", Role: crm.RolePromoted, Managed: true},
+			{Resource: "ip", Node: "n1", Role: crm.RoleStarted, Managed: true},
 		}}
 	setuptest.FakeTool(t, p.Root+"/cibadmin", setuptest.CIBWith(constraints))
 	setuptest.Write(t, p.Layout.ConfigFile, "")
