@@ -135,8 +135,8 @@ func conclude(req ocf.Request, log *ocf.Logger, code ocf.ExitCode, err error) oc
 func newAgent(ctx context.Context, sys system.System, p Process, req ocf.Request, log *ocf.Logger, journal *action.Journal) *agent {
 	conf := action.ReadConfig(ctx, sys, req, command.Variable(p.Environ, "PGSQLMS_LOG_DIR"))
 	a := &assembly.Parts{
-		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, CRM: sys.Cluster, Host: sys.Host},
-		Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
+		Env:     action.Env{Req: action.New(req, sys.Cluster), Conf: &conf, Log: log, Host: sys.Host},
+		Cluster: sys.Cluster, Journal: journal, Open: sys.Open, Disk: sys.Host.RecordFile(req.Instance),
 		RunDir:  runDir(p.Environ),
 		Environ: p.Environ, Program: p.Version, LimitsOf: limitsOf,
 	}

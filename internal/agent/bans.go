@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
@@ -73,7 +74,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, min(timing.MonitorQueryTimeout, time.Until(a.Req.Deadline)/2))
 		defer cancel()
 		cib, err := a.CRM.CIB(ctx)
-		if err != nil || !cib.Quorum { // a write in a minority could make its CIB replace the majority's
+		if err != nil || !pacemaker.MayConfigure(cib) {
 			return err
 		}
 		a.Delay.Note(cib)
@@ -83,7 +84,7 @@ func (a *agent) removeStaleBans(ctx context.Context) {
 			case crm.PromotionBanID(resource.Clone, a.Req.Node()):
 				a.Ballots.NoteBan(resource.Clone) // the next monitor removes it if attrd answers
 			case crm.CrashedID(resource.Clone, l.Node):
-				err = errors.Join(err, a.Crashes.RemoveLeftoverConstraint(ctx, resource.Clone, l.Node))
+				err = errors.Join(err, a.Crashes.RemoveLeftoverConstraint(ctx, cib, resource.Clone, l.Node))
 			}
 		}
 		return err

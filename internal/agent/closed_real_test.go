@@ -64,7 +64,7 @@ func monitorShows(t *testing.T, a agenttest.RealInstance) election.StatusCode {
 	code, err := actionsOn(a.Parts).monitor(t.Context())
 	require.NoError(t, err)
 	require.Equal(t, ocf.Success, code)
-	return election.StatusCodeOf(a.CRM.(*agenttest.FakeCluster).Status["b"])
+	return election.StatusCodeOf(a.Cluster.(*agenttest.FakeCluster).Status["b"])
 }
 
 func TestRealClosedStandbyVotesForWhatItHasConfirmedAndIsPromoted(t *testing.T) {

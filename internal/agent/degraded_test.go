@@ -21,7 +21,7 @@ func TestAPrimaryThatRefusesTheAgent(t *testing.T) {
 	for featureSet, want := range map[string]ocf.ExitCode{"3.16.1": ocf.DegradedPromoted, "3.3.0": ocf.RunningPromoted} {
 		a, _ := agenttest.New(map[string]string{})
 		a.Req.Request = agenttest.MonitorOf("Promoted", featureSet)
-		cluster := a.CRM.(*agenttest.FakeCluster)
+		cluster := a.Cluster.(*agenttest.FakeCluster)
 		cluster.ScoreOf = map[string]int{"c": 1000}
 		a.UseInstance()
 		refused := a.Judge.Examine(serverError("28P01", "no password"), pg.Processes{Postmaster: 42})

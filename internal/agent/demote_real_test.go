@@ -76,7 +76,7 @@ func TestRealDemotionDoesNotWaitForTheArchive(t *testing.T) {
 func TestRealTheFirstMonitorStartsTheOldPrimary(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Configuration = monitoredAs(crm.RoleUnpromoted)
 	agenttest.NextAction(a.Agent, "demote", "promoted_uname=b", "demote_uname=b", "promote_uname=a")
 	code, err := actionsOn(a.Parts).demote(t.Context())

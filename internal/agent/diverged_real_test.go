@@ -29,7 +29,7 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	old.Configure(t, "primary_conninfo = 'host=/nowhere'\n")
 	require.NoError(t, old.Server.StartStandby(t.Context()))
 	old.Req.Notify.Promote = []string{"c"}
-	old.CRM.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
+	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
 	require.NoError(t, old.Receiver.Write(hold.Marker{Since: time.Now()}))
 	require.Eventually(t, func() bool { halted, err := old.DB.HaltReceiver(t.Context()); return err == nil && halted }, time.Minute, timing.PollInterval)
 	old.Configure(t, "primary_conninfo = 'host="+address+" port=5432 user=postgres application_name=b'\n")
@@ -44,7 +44,7 @@ func TestRealDivergedAtThePromotion(t *testing.T) {
 	require.True(t, bound && p.Diverged)
 	require.NoError(t, old.Receiver.RefuseDiverged(t.Context()), "the new primary has no record yet")
 	agenttest.StillHangs(t, ended)
-	old.CRM.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
+	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
 	require.ErrorContains(t, old.Receiver.RefuseDiverged(t.Context()), "diverged: left timeline ")
 
 	require.NoError(t, old.Receiver.Write(hold.Marker{}))

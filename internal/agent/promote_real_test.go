@@ -128,7 +128,7 @@ func TestRealPromotionGoesOnWithoutSQL(t *testing.T) {
 // No monitor has published the delay, so Pacemaker asks for the promotion.
 func TestRealDelayedStandbyRefusesItsPromotion(t *testing.T) {
 	a := agenttest.RealAgent(t, "recovery_min_apply_delay = '1h'\n")
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Configuration.Quorum = true
 	a.Req.Request = agenttest.RecurringMonitor() // for a node's name
 	code, err := actionsOn(a.Parts).promote(t.Context())

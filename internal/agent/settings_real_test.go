@@ -80,7 +80,7 @@ func TestRealDemotionAfterALowering(t *testing.T) {
 
 func TestRealAnOverwrittenHBAIsNotLoaded(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
-	a.CRM.(*agenttest.FakeCluster).Configuration.NodeNames = []string{"203.0.113.1", "203.0.113.2"}
+	a.Cluster.(*agenttest.FakeCluster).Configuration.NodeNames = []string{"203.0.113.1", "203.0.113.2"}
 	path := filepath.Join(a.Conf.DataDir, "pg_hba.conf")
 	require.NoError(t, os.WriteFile(path, []byte("local all all peer\n"), 0o600))
 	for rule, mode := range map[string]os.FileMode{"local a a peer": 0o600, "local b b peer": 0o400} {

@@ -44,7 +44,7 @@ func TestRealStartAfterMeetingAnAbandonedTimeline(t *testing.T) {
 	h, err := primary.DB.History(3)
 	require.NoError(t, err)
 	follow(primary)
-	standby.CRM.(*agenttest.FakeCluster).PromotedNodes = []string{"c"}
+	standby.Cluster.(*agenttest.FakeCluster).PromotedNodes = []string{"c"}
 	_, err = actionsOn(standby.Parts).startStopped(t.Context())
 	require.ErrorContains(t, err, "requested timeline 2 ", "without a record nothing says that the timeline is abandoned")
 

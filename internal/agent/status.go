@@ -6,6 +6,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/nodereport"
 	"pgsqlms/internal/ocf"
@@ -23,7 +24,8 @@ func StatusWriterOn(sys system.System, environ []string) nodereport.StatusWriter
 	return func(ctx context.Context, node, resource string, status nodereport.Status) error {
 		log := ocf.NewLogger(metadata.Name, resource, nil, io.Discard, false)
 		defer log.Close()
-		env := action.Env{Req: action.New(ocf.Request{Instance: resource}, sys.Cluster), Log: log, CRM: sys.Cluster, Host: sys.Host}
+		req := action.New(ocf.Request{Instance: resource}, sys.Cluster)
+		env := action.Env{Req: req, Log: log, CRM: pacemaker.NewClient(sys.Cluster, &req.Request), Host: sys.Host}
 		return assembly.StatusReporter(env, runDir(environ)).ShowOfRepair(ctx, node, status)
 	}
 }

@@ -49,7 +49,7 @@ func TestRealNoActionFindsTheServerDownTooEarly(t *testing.T) {
 func TestRealStopWhileTheServerIsStartedInPlace(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	for delay := time.Duration(0); delay < 200*time.Millisecond; delay += 10 * time.Millisecond {
 		postmaster, err := a.DB.Watch()
@@ -99,8 +99,8 @@ func TestRealCrashedPrimaryIsKeptDown(t *testing.T) {
 	a.Promoted(t)
 	a.Conf.SyncGuard, a.Conf.AfterCrash = true, metadata.AfterCrashFailover
 	a.RememberNow(func(m *assembly.ActionState) { *m = agenttest.FollowedByTwo() })
-	cluster := &agenttest.TakingOver{FakeCluster: a.CRM.(*agenttest.FakeCluster), Then: agenttest.PromotedOn("a")}
-	a.CRM, cluster.Attributes = cluster, agenttest.WithoutPAF()
+	cluster := &agenttest.TakingOver{FakeCluster: a.Cluster.(*agenttest.FakeCluster), Then: agenttest.PromotedOn("a")}
+	a.Cluster, cluster.Attributes = cluster, agenttest.WithoutPAF()
 	a.Wire()
 	postmaster, err := a.DB.Watch()
 	require.NoError(t, err)
@@ -141,5 +141,5 @@ func TestRealARefusedPromotionCorrectsTheFailCount(t *testing.T) {
 	require.NoError(t, os.WriteFile(a.Crashes.ReportedFile(), []byte("2"), 0o600))
 	_, err := actionsOn(a.Parts).promote(t.Context())
 	require.Error(t, err, "Pacemaker has named no voters")
-	require.Equal(t, []int{2}, a.CRM.(*agenttest.FakeCluster).CountedOnce)
+	require.Equal(t, []int{2}, a.Cluster.(*agenttest.FakeCluster).CountedOnce)
 }

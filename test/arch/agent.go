@@ -13,6 +13,7 @@ const (
 // agentFloors are the packages of the agent, from the bottom up. Each imports only from the floors below its own.
 var agentFloors = [][]string{
 	{"system", "reason", "timing", "parallel"},
+	{"pacemaker"},
 	{"action"},
 	{"state", "validate"},
 	{"peers", "nodestatus", "crash/claim", "leftover", "server/replay"},

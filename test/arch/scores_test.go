@@ -19,7 +19,7 @@ func TestOnlyPackageScoreWritesScores(t *testing.T) {
 	packages := map[string]bool{}
 	for _, source := range agentSources(t) {
 		dir := path.Dir(source)
-		if dir == agentRoot+"/system" || dir == agentTest { // one declares the interface, and the other fakes it
+		if slices.Contains(clusterPackages, dir) {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), filepath.Join("../..", source), nil, parser.SkipObjectResolution)

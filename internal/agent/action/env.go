@@ -1,6 +1,7 @@
 package action
 
 import (
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
@@ -11,7 +12,7 @@ type Env struct {
 	Req  *Request
 	Conf *Config
 	Log  *ocf.Logger
-	CRM  system.Cluster
+	CRM  pacemaker.Client
 	DB   system.Postgres
 	Host system.Host
 }

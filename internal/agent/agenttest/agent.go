@@ -44,7 +44,8 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now())
 	conf := action.Config{Parameters: parameters.Parameters{SyncGuard: true}}
 	a := &Agent{&assembly.Parts{
-		Env:      action.Env{Req: action.New(req, cluster), Conf: &conf, Log: log, CRM: cluster},
+		Env:      action.Env{Req: action.New(req, cluster), Conf: &conf, Log: log},
+		Cluster:  cluster,
 		LimitsOf: func(*assembly.Parts, background.Name) background.Limits { return background.Limits{} },
 	}}
 	a.Disk = &FakeDisk{}
@@ -57,7 +58,7 @@ func New(private map[string]string) (*Agent, *FakeCluster) {
 // On returns an agent with this cluster and request, and a run-time directory.
 func On(t *testing.T, cluster system.Cluster, req ocf.Request) *Agent {
 	a, _ := New(nil)
-	a.CRM = cluster
+	a.Cluster = cluster
 	a.UseRequest(req)
 	a.UseRunDir(t.TempDir())
 	return a
@@ -112,7 +113,7 @@ func (a *Agent) UseInstance() {
 }
 
 // UseRequest replaces the request, and with it the name of the node.
-func (a *Agent) UseRequest(req ocf.Request) { *a.Req = *action.New(req, a.CRM) }
+func (a *Agent) UseRequest(req ocf.Request) { *a.Req = *action.New(req, a.Cluster) }
 
 // NextAction replaces the request with one for this action on b, with these notify lists.
 func NextAction(a *Agent, action string, lists ...string) {

@@ -29,7 +29,7 @@ func DivergedPair(t *testing.T) (old, primary RealInstance) {
 
 	primary.PromotedTwice(t)
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres application_name=b'\n")
-	old.CRM.(*FakeCluster).PromotedNodes = []string{"c"}
+	old.Cluster.(*FakeCluster).PromotedNodes = []string{"c"}
 	return old, primary
 }
 
@@ -83,7 +83,7 @@ func (a RealInstance) HangingCommit(t *testing.T) (ended <-chan struct{}) {
 
 // KnowsOnly puts a record into the CIB, and makes the node forget those that it has seen.
 func (a RealInstance) KnowsOnly(record string) {
-	a.CRM.(*FakeCluster).Record, a.Disk = record, &FakeDisk{}
+	a.Cluster.(*FakeCluster).Record, a.Disk = record, &FakeDisk{}
 	a.Wire()
 	kept := a.Remembered()
 	kept.Record = ""

@@ -67,7 +67,7 @@ func TestRealArchiveOfALostPrimary(t *testing.T) {
 			}
 			require.Eventually(t, func() bool { return slices.Contains(files(), all[2]) }, time.Minute, timing.PollInterval)
 			if c.known {
-				b.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = all[2]
+				b.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = all[2]
 			} else { // a gap, as left by a node that is lost during its backfill
 				require.NoError(t, os.Remove(filepath.Join(archive, all[0])))
 			}
@@ -171,7 +171,7 @@ func TestRealArchiveHasAHistoryBeforeItsSegments(t *testing.T) {
 // A backup ends the warning about a gap, also on another node than the one that published it, and after a restart.
 func TestRealBackupClosesAGapOfAnotherPrimary(t *testing.T) {
 	a, _ := archiving(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Attributes["a archive-gap-pgsqld"] = "000000010000000000000001 000000010000000000000002"
 	cluster.Attributes["b archived-pgsqld"] = "00000002.history"
 	_, err := a.Archive.Backfill(t.Context())

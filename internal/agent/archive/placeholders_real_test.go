@@ -39,7 +39,7 @@ func newSkipping(t *testing.T, overwrites bool) skipping {
 		command = strings.Replace(command, " && test ! -f $a/%f", "", 1)
 	}
 	a.Configure(t, "archive_command = '"+strings.ReplaceAll(command, "$a", archive)+"'\n")
-	a.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000002FFFFFFFFFFFFFFFF" // all of timeline 2
+	a.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000002FFFFFFFFFFFFFFFF" // all of timeline 2
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	return s
 }
@@ -55,7 +55,7 @@ func (s skipping) promote(t *testing.T) {
 func (s skipping) promoteAgain(t *testing.T) {
 	t.Helper()
 	promotedAgain(s.RealInstance, t)
-	s.CRM.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000005FFFFFFFFFFFFFFFF"
+	s.Cluster.(*agenttest.FakeCluster).Attributes["b archived-pgsqld"] = "00000005FFFFFFFFFFFFFFFF"
 }
 
 func (s skipping) backfill(t *testing.T) {

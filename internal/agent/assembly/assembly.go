@@ -12,6 +12,7 @@ import (
 	"pgsqlms/internal/agent/leftover"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/outsider"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/peers"
 	"pgsqlms/internal/agent/primary"
 	"pgsqlms/internal/agent/promotion"
@@ -37,8 +38,9 @@ import (
 // Parts holds all parts of the agent for one action.
 type Parts struct {
 	action.Env
-	Open func(pg.Config) system.Postgres
-	Disk system.RecordFile
+	Cluster system.Cluster // the parts reach it through Env.CRM
+	Open    func(pg.Config) system.Postgres
+	Disk    system.RecordFile
 
 	RunDir  string   // the directory of the files that package state manages
 	Environ []string // of the action
@@ -113,6 +115,7 @@ func (a *Parts) openState() {
 
 // Wire builds the parts, each from those that it may import.
 func (a *Parts) Wire() {
+	a.CRM = pacemaker.NewClient(a.Cluster, &a.Req.Request)
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
 	a.Peers = &peers.View{Env: a.Env}

@@ -6,6 +6,8 @@ import (
 	"io/fs"
 	"strconv"
 	"time"
+
+	"pgsqlms/internal/agent/timing"
 )
 
 // correctionDelay is how long after a report Pacemaker's recovery is assumed to be over.
@@ -28,6 +30,8 @@ func (h *Handler) ReportedFile() string { return h.Dir.Path(".reported") }
 // transition, and Pacemaker may then stop a healthy standby to give its place in the clone to another node.
 func (h *Handler) CorrectDoubleCount(ctx context.Context) {
 	if info, err := h.Host.Stat(h.ReportedFile()); err == nil && h.Host.Now().Sub(info.Modified) >= correctionDelay {
+		ctx, cancel := timing.Part(ctx, timing.AnswerShare) // no later monitor tries again
+		defer cancel()
 		h.CorrectCount(ctx)
 	}
 }

@@ -128,9 +128,9 @@ func (h *Handler) removeConstraint(ctx context.Context, clone string) error {
 }
 
 // RemoveLeftoverConstraint removes a constraint of KeepDown, of any node, that has outlived its handover.
-func (h *Handler) RemoveLeftoverConstraint(ctx context.Context, clone, node string) error {
+func (h *Handler) RemoveLeftoverConstraint(ctx context.Context, cib crm.CIB, clone, node string) error {
 	h.Log.Infof("removing the constraint %s, which was left over from a crash", crm.CrashedID(clone, node))
-	return h.CRM.LetCrashedStart(ctx, clone, node)
+	return h.CRM.RemoveCrashedBan(ctx, cib, clone, node)
 }
 
 // RecallKeptDown records a constraint of KeepDown that was found in the CIB, so that AllowStart removes it.

@@ -82,7 +82,7 @@ func TestACrashedPrimaryMayStartAfterTheHandover(t *testing.T) {
 				task := cmp.Or(c.task, "promote")
 				cluster.Then.Failures = []crm.Failure{{Operation: "pgsqld_" + task + "_0", Task: task, Node: c.failedOn, At: time.Now().Add(-c.age)}}
 			}
-			a.CRM = cluster
+			a.Cluster = cluster
 			a.Wire()
 			a.UseRunDir(t.TempDir())
 			began := time.Now()
@@ -101,7 +101,7 @@ func TestACrashedPrimaryMayStartAfterTheHandover(t *testing.T) {
 func TestWithoutTheConstraintTheDeathIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, fake := agenttest.New(nil)
-		a.CRM = &agenttest.TakingOver{FakeCluster: fake, Then: agenttest.PromotedOn("b"), Hangs: true}
+		a.Cluster = &agenttest.TakingOver{FakeCluster: fake, Then: agenttest.PromotedOn("b"), Hangs: true}
 		a.Wire()
 		a.UseRunDir(t.TempDir())
 		claimAsWatcher(t, a)

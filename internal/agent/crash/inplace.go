@@ -5,9 +5,9 @@ import (
 	"errors"
 	"time"
 
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/server/replay"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/past"
 )
@@ -60,7 +60,7 @@ func (h *Handler) countRestart(crash past.Crash) {
 }
 
 // publishCrash adds a crash to the attributes of all nodes, so that it is still known when its own node is gone.
-func publishCrash(cluster system.Cluster, resource string, crash past.Crash) error {
+func publishCrash(cluster pacemaker.Client, resource string, crash past.Crash) error {
 	ctx, cancel := context.WithTimeout(context.Background(), requestTimeout)
 	defer cancel()
 	name := crm.CrashesAttribute(resource)

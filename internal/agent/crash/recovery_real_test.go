@@ -74,7 +74,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 		require.NoError(t, err)
 		require.Eventually(t, func() bool { _, err := a.Server.Status(t.Context()); return err == nil }, time.Minute, timing.PollInterval)
 	}
-	a.CRM.(*agenttest.FakeCluster).Attributes = agenttest.WithoutPAF()
+	a.Cluster.(*agenttest.FakeCluster).Attributes = agenttest.WithoutPAF()
 	unproved := assembly.ActionState{ScoreState: agenttest.FollowedByTwo().ScoreState}
 	a.SQL(t, strings.Repeat("INSERT INTO t VALUES (1); SELECT pg_switch_wal();", 6)) // as archive_timeout leaves them
 	control := kill(crash.HandoverBacklog>>24 - 3)
@@ -95,7 +95,7 @@ func TestRealCrashedPrimaryHandsOverByWhatThereIsToReplay(t *testing.T) {
 
 	// The same WAL, replayed after a backend's crash.
 	first := fmt.Sprintf("%08X%s", uint32(control.Timeline), wal.SegmentSuffix(control.Redo, control.Segment))
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	for name, c := range map[string]struct {
 		sync, afterCrash string
 		ready            int

@@ -34,7 +34,7 @@ func primaryWithStandby(t *testing.T, settings string) (primary, standby agentte
 	primary.Promoted(t)
 	standby.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
 	require.NoError(t, standby.Server.StartStandby(t.Context()))
-	primary.CRM.(*agenttest.FakeCluster).ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{
+	primary.Cluster.(*agenttest.FakeCluster).ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{
 		{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true},
 		{Resource: "pgsqld", Node: standby.Conf.Host, Role: crm.RoleUnpromoted, Managed: true},
 	}}
@@ -108,7 +108,7 @@ func TestRealNoRestartInPlaceOnDamagedWAL(t *testing.T) {
 	require.NoError(t, os.Remove(primary.Server.RestartedFile()))
 	writeRows(primary, t)()
 	require.False(t, killAndHandle(primary, t))
-	require.Equal(t, []string{"b pgsqld"}, primary.CRM.(*agenttest.FakeCluster).Failed)
+	require.Equal(t, []string{"b pgsqld"}, primary.Cluster.(*agenttest.FakeCluster).Failed)
 }
 
 // Crash recovery begins at the REDO location, before the checkpoint record.
@@ -213,7 +213,7 @@ func TestRealARestartedStandbyThatStillReplaysProvesNothing(t *testing.T) {
 func TestRealTheWatcherHeedsOnFail(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	for _, onFail := range []string{"restart", "fence"} {
 		cluster.Configuration = cibWith(t, `<op id="o" name="monitor" interval="1s" role="Promoted" on-fail="`+onFail+`"/>`)

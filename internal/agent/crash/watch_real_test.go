@@ -42,7 +42,7 @@ func TestRealDeathOfPostmaster(t *testing.T) {
 			if c.instance != nil {
 				c.instance(&instance)
 			}
-			cluster := a.CRM.(*agenttest.FakeCluster)
+			cluster := a.Cluster.(*agenttest.FakeCluster)
 			cluster.ClusterState = crm.State{Instances: []crm.Instance{instance}}
 			postmaster, err := a.DB.Watch()
 			require.NoError(t, err)
@@ -66,7 +66,7 @@ func TestRealPrimaryIsStartedInPlace(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
 	a.SQL(t, "create table t()")
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	kill := func() bool {
 		postmaster, err := a.DB.Watch()
@@ -123,8 +123,8 @@ func TestRealPacemakerIsAskedAgainAfterAFailedRestart(t *testing.T) {
 			a := agenttest.RealAgent(t, "")
 			a.Promoted(t)
 			a.Configure(t, "shared_buffers = 'much'\n")
-			cluster := a.CRM.(*agenttest.FakeCluster)
-			a.CRM = &changingCluster{FakeCluster: cluster, managed: []bool{true, managed}}
+			cluster := a.Cluster.(*agenttest.FakeCluster)
+			a.Cluster = &changingCluster{FakeCluster: cluster, managed: []bool{true, managed}}
 			a.Wire()
 			postmaster, err := a.DB.Watch()
 			require.NoError(t, err)

@@ -26,7 +26,7 @@ func TestRealFirstCheckpointIsHastenedOnlyOnRequest(t *testing.T) {
 	require.NoError(t, a.Server.StartStandby(t.Context()))
 	a.Promoted(t)
 
-	cluster, name := a.CRM.(*agenttest.FakeCluster), crm.CheckpointAttribute("pgsqld")
+	cluster, name := a.Cluster.(*agenttest.FakeCluster), crm.CheckpointAttribute("pgsqld")
 	checkpointed := func() bool {
 		a.Divergence.HastenCheckpoint(t.Context(), 3)
 		return a.SQL(t, "SELECT timeline_id FROM pg_control_checkpoint()") == "3"

@@ -46,9 +46,7 @@ func (j *Judge) AfterStop(ctx context.Context) {
 	if j.Conf.Repair == metadata.RepairOff || !n.Present() || goesOn {
 		return
 	}
-	query, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	if s, err := j.CRM.State(query); err == nil && s.IsBannedByFailures(j.Req.Instance, self) {
+	if s, err := j.CRM.State(ctx); err == nil && s.IsBannedByFailures(j.Req.Instance, self) {
 		j.startRepair(ctx)
 	}
 }

@@ -40,7 +40,7 @@ func resumeRepair(t *testing.T, safetyCopy bool, timeout time.Duration) string {
 	synctest.Test(t, func(t *testing.T) {
 		a, _ := agenttest.WithoutServer(t)
 		a.DB, a.Conf.Repair, a.Log = repairedData{a.DB, safetyCopy}, metadata.RepairRewind, ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true)
-		a.CRM = slowCIB{a.CRM}
+		a.Cluster = slowCIB{a.Cluster}
 		a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b"}, time.Now()))
 		a.Wire()
 		ctx, cancel := context.WithTimeout(t.Context(), timeout)

@@ -23,7 +23,7 @@ func (p patient) AskPrimaryOffline(ctx context.Context, held datadir.WALPosition
 
 func TestRealAStartAtAStandbySiteComparesItsWAL(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
-	old.CRM.(*agenttest.FakeCluster).PromotedNodes, old.Conf.RemotePrimary = nil, primary.Conf.Host
+	old.Cluster.(*agenttest.FakeCluster).PromotedNodes, old.Conf.RemotePrimary = nil, primary.Conf.Host
 	old.DB = patient{old.DB}
 	old.Wire()
 	require.ErrorContains(t, old.Divergence.RefuseBeforeStart(t.Context()), "diverged: left timeline ")

@@ -32,7 +32,7 @@ func checkAndStart(a agenttest.RealInstance, t *testing.T) error {
 func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	ended := primary.HangingCommit(t)
-	cluster := old.CRM.(*agenttest.FakeCluster)
+	cluster := old.Cluster.(*agenttest.FakeCluster)
 	for what, record := range map[string]string{
 		"the record shows it":                  agenttest.FinalRecord(t, primary, "c"),
 		"the promotion is not written down":    agenttest.BegunRecord(t, primary, "c"),
@@ -73,7 +73,7 @@ func TestRealDivergedStartConfirmsNothing(t *testing.T) {
 // Nobody votes in a switchover, so nothing else would keep it from the new primary.
 func TestRealDivergedStartInASwitchover(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
-	old.CRM.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
+	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.FinalRecord(t, primary, "c")
 	old.Req.Request = ocf.ParseRequest([]string{"start"}, []string{
 		"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=b", "OCF_RESKEY_CRM_meta_notify_start_uname=b",
 		"OCF_RESKEY_CRM_meta_notify_master_uname=c", "OCF_RESKEY_CRM_meta_notify_demote_uname=c", "OCF_RESKEY_CRM_meta_notify_promote_uname=a",
@@ -118,7 +118,7 @@ func TestRealDamageDoesNotHideADivergence(t *testing.T) {
 	require.NoError(t, primary.Server.StartStandby(t.Context()))
 	primary.Promoted(t)
 	old.Configure(t, "primary_conninfo = 'host="+primary.Conf.Host+" port=5432 user=postgres'\n")
-	old.CRM.(*agenttest.FakeCluster).PromotedNodes = []string{"c"}
+	old.Cluster.(*agenttest.FakeCluster).PromotedNodes = []string{"c"}
 
 	control, err := old.DB.Control(t.Context())
 	require.NoError(t, err)

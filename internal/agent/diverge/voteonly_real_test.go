@@ -20,7 +20,7 @@ func TestRealNoStartForAVoteBesideAPrimary(t *testing.T) {
 	old, primary := agenttest.DivergedPair(t)
 	history := filepath.Join(old.Conf.DataDir, "pg_wal", "00000004.history")
 	require.NoError(t, os.WriteFile(history, []byte("1\t0/1000000\tno recovery target specified\n"), 0o644))
-	old.CRM.(*agenttest.FakeCluster).Record = "serial=2 timeline=4 node=c from=1@0/1000000 sync=c:1:b"
+	old.Cluster.(*agenttest.FakeCluster).Record = "serial=2 timeline=4 node=c from=1@0/1000000 sync=c:1:b"
 	old.Conf.SyncGuard = true
 	agenttest.NextAction(old.Agent, "start", "start_uname=b")
 

@@ -33,7 +33,7 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 		node, _ := s.Node(note.Node)
 		ended := !node.Online && s.Settled() || c.NoAttribute >= looksWithoutAttribute || c.NoConstraint >= looksWithoutConstraint
 		if ended {
-			err = f.end(ctx, note, present)
+			err = f.end(ctx, cib, note, present)
 		}
 		expired := present && !note.Until.IsZero() && f.Host.Now().After(note.Until)
 		if failed = errors.Join(failed, err); err != nil || !ended && (!expired || c.NoAttribute > 0) {
@@ -46,10 +46,10 @@ func (f *Finder) endCommands(ctx context.Context, cib crm.CIB, s crm.State, note
 
 // end removes a command's note and its constraint, and then the attribute of a switchover's target, which does nothing by itself.
 // So that last step is not tried again if it fails.
-func (f *Finder) end(ctx context.Context, note crm.CommandNote, hasConstraint bool) (err error) {
+func (f *Finder) end(ctx context.Context, cib crm.CIB, note crm.CommandNote, hasConstraint bool) (err error) {
 	if !hasConstraint {
-		err = f.CRM.DeleteCommandNote(ctx, note)
-	} else if err = f.CRM.DeleteNoteAndConstraint(ctx, note); err == nil {
+		err = f.CRM.DeleteCommandNote(ctx, cib, note)
+	} else if err = f.CRM.DeleteNoteAndConstraint(ctx, cib, note); err == nil {
 		f.Log.Warnf("constraint %s is removed: the command on %s that created it has ended", note.Constraint, note.Node)
 	}
 	if err != nil || !crm.IsMove(note.Constraint) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/state"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/crm"
@@ -95,7 +96,7 @@ func (f *Finder) look(ctx context.Context, incomplete bool) bool {
 
 func (f *Finder) takeUp(ctx context.Context, mayBeBanned bool) error {
 	cib, err := f.CRM.CIB(ctx)
-	if err != nil || !cib.Quorum { // a write in a minority could make its CIB replace the majority's
+	if err != nil || !pacemaker.MayConfigure(cib) {
 		return err
 	}
 	notes := cib.CommandNotes()

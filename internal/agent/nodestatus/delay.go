@@ -2,7 +2,6 @@ package nodestatus
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"pgsqlms/internal/agent/action"
@@ -50,8 +49,6 @@ func (p *DelayPublisher) Note(cib crm.CIB) {
 	p.State.Update(func(st *DelayState) { st.PublishedDelay = published })
 }
 
-var errNoQuorum = errors.New("this node has no quorum")
-
 func (p *DelayPublisher) write(ctx context.Context, delay time.Duration) error {
 	cib, err := p.CRM.CIB(ctx)
 	if err != nil {
@@ -60,14 +57,11 @@ func (p *DelayPublisher) write(ctx context.Context, delay time.Duration) error {
 	if p.Note(cib); p.State.Get().PublishedDelay == delay {
 		return nil
 	}
-	if !cib.Quorum && cib.NoQuorumPolicy() != crm.NoQuorumIgnore { // a write could make a minority's CIB replace the majority's
-		return errNoQuorum
-	}
 	value, meaning := delay.String(), "this standby replays WAL with a delay of "+delay.String()+", and is not promoted"
 	if delay == 0 {
 		value, meaning = "", "this node no longer replays WAL with a delay"
 	}
-	if err := p.CRM.SetNodeAttribute(ctx, p.Req.Node(), topology.Delay.Of(p.Req.Instance), value); err != nil {
+	if err := p.CRM.SetNodeAttribute(ctx, cib, p.Req.Node(), topology.Delay.Of(p.Req.Instance), value); err != nil {
 		return err
 	}
 	p.State.Update(func(st *DelayState) { st.PublishedDelay = delay })

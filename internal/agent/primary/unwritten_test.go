@@ -56,7 +56,7 @@ func TestWhatIsWrittenAfterAPromotion(t *testing.T) {
 				a.Remember(func(m *assembly.ActionState) { m.Promoted, m.Voters = time.Now(), []string{"a", "b", "c"} })
 			}
 			cluster.Record = cmp.Or(c.later, cluster.Record)
-			a.CRM = slowCIB{cluster, c.cibErr}
+			a.Cluster = slowCIB{cluster, c.cibErr}
 			a.Next()
 			if c.demotion {
 				agenttest.NextAction(a, "notify", "type=pre", "operation=demote")

@@ -88,10 +88,10 @@ func (readOnly) SetProperty(context.Context, string, string) error {
 func TestAnUnwrittenPromotionIsWrittenAfterAFailure(t *testing.T) {
 	a, cluster, next := agenttest.BeforePromotion(t)
 	require.True(t, a.Records.StoreUnwritten(t.Context(), next))
-	a.CRM = readOnly{cluster}
+	a.Cluster = readOnly{cluster}
 	a.Next()
 	require.NoError(t, a.Records.Refresh(t.Context()))
-	a.CRM = cluster
+	a.Cluster = cluster
 	a.Next()
 	require.True(t, a.Records.HasUnwrittenPromotion())
 	require.NoError(t, a.Records.Refresh(t.Context()))

@@ -34,21 +34,21 @@ func TestRealPrimaryIsRestartedOnRequest(t *testing.T) {
 	a := agenttest.RealAgent(t, "archive_mode = on\narchive_command = 'sleep 1000'\n")
 	a.Promoted(t)
 	a.SQL(t, "select pg_switch_wal()")
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	started := func() string { return a.SQL(t, "select pg_postmaster_start_time()") }
 	before := started()
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
 
-	a.CRM = actingCluster{cluster, func() { require.NoError(t, a.Claim.ClaimOrAwait(t.Context())) }}
+	a.Cluster = actingCluster{cluster, func() { require.NoError(t, a.Claim.ClaimOrAwait(t.Context())) }}
 	a.Wire()
 	_, err := a.Restarts.RestartPrimary(ctx)
 	require.ErrorIs(t, err, fs.ErrExist)
 	require.Equal(t, before, started())
 	require.True(t, a.Claim.IsTakenOver(), "the claim of the stop")
 
-	a.CRM = cluster
+	a.Cluster = cluster
 	a.Wire()
 	began := time.Now()
 	_, err = a.Restarts.RestartPrimary(ctx)
@@ -63,7 +63,7 @@ func TestRealPrimaryIsRestartedOnRequest(t *testing.T) {
 func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 	a := agenttest.RealAgent(t, "max_connections = 110\n")
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = crm.State{Quorum: true, Instances: []crm.Instance{{Resource: "pgsqld", Node: "b", Role: crm.RolePromoted, Managed: true}}}
 	restart := func(connections string) error {
 		a.Configure(t, "max_connections = "+connections+"\n")
@@ -94,7 +94,7 @@ func TestRealAFailedRestartShowsWhatToDo(t *testing.T) {
 func TestRealNoRestartInPlaceWithoutWALSenders(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
-	a.CRM.(*agenttest.FakeCluster).ClusterState = agenttest.PromotedOn("b")
+	a.Cluster.(*agenttest.FakeCluster).ClusterState = agenttest.PromotedOn("b")
 	before := a.SQL(t, "select pg_postmaster_start_time()")
 	a.SQL(t, "ALTER SYSTEM SET max_wal_senders = 0") // without a reload
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"slices"
 
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/failpoint"
 	"pgsqlms/internal/ocf"
@@ -85,9 +84,7 @@ func (k *Keeper) PreferWinnerEarly(ctx context.Context, winner, self string) err
 
 // PreferWinner makes Pacemaker prefer the winner when this node's promotion is refused. It writes both scores, changed or not.
 func (k *Keeper) PreferWinner(ctx context.Context, winner, self string) error {
-	wait, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	scores, err := k.Read(wait, []string{winner, self})
+	scores, err := k.Read(ctx, []string{winner, self})
 	loss := Outvoted
 	if err == nil && scores[winner] == election.ScoreBest {
 		loss = OutvotedAgain

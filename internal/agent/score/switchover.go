@@ -18,8 +18,6 @@ func (k *Keeper) UnmarkSelf(ctx context.Context) {
 	if k.Req.Node() == "" {
 		return
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	k.unmark(ctx, k.Req.Node())
 }
 

@@ -60,8 +60,6 @@ func (s *DemotedStarter) Choose(ctx context.Context) Deferral {
 	if s.Req.Transition().Kind != election.Switchover || !s.Req.HasSuccessor() {
 		return NotDeferred
 	}
-	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
-	defer cancel()
 	cib, err := s.CRM.CIB(ctx)
 	if err != nil {
 		return NotDeferred

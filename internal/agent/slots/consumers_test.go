@@ -165,7 +165,7 @@ func TestAStalledStandbyLeavesAndRejoins(t *testing.T) {
 // A node that is lost and not fenced yet may still be promoted.
 func TestConsumersWaitForANodeWhoseStateIsUnknown(t *testing.T) {
 	a, db := newAgent()
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Unclean: true}, {Name: "c"}}
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
 	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
@@ -175,7 +175,7 @@ func TestConsumersWaitForANodeWhoseStateIsUnknown(t *testing.T) {
 func TestConsumersDoNotWaitForANodeWhosePacemakerIsStopped(t *testing.T) {
 	a, db := newAgent()
 	db.found.Setting = "pgsqlms_a"
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Online: true, Standby: true, Pending: true}, {Name: "c"}}
 	a.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{"OCF_RESOURCE_INSTANCE=pgsqld"}, time.Now()))
 	a.Consumers.MonitorPrimary(t.Context(), query.Status{})
@@ -192,7 +192,7 @@ func TestConsumersDoNotWaitForAStandbyThatCannotStream(t *testing.T) {
 	} {
 		a, db := newAgent()
 		db.found.Setting = "pgsqlms_a"
-		cluster := a.CRM.(*agenttest.FakeCluster)
+		cluster := a.Cluster.(*agenttest.FakeCluster)
 		cluster.Failing, cluster.ClusterState.Nodes = nil, []crm.Node{{Name: "a", Unclean: true}, {Name: "c"}}
 		var err error
 		cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><nodes><node uname="a"/><node uname="b"/><node uname="c"/></nodes></configuration>

@@ -33,10 +33,10 @@ func newSlotCluster(t *testing.T, settings string) *slotCluster {
 	}
 	a.Down(t, pg.Fast)
 	a.Configure(t, settings)
-	s := &slotCluster{t: t, cluster: a.CRM.(*agenttest.FakeCluster), a: a, b: a.Copied(t), c: a.Copied(t)}
+	s := &slotCluster{t: t, cluster: a.Cluster.(*agenttest.FakeCluster), a: a, b: a.Copied(t), c: a.Copied(t)}
 	s.cluster.Configuration.NodeNames = []string{"a", "b", "c"}
 	for node, i := range map[string]agenttest.RealInstance{"a": s.a, "b": s.b, "c": s.c} {
-		i.CRM, i.Conf.Slots = s.cluster, true
+		i.Cluster, i.Conf.Slots = s.cluster, true
 		i.Wire()
 		i.UseRequest(ocf.ParseRequest([]string{"monitor"}, []string{
 			"OCF_RESOURCE_INSTANCE=pgsqld", "OCF_RESKEY_CRM_meta_on_node=" + node, "OCF_RESKEY_CRM_meta_interval=1000", "OCF_RESKEY_CRM_meta_timeout=60000",

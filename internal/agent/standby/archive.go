@@ -7,6 +7,7 @@ import (
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
+	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/remote"
 )
 
@@ -57,6 +58,8 @@ func (sb *Monitor) writesWaitForThisNode(ctx context.Context) bool {
 	if !rule.WaitsFor(self) {
 		return false
 	}
+	ctx, cancel := timing.Part(ctx, timing.AnswerShare) // commits may wait until there is an answer
+	defer cancel()
 	scores, err := sb.Scores.Read(ctx, action.Without(action.Without(rule.Of, self), rule.Primary))
 	if err != nil {
 		sb.Log.Infof("it is not known whether writes wait for this standby: %v", err)

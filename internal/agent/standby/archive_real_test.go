@@ -38,7 +38,7 @@ func TestRealStandbyLeavesAnArchiveThatHangs(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, b.DB.ResumeReceiver())
 	b.Req.Request = agenttest.RecurringMonitor()
-	cluster := b.CRM.(*agenttest.FakeCluster)
+	cluster := b.Cluster.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"] = 1001
 	monitor := func() error {
 		status, err := b.Server.AwaitStatus(t.Context())
@@ -75,7 +75,7 @@ func TestRealStandbyDoesNotRepeatThePrimarysWaitForTheArchive(t *testing.T) {
 	b := agenttest.RealAgent(t, "")
 	b.DB = slowArchive{b.DB}
 	b.Wire()
-	b.CRM.(*agenttest.FakeCluster).Record = "serial=1 timeline=1 node=c sync=c:1:b"
+	b.Cluster.(*agenttest.FakeCluster).Record = "serial=1 timeline=1 node=c sync=c:1:b"
 	restarts := func(primary remote.Upstream) bool {
 		require.NoError(t, b.Standby.BypassArchive(t.Context(), primary))
 		return b.DB.RunsWithout(server.RestoreCommand) > 0

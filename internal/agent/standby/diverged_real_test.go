@@ -49,16 +49,16 @@ func TestRealDivergenceInWhatIsStillToBeReplayed(t *testing.T) {
 		assert.NoError(t, old.DB.Reload(context.Background()))
 	})
 	old.Req.Notify.Promoted = []string{"c"}
-	old.CRM.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
+	old.Cluster.(*agenttest.FakeCluster).Record = agenttest.BegunRecord(t, primary, "c")
 	require.ErrorContains(t, old.Divergence.RefuseAfterStart(t.Context()), "diverged: left timeline 2 at ")
 
 	// If it runs anyway, its monitor finds the divergence once the primary has completed the record.
-	old.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
-	begun, err := election.ParseRecord(old.CRM.(*agenttest.FakeCluster).Record)
+	old.Cluster.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
+	begun, err := election.ParseRecord(old.Cluster.(*agenttest.FakeCluster).Record)
 	require.NoError(t, err)
 	h, err := primary.DB.History(3)
 	require.NoError(t, err)
-	old.CRM.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
+	old.Cluster.(*agenttest.FakeCluster).Record = begun.Promoted("c", h, election.Rule{}).String()
 	old.Req.Request = agenttest.RecurringMonitor()
 	require.NoError(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.ErrorContains(t, old.Standby.Check(t.Context(), query.Status{InRecovery: true}), "diverged: left timeline 2 at ")

@@ -24,7 +24,7 @@ func TestRealReceiverStaysHaltedInDoubt(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Conf.SyncGuard = true
 	for record, d := range map[string]remote.Divergence{"": {Pending: true}, "garbage": {}} {
-		a.CRM.(*agenttest.FakeCluster).Record = record
+		a.Cluster.(*agenttest.FakeCluster).Record = record
 		given := hold.Marker{Since: time.Now()}
 		require.NoError(t, a.Receiver.Write(given))
 		require.Eventually(t, func() bool { _, err := a.DB.HaltReceiver(t.Context()); return err == nil && a.Halted(t) }, time.Minute, timing.PollInterval)
@@ -62,7 +62,7 @@ func TestRealOnlyWhoFollowsTheLastPrimaryIsNotHalted(t *testing.T) {
 		_, bound := old.Receiver.Current()
 		assert.Equal(t, c.halts, bound, name)
 		old.Standby.ClearTrouble(t.Context())
-		assert.NotEmpty(t, old.CRM.(*agenttest.FakeCluster).Attributes["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
+		assert.NotEmpty(t, old.Cluster.(*agenttest.FakeCluster).Attributes["b ballot-pgsqld"], "%s: a monitor that finds it streaming leaves this vote", name)
 	}
 	old.Receiver.Release()
 }

@@ -45,7 +45,7 @@ func TestRealReceiverThatWaitsForNobody(t *testing.T) {
 	require.NoError(t, os.Rename(socket+".new", socket))
 
 	standby.Req.Request = agenttest.RecurringMonitor()
-	standby.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
+	standby.Cluster.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
 	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}), "the first one that does not find it streaming")
 	require.True(t, waits(), "the trap is not there, this test proves nothing")
 	require.NoError(t, standby.Standby.Check(t.Context(), query.Status{InRecovery: true}))

@@ -41,7 +41,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	require.Eventually(t, func() bool { _, err := stale.DB.History(3); return err == nil }, time.Minute, timing.PollInterval)
 
 	stale.Req.Request = agenttest.RecurringMonitor()
-	stale.CRM.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
+	stale.Cluster.(*agenttest.FakeCluster).ScoreOf["c"] = 1001
 	monitor := func(replayed wal.LSN) error {
 		return stale.Standby.Check(t.Context(), query.Status{InRecovery: true, Replay: &replayed})
 	}
@@ -55,7 +55,7 @@ func TestRealStandbyThatWaitsForAnotherTimeline(t *testing.T) {
 	for range timing.Settled.Monitors + 2 {
 		require.NoError(t, monitor(held))
 	}
-	stale.CRM.(*agenttest.FakeCluster).Record = "serial=2 timeline=7 node=c from=1@0/1000 sync=c:0"
+	stale.Cluster.(*agenttest.FakeCluster).Record = "serial=2 timeline=7 node=c from=1@0/1000 sync=c:0"
 	stale.Remember(func(m *assembly.ActionState) { m.Restarted = 0 })
 	require.NoError(t, monitor(held))
 

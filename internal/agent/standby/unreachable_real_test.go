@@ -23,7 +23,7 @@ import (
 func TestRealVotesBesideAPrimaryThatCannotBeReached(t *testing.T) {
 	a := agenttest.RealAgent(t, "primary_conninfo = 'host=/nowhere'\n")
 	a.Req.Request = agenttest.RecurringMonitor()
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"], cluster.ClusterState.Instances = 1001, []crm.Instance{{Resource: a.Req.Instance, Node: "c", Role: crm.RolePromoted}}
 	vote := "b " + a.Req.Attribute("lsn_location")
 	for range 2 * standby.Unreachable.Monitors {
@@ -54,7 +54,7 @@ func TestRealDivergenceBehindARefusal(t *testing.T) {
 	position, err := a.DB.WALPosition(t.Context())
 	require.NoError(t, err)
 	held := position.End.LSN
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ScoreOf["c"] = 1001
 	a.Req.Request = agenttest.RecurringMonitor()
 	for range timing.Settled.Monitors + 1 {

@@ -24,7 +24,7 @@ import (
 func TestRealPrimaryGoesOnAloneAndBack(t *testing.T) {
 	a := agenttest.RealAgent(t, "")
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Attributes["a keeps-list-pgsqld"] = "yes"
 	a.Req.Request = agenttest.PromotedMonitor()
 	a.Conf.Sync = metadata.SyncPrefer
@@ -88,7 +88,7 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 		a := agenttest.RealAgent(t, "")
 		a.Promoted(t)
 		a.Req.Request, a.Conf.Sync = agenttest.PromotedMonitor(), metadata.SyncPrefer
-		cluster := a.CRM.(*agenttest.FakeCluster)
+		cluster := a.Cluster.(*agenttest.FakeCluster)
 		cluster.Attributes["a stored-pgsqld"] = election.StoredSummary{}.String()
 		cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) {
 			off(s, false, "c")
@@ -112,7 +112,7 @@ func TestRealPrimaryDoesNotAwaitAClone(t *testing.T) {
 func alonePrimary(t *testing.T, settings string) (a agenttest.RealInstance, monitor func(), alone func() bool) {
 	a = agenttest.RealAgent(t, settings)
 	a.Promoted(t)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Attributes["a keeps-list-pgsqld"] = "yes"
 	cluster.ClusterState = agenttest.ThreeNodes(func(s *crm.State) { stoppedOn(s, "c") })
 	a.Req.Request = agenttest.PromotedMonitor()
@@ -241,7 +241,7 @@ func TestRealListThatStartOptsFixIsLeftAlone(t *testing.T) {
 	a.Conf.StartOpts = "-c 'synchronous_standby_names=ANY 1 (a)'"
 	a.UseInstance()
 	require.NoError(t, a.Server.StartStandby(t.Context()))
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
 	a.Req.Request, a.Conf.Sync = agenttest.RecurringMonitor(), metadata.SyncStrict
 	status, err := a.Server.Status(t.Context())
@@ -304,7 +304,7 @@ func TestRealInvalidSyncStandbysKeepsNoPrimaryAlone(t *testing.T) {
 func TestRealListGrowsOnlyWhenTheStandbysHaveStoredIt(t *testing.T) {
 	a, monitor, alone := alonePrimary(t, "")
 	require.Eventually(t, func() bool { monitor(); return !alone() }, time.Minute, timing.PollInterval)
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	before := a.Records.Stored().Record.Version()
 	history, err := a.Server.History(2)
 	require.NoError(t, err)

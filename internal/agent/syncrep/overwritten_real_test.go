@@ -24,7 +24,7 @@ func TestRealOverwrittenListIsWarnedOf(t *testing.T) {
 	var log bytes.Buffer
 	a.Log, a.Req.Request, a.Conf.Sync = ocf.NewLogger("pgsqlms", "pgsqld", nil, &log, true), agenttest.RecurringMonitor(), metadata.SyncStrict
 	a.Wire()
-	a.CRM.(*agenttest.FakeCluster).ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
+	a.Cluster.(*agenttest.FakeCluster).ClusterState = agenttest.ThreeNodes(func(*crm.State) {})
 	setting := func() string { return a.SQL(t, "SHOW synchronous_standby_names") }
 	monitors := func() {
 		for range 3 {

@@ -7,7 +7,7 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// Cluster is the agent's access to Pacemaker. crm.Cluster documents each method.
+// Cluster is Pacemaker, which the agent calls through a pacemaker.Client. crm.Cluster documents each method.
 type Cluster interface {
 	Check() error
 	NodeName(ctx context.Context) (string, error)

@@ -31,7 +31,9 @@ func Poll(ctx context.Context, interval time.Duration, done func() (bool, error)
 	}
 }
 
-// ForQuery returns the context for a query to Pacemaker. Its timeout stretches in a step of ForSlowStep.
+// ForQuery returns the context for a short step: a few calls to Pacemaker, or one call after which the caller has to
+// continue even if it hangs. Its timeout stretches in a step of ForSlowStep. Other calls need no context of their own;
+// see pacemaker.Client.
 func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
 	return command.WithTimeout(ctx, AttrdTimeout)
 }

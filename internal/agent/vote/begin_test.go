@@ -131,7 +131,7 @@ func TestTheScoresFollowTheLastCheck(t *testing.T) {
 				return wal.Position{Timeline: 2, LSN: candidate.Position.LSN + c.received}
 			}}
 			if c.withdrawn {
-				a.CRM = withdrawing{cluster}
+				a.Cluster = withdrawing{cluster}
 			}
 			a.Wire()
 			agenttest.NextAction(a, "promote", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a", "stop_uname=a", "promote_uname=b")

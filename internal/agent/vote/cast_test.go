@@ -50,7 +50,7 @@ func TestOneSlowReadKeepsNoReceiverHaltedBesideTheLastPrimary(t *testing.T) {
 	a, cluster := agenttest.WithoutServer(t)
 	a.Req.Notify = ocf.Notification{Active: []string{"b", "c"}, Unpromoted: []string{"b", "c"}, Promote: []string{"c"}}
 	cluster.Record = "serial=1 timeline=1 node=c sync=c:0"
-	a.CRM, a.DB = slowOnce{a.CRM, new(int)}, runningStandby{a.DB}
+	a.Cluster, a.DB = slowOnce{a.Cluster, new(int)}, runningStandby{a.DB}
 	a.Wire()
 	require.NoError(t, a.Voter.BeforePromote(t.Context()))
 	_, halted := a.Receiver.Current()

@@ -92,8 +92,6 @@ func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []elec
 	if s.Outsiders, err = v.Outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.Conf.SyncGuard || !record.NeedsNodes(votes) {
 		return s, err
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	cib, err := v.CRM.CIB(ctx)
 	if err != nil {
 		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)

@@ -43,7 +43,7 @@ func (v *Voter) usePermit(ctx context.Context) (forced bool) {
 		record, err = v.Records.ReadBriefly(ctx)
 	}
 	if err == nil {
-		members, err = v.members(ctx)
+		members, err = v.CRM.Members(ctx)
 	}
 	if err != nil {
 		v.Log.Infof("it is not known whether pgsqlms failover still allows this promotion: %v", err)
@@ -55,19 +55,13 @@ func (v *Voter) usePermit(ctx context.Context) (forced bool) {
 	return forced
 }
 
-func (v *Voter) members(ctx context.Context) ([]string, error) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	return v.CRM.Members(ctx)
-}
-
 // beginsAlone reports whether this node starts without a synchronous standby. With sync=prefer, it does if it is the only one left, and
 // is forced now or stays alone. It could not go on alone later, because that needs half of the nodes to know.
 func (v *Voter) beginsAlone(ctx context.Context, own election.Rule, record *election.Record, forced bool) bool {
 	if v.Conf.Sync != metadata.SyncPrefer || !forced && !v.staysAlone(ctx, own, record) {
 		return false
 	}
-	members, err := v.members(ctx)
+	members, err := v.CRM.Members(ctx)
 	return err == nil && len(members) == 1
 }
 

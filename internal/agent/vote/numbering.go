@@ -3,7 +3,6 @@ package vote
 import (
 	"context"
 
-	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/election"
 )
@@ -21,8 +20,6 @@ func (v *Voter) numbering(ctx context.Context, a approval, record *election.Reco
 
 // mayTakeOver reports whether this site takes over from another. Without an answer it assumes so, which costs nothing but numbers.
 func (v *Voter) mayTakeOver(ctx context.Context, self string) bool {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	_, announced, err := v.CRM.Private(ctx, self, crm.TakeoverAttribute(v.Req.Instance))
 	return announced || err != nil
 }
@@ -34,8 +31,6 @@ func (v *Voter) databaseNodes(ctx context.Context, nodes []string) func() []stri
 		if nodes != nil {
 			return nodes
 		}
-		ctx, cancel := timing.ForQuery(ctx)
-		defer cancel()
 		cib, err := v.CRM.CIB(ctx)
 		if err != nil {
 			return v.Req.Notify.Available

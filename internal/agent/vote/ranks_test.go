@@ -235,7 +235,7 @@ func TestASlowCIBLeavesTimeForANomination(t *testing.T) {
 	} {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster := agenttest.New(nil)
-			a.CRM = hangingCIB{cluster}
+			a.Cluster = hangingCIB{cluster}
 			a.Wire()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()

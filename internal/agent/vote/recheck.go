@@ -145,8 +145,6 @@ func (v *Voter) refuseMinority(ctx context.Context) error {
 	if q, known := v.quorum(ctx); !known || q.Total >= q.Needed || q.Has(crm.FlagQuorate) {
 		return nil
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	if cib, err := v.CRM.CIB(ctx); err == nil && cib.NoQuorumPolicy() != crm.NoQuorumIgnore {
 		return reason.NoQuorum.With()
 	}
@@ -155,8 +153,6 @@ func (v *Voter) refuseMinority(ctx context.Context) error {
 
 // quorum asks Corosync for its votes, and logs a failure.
 func (v *Voter) quorum(ctx context.Context) (q crm.Quorum, known bool) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	q, err := v.CRM.Quorum(ctx)
 	if err != nil {
 		v.Log.Infof("Corosync's votes are not known: %v", err)

@@ -21,7 +21,7 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 	const later = "serial=3 timeline=2 lsn=0/1F6 from=1@0/100"
 	alone := func(guard bool, nodes int, flags ...string) func(*agenttest.Agent, *election.Question) {
 		return func(a *agenttest.Agent, q *election.Question) {
-			a.CRM, q.Guard = withQuorum{a.CRM, crm.Quorum{Total: 1, Expected: nodes, Needed: 2, Flags: flags}}, guard
+			a.Cluster, q.Guard = withQuorum{a.Cluster, crm.Quorum{Total: 1, Expected: nodes, Needed: 2, Flags: flags}}, guard
 		}
 	}
 	for name, c := range map[string]struct {
@@ -56,7 +56,7 @@ func TestAChangedVoteRefusesThePromotion(t *testing.T) {
 		"one of two":           {changes: map[string]string{"c lsn_location": ""}, change: alone(true, 2, crm.FlagQuorate)},
 		"one of two, no guard": {changes: map[string]string{"c lsn_location": ""}, change: alone(false, 2, crm.FlagQuorate), refusedBy: vote.ErrVotesChanged},
 		"the ballots cannot be read": {
-			change: func(a *agenttest.Agent, _ *election.Question) { a.CRM = withoutBallots{a.CRM} }, refusedBy: errNoBallots,
+			change: func(a *agenttest.Agent, _ *election.Question) { a.Cluster = withoutBallots{a.Cluster} }, refusedBy: errNoBallots,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

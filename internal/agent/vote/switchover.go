@@ -86,9 +86,7 @@ func (p *switchoverProver) checkShutdownCheckpoint(ctx context.Context, me elect
 		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
 	}
 	complete, err := p.DB.EndsWithShutdown(ctx, me.Position)
-	wait, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	if vote, ok, _ := p.Ballots.VotePosition(wait, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
+	if vote, ok, _ := p.Ballots.VotePosition(ctx, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
 		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote)))
 	}
 	if err != nil || !complete {
@@ -102,8 +100,6 @@ func (p *switchoverProver) checkShutdownCheckpoint(ctx context.Context, me elect
 // expectPAF returns an error if a node may run this agent, whose shutdown LSN is then late. The candidate's last record may be the
 // checkpoint of an earlier shutdown, even its own.
 func (p *switchoverProver) expectPAF(ctx context.Context, node string) error {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	attribute := crm.VersionAttribute(p.Req.Instance)
 	_, found, err := p.CRM.Private(ctx, node, attribute)
 	if found {

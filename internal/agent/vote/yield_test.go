@@ -71,7 +71,7 @@ func TestWhatTheCandidateDoesBeforeItsPromotion(t *testing.T) {
 			cluster.Attributes["c lsn_location-pgsqld"] = "2#600"
 			cluster.Attributes["c ballot-pgsqld"] = "serial=3 timeline=2 lsn=0/258 from=1@0/100"
 			cluster.Hanging = c.hangs
-			a.DB, a.CRM = slowStandby{a.DB, c.own, next.History}, lateVoter{cluster, time.Now().Add(c.other)}
+			a.DB, a.Cluster = slowStandby{a.DB, c.own, next.History}, lateVoter{cluster, time.Now().Add(c.other)}
 			a.Wire()
 			agenttest.NextAction(a, "notify", "promoted_uname=a", "unpromoted_uname=b c", "demote_uname=a", "stop_uname=a", "promote_uname=b")
 			a.Req.Deadline = time.Now().Add(time.Minute)

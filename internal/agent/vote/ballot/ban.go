@@ -29,7 +29,7 @@ func (b *Box) BanPromotion(ctx context.Context) {
 	}
 	resource, _ := cib.Resource(b.Req.Instance)
 	if resource.Clone != "" {
-		err = b.CRM.BanPromotion(ctx, resource.Clone, b.Req.Node(), b.Host.Now().Add(banDuration))
+		err = b.CRM.BanPromotion(ctx, cib, resource.Clone, b.Req.Node(), b.Host.Now().Add(banDuration))
 	}
 	if err != nil || resource.Clone == "" {
 		b.Log.Warnf("Pacemaker may choose this node again, whose attribute manager does not answer: %v", err)

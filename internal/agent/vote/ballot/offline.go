@@ -158,8 +158,6 @@ func (b *Box) readAnswers(ctx context.Context, self string, running []string) (v
 	if request == "" {
 		return nil, nil, nil
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	answers, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, requestSeparator)

@@ -21,7 +21,7 @@ func TestRealAStoppedStandbyPublishesItsLSN(t *testing.T) {
 	require.NoError(t, err)
 	a.Down(t, pg.Fast)
 	a.Req.Request = agenttest.RecurringMonitor()
-	cluster := a.CRM.(*agenttest.FakeCluster)
+	cluster := a.Cluster.(*agenttest.FakeCluster)
 	cluster.Record = "serial=7 timeline=1 node=a sync=a:1:b,c"
 	answer := func(requested bool) string {
 		delete(cluster.Attributes, "b witness-pgsqld")

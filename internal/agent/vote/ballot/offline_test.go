@@ -172,7 +172,7 @@ func (slowProbes) Probe(ctx context.Context, _, _ string) error {
 func TestTheRequestForAProbeMayTakeAsLongAsTheElection(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, a, _ := waitsForC(t)
-		a.CRM = slowProbes{cluster}
+		a.Cluster = slowProbes{cluster}
 		a.Wire()
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
 		defer cancel()
@@ -201,7 +201,7 @@ func (s slowAttrd) Probe(ctx context.Context, resource, node string) error {
 func TestTheProbeWaitsForTheRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster, a, nominee := waitsForC(t)
-		a.CRM, a.Req.Deadline = slowAttrd{cluster}, time.Now().Add(time.Minute)
+		a.Cluster, a.Req.Deadline = slowAttrd{cluster}, time.Now().Add(time.Minute)
 		a.Wire()
 		require.Empty(t, nominee())
 		require.Equal(t, []string{"c"}, cluster.Probed)

@@ -69,8 +69,6 @@ func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.
 
 // PresentVotes returns the votes that are published now.
 func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	found, _, err := b.readVotes(ctx, nodes, false)
 	return inOrder(nodes, found), err
 }
@@ -78,8 +76,6 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 // Changes returns the nodes whose votes are no longer published, and those that have given another one. It reads the two attributes at
 // the same time: a vote that is just being replaced or withdrawn differs in one of them, or has not changed yet.
 func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, replaced []string, err error) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	var positions, ballots map[string]string
 	var ballotsErr error
 	err = parallel.Both(
@@ -108,8 +104,6 @@ func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []ele
 	if len(nodes) == 0 {
 		return nil, nil
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	positions, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
 	for _, node := range nodes {
 		if p, unread := wal.ParsePosition(positions[node]); unread == nil {

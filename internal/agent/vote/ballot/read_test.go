@@ -35,7 +35,7 @@ func TestAWithdrawnVoteDoesNotPassForPAFs(t *testing.T) {
 		"a lsn_location-pgsqld": "2#400",
 		"c lsn_location-pgsqld": "2#500", "c ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4 from=1@0/100 witness=yes replays=yes",
 	})
-	a.CRM = interrupted{cluster, func(name string) {
+	a.Cluster = interrupted{cluster, func(name string) {
 		if name == "ballot-pgsqld" {
 			delete(cluster.Attributes, "c lsn_location-pgsqld")
 			delete(cluster.Attributes, "c ballot-pgsqld")
@@ -50,7 +50,7 @@ func TestAWithdrawnVoteDoesNotPassForPAFs(t *testing.T) {
 func TestTheBallotIsWithdrawnLast(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		a, cluster := agenttest.New(map[string]string{"b lsn_location-pgsqld": "2#500", "b ballot-pgsqld": "serial=3 timeline=2 lsn=0/1F4"})
-		a.CRM = interrupted{cluster, func(name string) {
+		a.Cluster = interrupted{cluster, func(name string) {
 			switch name {
 			case "lsn_location-pgsqld":
 				time.Sleep(10 * time.Millisecond) // this deletion is the slower one

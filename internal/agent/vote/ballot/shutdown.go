@@ -66,8 +66,6 @@ func ShutdownLSNOf(control datadir.ControlData) wal.Position {
 // ClearShutdownLSN deletes the shutdown LSN of an earlier demotion, which a primary's monitors do only after a while. A
 // candidate at that position would believe that it has all WAL that was written since.
 func (b *Box) ClearShutdownLSN(ctx context.Context) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	self, err := b.Req.NodeName(ctx)
 	if err == nil {
 		err = b.CRM.DeletePrivate(ctx, self, b.Req.Attribute(attrShutdown))
@@ -84,8 +82,6 @@ func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool,
 
 // ShutdownLSNs returns the shutdown LSNs of all old primaries that were stopped cleanly. One that crashed has none.
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	texts, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
@@ -102,8 +98,6 @@ func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node s
 	if v.Record == nil {
 		return false
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	end, found, err := b.ShutdownLSN(ctx, v.Record.Node)
 	if err != nil || !found {
 		return false

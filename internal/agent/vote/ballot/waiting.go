@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"pgsqlms/internal/agent/nodestatus"
-	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/pacemaker"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/election"
 	"pgsqlms/internal/ocf"
@@ -13,7 +13,9 @@ import (
 
 // WaitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
 // names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
-func WaitingNotice(ctx context.Context, cluster system.Cluster, vacancy election.Vacancy, n election.Nomination) nodestatus.Notice {
+func WaitingNotice(
+	ctx context.Context, cluster pacemaker.Client, vacancy election.Vacancy, n election.Nomination,
+) nodestatus.Notice {
 	usual := nodestatus.OfElection(n.Subject(), n.Reason, n.Awaits)
 	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(slices.Concat(vacancy.Members, vacancy.Setup.Outsiders))) == 0 {
 		return usual

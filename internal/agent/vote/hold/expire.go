@@ -60,9 +60,7 @@ func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 	if afterVote && m.Renewals < maxRenewals {
 		return true
 	}
-	query, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	s, err := h.CRM.State(query)
+	s, err := h.CRM.State(ctx)
 	if i, found := s.On(h.Req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
 		return true
 	}
@@ -92,8 +90,6 @@ func (h *Holder) promotionDue(ctx context.Context, s crm.State) (bool, error) {
 	if !s.Quorum || s.Maintenance || len(s.Primaries(h.Req.Instance)) > 0 {
 		return false, nil
 	}
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
 	scores, err := h.CRM.Scores(ctx, h.Req.Instance, s.NotStopped(h.Req.Instance))
 	return score.AnyPromotable(scores), err
 }

@@ -45,8 +45,8 @@ func statusAfterDivergedReplay(t *testing.T, record string) string {
 	require.True(t, a.Server.PostmasterRuns())
 
 	diverged := remote.Upstream{Timeline: 3, Compared: true, Divergence: &remote.Divergence{Left: wal.Position{Timeline: 2, LSN: 1}, Bytes: 1}}
-	a.Conf.SyncGuard, a.CRM.(*agenttest.FakeCluster).Record = true, record
+	a.Conf.SyncGuard, a.Cluster.(*agenttest.FakeCluster).Record = true, record
 	a.Receiver.ResumeOnNewPrimary(t.Context(), hold.Marker{}, diverged)
 	require.Eventually(t, func() bool { return !a.Server.PostmasterRuns() }, time.Minute, timing.PollInterval)
-	return a.CRM.(*agenttest.FakeCluster).Status["b"]
+	return a.Cluster.(*agenttest.FakeCluster).Status["b"]
 }
