@@ -26,13 +26,7 @@ func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSumm
 
 // publishedOrReplaced is Published, and also returns the nodes whose attribute was written by another agent than they now run.
 func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]election.StoredSummary, replaced []string, err error) {
-	ctx, cancel := timing.ForQuery(ctx)
-	defer cancel()
-	var texts, versions map[string]string
-	var versionsErr error
-	err = parallel.Both(
-		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
-		func() (err error) { texts, err = rk.CRM.PrivateOfAll(ctx, rk.Req.Attribute(attrStored)); return err })
+	texts, versions, err := rk.readAttributes(ctx)
 	known = map[string]election.StoredSummary{}
 	for node, text := range texts {
 		if k, valid := parseAttribute(text, versions[node]); valid {
@@ -41,7 +35,30 @@ func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]ele
 			replaced = append(replaced, node)
 		}
 	}
-	return known, replaced, errors.Join(err, versionsErr)
+	return known, replaced, err
+}
+
+// readAttributes returns, by node, the attribute stored and the version of the agent.
+func (rk *Keeper) readAttributes(ctx context.Context) (texts, versions map[string]string, err error) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
+	var versionsErr error
+	err = parallel.Both(
+		func() { versions, versionsErr = rk.CRM.PrivateOfAll(ctx, crm.VersionAttribute(rk.Req.Instance)) },
+		func() (err error) { texts, err = rk.CRM.PrivateOfAll(ctx, rk.Req.Attribute(attrStored)); return err })
+	return texts, versions, errors.Join(err, versionsErr)
+}
+
+// storingNodes returns the nodes that are known to run an agent which stores the record: the agent has published its
+// version, and has written the attribute stored itself. A node that publishes no version may have been downgraded.
+func (rk *Keeper) storingNodes(ctx context.Context) (nodes []string) {
+	texts, versions, _ := rk.readAttributes(ctx) // without an answer, no node is known to store the record
+	for node, version := range versions {
+		if _, valid := parseAttribute(texts[node], version); valid && version != "" {
+			nodes = append(nodes, node)
+		}
+	}
+	return nodes
 }
 
 // ownSummary returns this node's attribute, or the zero value if it has no valid one.

@@ -113,7 +113,13 @@ func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, rais
 
 // CheckCopy returns an error unless a node's own copy of the CIB has the record.
 func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
-	there, err := rk.CRM.PropertyAt(ctx, node, rk.Req.Instance)
+	var there string
+	var err error
+	if node == rk.Req.Node() {
+		there, _, err = rk.CRM.Property(ctx, rk.Req.Instance)
+	} else {
+		there, err = rk.CRM.PropertyAt(ctx, node, rk.Req.Instance)
+	}
 	if err == nil && there != record {
 		err = errors.New("it has another one")
 	}
@@ -123,8 +129,11 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 	return nil
 }
 
-// CheckAllCopies returns an error unless every node of the partition has the record in its own copy of the CIB. An older agent
-// relies on that copy alone.
+// CheckAllCopies returns an error unless every node of the partition that may run an older agent has the record in its
+// own copy of the CIB. An older agent relies on that copy alone. An agent that stores the record is not asked: the
+// confirmations have counted it by what it has stored, and an election does not trust its copy of the CIB.
+//
+// This node's own copy is always checked, or the next step could write over the record of a successor.
 //
 // A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
 // the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two
@@ -142,5 +151,15 @@ func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
 	if 2*len(running) > s.Members() {
 		members = running
 	}
-	return parallel.Each(members, func(node string) error { return rk.CheckCopy(ctx, node, record) })
+	var storing []string
+	if len(members) > 1 { // a primary that is left alone has nobody to ask, and its commits are waiting
+		storing = rk.storingNodes(ctx)
+	}
+	return parallel.Each(members, func(node string) error {
+		// What a node has published says nothing once its Pacemaker has stopped.
+		if node != rk.Req.Node() && slices.Contains(storing, node) && !s.HasLeft(rk.Req.Instance, node) {
+			return nil
+		}
+		return rk.CheckCopy(ctx, node, record)
+	})
 }

@@ -73,8 +73,8 @@ func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, reco
 		removed := p.Away && sy.onlyVotes(name)
 		if k, found := known[name]; found && !removed {
 			p.StoredSummary = &k
-		} else {
-			p.HasCopy = left || node.Online && sy.Records.CheckCopy(ctx, name, record.String()) == nil
+		} else { // only a node that publishes nothing may run an older agent, which goes by its copy of the CIB
+			p.HasCopy = left || node.Online && (found || sy.Records.CheckCopy(ctx, name, record.String()) == nil)
 		}
 		peers = append(peers, p)
 	}

@@ -110,6 +110,41 @@ func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 	}
 }
 
+// One node's copy of the CIB lacks the record, or cannot be read.
+func TestOnlyANodeThatMayRunAnOlderAgentIsAskedForItsCopy(t *testing.T) {
+	const stored = "stored=5.2 agent=2"
+	for name, c := range map[string]struct {
+		version, stored string
+		left, asked     bool
+	}{
+		"it stores the record":     {version: "2", stored: stored},
+		"it publishes no record":   {version: "2", asked: true},
+		"it publishes no version":  {stored: stored, asked: true},
+		"it was downgraded":        {version: "1", stored: stored, asked: true},
+		"its Pacemaker is stopped": {version: "2", stored: stored, left: true, asked: true},
+	} {
+		a, cluster, _ := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
+			map[string]string{"c version-pgsqld": c.version, "c stored-pgsqld": c.stored})
+		cluster.Behind, cluster.ClusterState = "c", agenttest.ThreeNodes(func(s *crm.State) {
+			stoppedOn(s, "a", "c")
+			s.Nodes[0].Pending, s.Nodes[2].Pending = c.left, c.left
+		})
+		assert.Equal(t, c.asked, a.Records.CheckAllCopies(t.Context(), cluster.Record) != nil, name)
+	}
+}
+
+func TestAPrimaryChecksItsOwnCopyBesideCurrentAgents(t *testing.T) {
+	private := map[string]string{}
+	for _, node := range []string{"a", "b", "c"} {
+		private[node+" version-pgsqld"], private[node+" stored-pgsqld"] = "2", "stored=5.3 agent=2"
+	}
+	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", private)
+	c.Behind = "b" // for cibadmin --node
+	require.NoError(t, a.Records.CheckAllCopies(t.Context(), r.String()))
+	c.Record = "serial=7 timeline=2 node=a revision=1 sync=a:1:c"
+	assert.ErrorContains(t, a.Records.CheckAllCopies(t.Context(), r.String()), "it has another one")
+}
+
 // atLSN500 is a primary on which commits wait for the present list from LSN 500 on.
 type atLSN500 struct{ agenttest.FakeInstance }
 
