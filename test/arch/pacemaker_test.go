@@ -43,3 +43,7 @@ func TestTheAgentCallsPacemakerThroughItsClient(t *testing.T) {
 	}
 	assert.Empty(t, agentMatches(t, `\.Cluster\.(\w+)\(`), "expected a call of Env.CRM instead")
 }
+
+func TestOneFunctionWatchesTheFileOfTheCIB(t *testing.T) {
+	assert.Empty(t, agentMatches(t, `\.(CIBSaved)\(`), "expected system.CIBChanged instead")
+}

@@ -67,11 +67,11 @@ func (s State) KeptByStart() State {
 
 // Monitor publishes the last archived file of a primary on timeline t, or starts the backfill if earlier files may be missing.
 func (ar *Keeper) Monitor(ctx context.Context, t wal.Timeline) {
-	st := ar.State.Get()
-	if !ar.Req.Recurring() || system.Within(ar.Host, st.ArchiveCheckedAt, checkInterval) {
+	checked := func(st *State) *time.Time { return &st.ArchiveCheckedAt }
+	if !ar.Req.Recurring() || !ar.State.Due(ar.Host, checkInterval, checked) {
 		return
 	}
-	ar.State.Update(func(st *State) { st.ArchiveCheckedAt = ar.Host.Now() })
+	st := ar.State.Get()
 	h, err := ar.Server.History(t)
 	if err != nil {
 		return

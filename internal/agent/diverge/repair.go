@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/background"
 	"pgsqlms/metadata"
@@ -53,12 +52,10 @@ func (j *Judge) AfterStop(ctx context.Context) {
 
 // RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.
 func (j *Judge) RepairLost(ctx context.Context) {
-	st := j.State.Get()
-	if j.Conf.Repair == metadata.RepairOff || system.Within(j.Host, st.RepairBegun, repairInterval) {
-		return
+	begun := func(st *State) *time.Time { return &st.RepairBegun }
+	if j.Conf.Repair != metadata.RepairOff && j.State.Due(j.Host, repairInterval, begun) {
+		j.startRepair(ctx)
 	}
-	j.State.Update(func(st *State) { st.RepairBegun = j.Host.Now() })
-	j.startRepair(ctx)
 }
 
 // ResumeRepair restarts a repair that was interrupted, by a power loss for example. That leaves a constraint, or a directory that

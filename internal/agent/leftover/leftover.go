@@ -45,9 +45,7 @@ type Finder struct {
 // MonitorPrimary looks once after each change of the CIB, and again as long as there is a reason. allStream says that no member
 // lacks a standby.
 func (f *Finder) MonitorPrimary(ctx context.Context, allStream bool) {
-	st := f.State.Get()
-	saved, err := f.Host.CIBSaved()
-	if err == nil && !saved.Equal(st.LeftoversCIB) && !system.Within(f.Host, saved, cibQuiet) {
+	if saved, changed := system.CIBChanged(f.Host, f.State.Get().LeftoversCIB, cibQuiet); changed {
 		if f.look(ctx, !allStream) {
 			f.State.Update(func(st *State) { st.LeftoversCIB = saved })
 		}

@@ -65,10 +65,9 @@ func (st TopologyState) validity() time.Duration {
 
 // Recent is Read for a monitor. It starts no process unless the configuration has changed, or the last read is no longer valid.
 func (r *TopologyReader) Recent(ctx context.Context) (topology.Topology, error) {
-	saved, _ := r.Host.CIBSaved() // without that file only the age counts
 	st := r.State.Get()
-	switch {
-	case st.TopologyCIBSaved.Equal(saved) && system.Within(r.Host, st.TopologyReadAt, st.validity()):
+	switch _, changed := system.CIBChanged(r.Host, st.TopologyCIBSaved, 0); {
+	case !changed && system.Within(r.Host, st.TopologyReadAt, st.validity()):
 		return st.Topology, nil
 	case system.Within(r.Host, st.TopologyFailedAt, retryInterval):
 		return st.Topology, errFailedLately
@@ -80,7 +79,7 @@ func (r *TopologyReader) Recent(ctx context.Context) (topology.Topology, error) 
 func (r *TopologyReader) Read(ctx context.Context) (topology.Topology, error) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	saved, _ := r.Host.CIBSaved()
+	saved, _ := system.CIBChanged(r.Host, time.Time{}, 0)
 	var s crm.State
 	cib, err := r.CRM.CIB(ctx)
 	byRule := err == nil && topology.NeedsState(cib, r.Req.Instance)

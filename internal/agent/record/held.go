@@ -123,10 +123,10 @@ func (rk *Keeper) NoteFlushedLSN(ctx context.Context, status query.Status) {
 // storeFlushedLSN writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
 func (rk *Keeper) storeFlushedLSN(ctx context.Context, held wal.LSN) {
 	before := rk.Stored()
-	if before.FlushedLSN >= held || !before.Record.Synchronous() || system.Within(rk.Host, rk.State.Get().FlushedLSNStoredAt, heldInterval) {
+	storedAt := func(st *State) *time.Time { return &st.FlushedLSNStoredAt }
+	if before.FlushedLSN >= held || !before.Record.Synchronous() || !rk.State.Due(rk.Host, heldInterval, storedAt) {
 		return
 	}
-	rk.State.Update(func(st *State) { st.FlushedLSNStoredAt = rk.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
 	defer cancel()
 	after := before

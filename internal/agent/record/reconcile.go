@@ -88,18 +88,19 @@ func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, err
 }
 
 // CIBChanged reports whether Pacemaker has saved the CIB since the last call. It is only a hint, but starts no process.
-func (rk *Keeper) CIBChanged() (changed bool) {
-	if saved, err := rk.Host.CIBSaved(); err == nil {
-		rk.State.Update(func(st *State) { changed, st.CIBWritten = !st.CIBWritten.Equal(saved), saved })
+func (rk *Keeper) CIBChanged() bool {
+	saved, changed := system.CIBChanged(rk.Host, rk.State.Get().CIBWritten, 0)
+	if changed {
+		rk.State.Update(func(st *State) { st.CIBWritten = saved })
 	}
 	return changed
 }
 
 // OncePerCIB runs check when the saved CIB has stayed the same for quiet, unless check has already succeeded for that CIB.
 func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
-	saved, err := rk.Host.CIBSaved()
-	if err != nil || saved.Equal(rk.State.Get().CIBChecked) || system.Within(rk.Host, saved, quiet) {
-		return nil //nolint:nilerr // without that file no change can be seen
+	saved, changed := system.CIBChanged(rk.Host, rk.State.Get().CIBChecked, quiet)
+	if !changed {
+		return nil
 	}
 	if err := check(); err != nil {
 		return err

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
@@ -16,15 +15,14 @@ const checkInterval = 10 * time.Second
 // Monitor publishes what a restart of the instance would change, and on the primary acts on a request for one. If nothing would
 // change, as after every start, it runs no program.
 func (p *Planner) Monitor(ctx context.Context) {
-	m := p.State.Get()
-	if !p.Req.Recurring() || system.Within(p.Host, m.NextStartChecked, checkInterval) {
+	checked := func(m *State) *time.Time { return &m.NextStartChecked }
+	if !p.Req.Recurring() || !p.State.Due(p.Host, checkInterval, checked) {
 		return
 	}
-	p.State.Update(func(m *State) { m.NextStartChecked = p.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	next, err := p.nextStart(ctx)
-	if err == nil && next.String() != m.NextStart {
+	if err == nil && next.String() != p.State.Get().NextStart {
 		err = p.publishNextStart(ctx, next.String())
 	}
 	if err == nil && p.Req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {

@@ -2,7 +2,9 @@ package state
 
 import (
 	"reflect"
+	"time"
 
+	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/ocf"
 )
 
@@ -41,6 +43,17 @@ func (s Section[T]) Get() (value T) {
 func (s Section[T]) Save(change func(*T)) {
 	s.Update(change)
 	s.FlushOrLog()
+}
+
+// Due reports whether interval has passed since the time in a field, and then sets the field to the present time. So
+// the next attempt waits for the whole interval even if this attempt fails.
+func (s Section[T]) Due(clock system.Clock, interval time.Duration, field func(*T) *time.Time) bool {
+	if last := s.Get(); system.Within(clock, *field(&last), interval) {
+		return false
+	}
+	now := clock.Now()
+	s.Update(func(t *T) { *field(t) = now })
+	return true
 }
 
 // FlushOrLog writes the file, and only logs a failure. That costs the next monitors some queries to the cluster, and nothing

@@ -3,6 +3,7 @@ package syncrep
 import (
 	"context"
 	"strings"
+	"time"
 
 	"pgsqlms/internal/agent/parallel"
 	"pgsqlms/internal/agent/system"
@@ -17,18 +18,16 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 	if err != nil || len(missing) == 0 {
 		return err == nil, err
 	}
-	st := sy.State.Get()
-	if !system.Within(sy.Host, st.ListAwaitedSince, confirmationWait) {
-		sy.State.Update(func(st *State) { st.ListAwaitedSince = sy.Host.Now() })
-		if system.Within(sy.Host, st.ListAwaitedSince, 2*confirmationWait) {
-			sy.Log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
-				strings.Join(missing, ", "))
-		}
+	wasWaiting := system.Within(sy.Host, sy.State.Get().ListAwaitedSince, 2*confirmationWait)
+	awaited := func(st *State) *time.Time { return &st.ListAwaitedSince }
+	if sy.State.Due(sy.Host, confirmationWait, awaited) && wasWaiting {
+		sy.Log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
+			strings.Join(missing, ", "))
 	}
-	if len(stopped) == 0 || system.Within(sy.Host, st.ListProbedAt, probeInterval) {
+	probed := func(st *State) *time.Time { return &st.ListProbedAt }
+	if len(stopped) == 0 || !sy.State.Due(sy.Host, probeInterval, probed) {
 		return false, nil
 	}
-	sy.State.Update(func(st *State) { st.ListProbedAt = sy.Host.Now() })
 	return false, parallel.Each(stopped, func(node string) error { return sy.CRM.Probe(ctx, sy.Req.Instance, node) })
 }
 

@@ -3,6 +3,7 @@ package syncrep
 import (
 	"context"
 	"slices"
+	"time"
 
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -38,11 +39,10 @@ func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
 	if !isSet && len(caughtUp(status)) >= len(sy.Nodes.Last())-1 && !sy.State.Get().MajorityRuledOut {
 		pause = 0
 	}
-	if system.Within(sy.Host, sy.State.Get().MajorityCheckedAt, pause) || system.Within(sy.Host, sy.Server.PromotedAt(), timing.Settled.Span) && isSet {
+	if isSet && system.Within(sy.Host, sy.Server.PromotedAt(), timing.Settled.Span) {
 		return false
 	}
-	sy.State.Update(func(st *State) { st.MajorityCheckedAt = sy.Host.Now() })
-	return true
+	return sy.State.Due(sy.Host, pause, func(st *State) *time.Time { return &st.MajorityCheckedAt })
 }
 
 // allKeepMajority reports whether that is known of all nodes, or is ruled out. A node publishes its version in a monitor and, unless

@@ -41,6 +41,13 @@ func Within(clock Clock, t time.Time, d time.Duration) bool {
 	return age >= 0 && age < d
 }
 
+// CIBChanged returns when Pacemaker last saved the CIB, and reports whether that time differs from seen and is at least
+// quiet ago. It starts no process. It is only a hint: without the CIB's file, or on a full disk, it sees no change.
+func CIBChanged(host Host, seen time.Time, quiet time.Duration) (saved time.Time, changed bool) {
+	saved, err := host.CIBSaved()
+	return saved, err == nil && !saved.Equal(seen) && !Within(host, saved, quiet)
+}
+
 // Files accesses the small files below /run that the agent's processes share. They do not survive a reboot.
 type Files interface {
 	// ReadFile reads a regular file of this user's, and refuses anything else.

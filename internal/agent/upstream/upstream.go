@@ -9,7 +9,6 @@ import (
 	"pgsqlms/internal/agent/record"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
@@ -102,11 +101,7 @@ func (r *Router) set(ctx context.Context, route pg.Route) error {
 // lookIsDue reports whether this monitor asks the questions that may take long, and notes that. While a monitor runs, no notification
 // of a failover begins on this node. The pause also keeps a standby from changing sides all the time.
 func (r *Router) lookIsDue() bool {
-	if system.Within(r.Host, r.State.Get().UpstreamLookedAt, timing.Settled.Span) {
-		return false
-	}
-	r.State.Update(func(st *State) { st.UpstreamLookedAt = r.Host.Now() })
-	return true
+	return r.State.Due(r.Host, timing.Settled.Span, func(st *State) *time.Time { return &st.UpstreamLookedAt })
 }
 
 // wanted returns the node's upstream; empty if it has none.
