@@ -200,11 +200,9 @@ func (a *agent) noteAttributesLost() {
 // resetPublished makes the next monitor publish its attributes again. They are lost when the node's Pacemaker restarts, and a
 // probe follows each restart, also while PostgreSQL keeps running in maintenance mode. No probe follows a restart of attrd alone.
 func (a *agent) resetPublished() {
+	a.Attributes.Reset()
+	// These three have no cache in attribute.Table, which gives the reasons.
 	a.Status.Republish()
-	a.Status.RepublishVersion()
-	a.Restarts.Republish()
 	a.Records.RepublishStored()
 	a.List.Republish()
-	a.SelfTest.Republish()
-	a.Links.Republish()
 }

@@ -16,6 +16,7 @@ var agentFloors = [][]string{
 	{"pacemaker"},
 	{"action"},
 	{"state", "validate"},
+	{"attribute"},
 	{"peers", "nodestatus", "crash/claim", "leftover", "server/replay"},
 	{"server"},
 	{"score", "restart"},

@@ -10,6 +10,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/attribute"
 )
 
 // clusterPackages declare, wrap and fake the interface to Pacemaker.
@@ -46,4 +48,18 @@ func TestTheAgentCallsPacemakerThroughItsClient(t *testing.T) {
 
 func TestOneFunctionWatchesTheFileOfTheCIB(t *testing.T) {
 	assert.Empty(t, agentMatches(t, `\.(CIBSaved)\(`), "expected system.CIBChanged instead")
+}
+
+func TestTheTableHasEachAttributeThatAPackageNames(t *testing.T) {
+	owners := map[string]string{}
+	for _, a := range attribute.Table {
+		owners[a.Name] = path.Join(agentRoot, a.Owner)
+	}
+	named := agentMatches(t, `\b[aA]ttr[A-Z]\w* += "([^"]+)"`)
+	require.NotEmpty(t, named)
+	for file, names := range named {
+		for _, name := range names {
+			assert.Equal(t, path.Dir(file), owners[name], "the owner of %s in attribute.Table", name)
+		}
+	}
 }

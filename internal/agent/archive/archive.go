@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -40,18 +41,17 @@ const (
 // Keeper publishes the archive's progress, and makes a new primary archive what the previous one had not.
 type Keeper struct {
 	action.Env
-	State    state.Section[State]
-	Launcher *background.Launcher
-	Dir      *state.Dir
-	Server   *server.View
-	Scores   *score.Keeper
+	State      state.Section[State]
+	Attributes *attribute.Publisher
+	Launcher   *background.Launcher
+	Dir        *state.Dir
+	Server     *server.View
+	Scores     *score.Keeper
 }
 
 // State is what this node knows about the archive.
 type State struct {
-	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"`  // by a primary's monitor
-	ArchivePublished   string       `json:"archiveTold,omitempty"` // the last file published, and the nodes at that time
-	ArchivePublishedAt time.Time    `json:"archiveToldAt,omitzero"`
+	ArchiveCheckedAt   time.Time    `json:"archiveSeen,omitzero"`   // by a primary's monitor
 	ArchiveReviewedFor wal.Timeline `json:"archiveOf,omitempty"`    // the timeline for which the backfill has reviewed the marks
 	ArchiveGapEnd      string       `json:"archiveGap,omitempty"`   // the first file after a gap, whichever node has found it
 	ArchiveFailedAt    time.Time    `json:"archiveFailed,omitzero"` // when the archive last accepted no file, of any timeline

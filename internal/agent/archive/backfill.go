@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/reason"
 	"pgsqlms/internal/agent/system"
 	"pgsqlms/internal/agent/timing"
@@ -56,7 +57,7 @@ func (ar *Keeper) connectAfterPromotion(ctx context.Context) (conn system.Conn, 
 	settings, err := ar.DB.Settings(ctx, "archive_mode")
 	if err == nil && settings["archive_mode"] != "off" {
 		var published map[string]string
-		if published, err = ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attrArchived)); err == nil {
+		if published, err = ar.CRM.PrivateOfAll(ctx, ar.Req.Attribute(attribute.Archived.Name)); err == nil {
 			err = (&backfill{ar: ar}).unmarkBeforePromotion(published)
 		}
 	}
@@ -119,7 +120,7 @@ func (bf *backfill) prepare(ctx context.Context, status query.Status) (wal.Timel
 	}
 	wait, cancel := context.WithTimeout(ctx, promotionTimeout)
 	defer cancel()
-	published, err := bf.ar.CRM.PrivateOfAll(wait, bf.ar.Req.Attribute(attrArchived))
+	published, err := bf.ar.CRM.PrivateOfAll(wait, bf.ar.Req.Attribute(attribute.Archived.Name))
 	if err == nil && status.InRecovery {
 		status, err = bf.awaitPromotion(wait, published)
 	}

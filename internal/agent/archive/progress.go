@@ -3,36 +3,21 @@ package archive
 import (
 	"context"
 	"slices"
-	"strings"
 
-	"pgsqlms/internal/agent/parallel"
-	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/pg/datadir"
 	"pgsqlms/internal/wal"
 )
 
-// attrArchived is the private attribute that names the WAL file up to which the archive is complete. The primary sets it on every node.
-const attrArchived = "archived"
-
 // publishArchived sets the attribute on every node, if the file or the nodes have changed, or it has not been set for a while.
 func (ar *Keeper) publishArchived(ctx context.Context, last string) {
-	st, scores := ar.State.Get(), ar.Scores.Last()
-	// The nodes are part of what is compared, because one that was away has lost the attribute.
-	published := strings.Join(slices.Concat([]string{last}, scores.Nodes, scores.Ready), " ")
-	if st.ArchivePublished == published && system.Within(ar.Host, st.ArchivePublishedAt, timing.RepublishInterval) {
-		return
-	}
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
-	err := parallel.Each(scores.Nodes, func(node string) error {
-		return ar.CRM.SetPrivate(ctx, node, ar.Req.Attribute(attrArchived), last)
-	})
-	if err != nil {
+	scores := ar.Scores.Last()
+	if err := ar.Attributes.PublishOn(ctx, attribute.Archived, last, scores.Nodes, scores.Ready); err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)
-		return
 	}
-	ar.State.Update(func(st *State) { st.ArchivePublished, st.ArchivePublishedAt = published, ar.Host.Now() })
 }
 
 // PublishAtShutdown publishes the last archived file after a primary's shutdown, during which its archiver has made more progress.
@@ -43,7 +28,7 @@ func (ar *Keeper) PublishAtShutdown(ctx context.Context, self string, t wal.Time
 	}
 	files, err := ar.DB.WALFiles(h)
 	if last, _ := progress(files, t); err == nil && last != "" && isArchiving(files, t) {
-		err = ar.CRM.SetPrivate(ctx, self, ar.Req.Attribute(attrArchived), last)
+		err = ar.CRM.SetPrivate(ctx, self, ar.Req.Attribute(attribute.Archived.Name), last)
 	}
 	if err != nil {
 		ar.Log.Debugf("the other nodes do not know how far the archive reaches: %v", err)

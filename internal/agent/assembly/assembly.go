@@ -5,6 +5,7 @@ import (
 
 	"pgsqlms/internal/agent/action"
 	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/diverge"
@@ -57,6 +58,7 @@ type Parts struct {
 	Background sync.WaitGroup
 
 	Dir        *state.Dir
+	Attributes *attribute.Publisher
 	Peers      *peers.View
 	Nodes      *peers.TopologyReader
 	Delay      *nodestatus.DelayPublisher
@@ -118,12 +120,15 @@ func (a *Parts) Wire() {
 	a.CRM = pacemaker.NewClient(a.Cluster, &a.Req.Request)
 	limitsOf := func(name background.Name) background.Limits { return a.LimitsOf(a, name) }
 	a.Launcher = background.New(a.Host, a.Environ, limitsOf, a.SaveState)
+	a.Attributes = &attribute.Publisher{Env: a.Env, State: section[attribute.State](a)}
 	a.Peers = &peers.View{Env: a.Env}
 	a.Nodes = &peers.TopologyReader{Env: a.Env, State: section[peers.TopologyState](a)}
 	a.Delay = &nodestatus.DelayPublisher{Env: a.Env, State: section[nodestatus.DelayState](a)}
-	a.Links = &nodestatus.LinkPublisher{Env: a.Env, State: section[nodestatus.LinkState](a)}
-	a.Status = &nodestatus.Reporter{Env: a.Env, Version: a.Program, State: section[nodestatus.State](a)}
-	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, State: section[nodestatus.SelfTestState](a)}
+	a.Links = &nodestatus.LinkPublisher{Env: a.Env, Attributes: a.Attributes}
+	a.Status = &nodestatus.Reporter{
+		Env: a.Env, Version: a.Program, State: section[nodestatus.State](a), Attributes: a.Attributes,
+	}
+	a.SelfTest = &nodestatus.SelfTester{Env: a.Env, Attributes: a.Attributes}
 	a.Claim = &claim.Claim{Env: a.Env, Launcher: a.Launcher, Dir: a.Dir}
 	a.Settings = &server.SettingsKeeper{Env: a.Env, State: section[server.SettingsState](a)}
 	a.Site = &upstream.SiteFollower{Env: a.Env}
@@ -151,10 +156,13 @@ func (a *Parts) wireProtocols() {
 	a.Promoter = &promotion.Promoter{Env: a.Env, State: section[promotion.State](a), Server: a.Server}
 	a.Archive = &archive.Keeper{
 		Env: a.Env, State: section[archive.State](a), Launcher: a.Launcher, Dir: a.Dir, Server: view, Scores: a.Scores,
+		Attributes: a.Attributes,
 	}
 	a.KeptRows = &promotion.RowDiscarder{Env: a.Env, Records: a.Records}
 	a.Outsiders = &outsider.Fetcher{Env: a.Env, State: section[outsider.State](a), Launcher: a.Launcher, Dir: a.Dir, Nodes: a.Nodes}
-	a.Slots = &slots.Manager{Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores}
+	a.Slots = &slots.Manager{
+		Env: a.Env, State: section[slots.State](a), Server: view, Scores: a.Scores, Attributes: a.Attributes,
+	}
 	a.Consumers = &slots.ConsumerKeeper{Env: a.Env, State: section[slots.ConsumersState](a), Nodes: a.Nodes}
 	a.List = &syncrep.Keeper{
 		Env: a.Env, State: section[syncrep.State](a), Peers: a.Peers, Server: view, Scores: a.Scores, Records: a.Records,
@@ -190,7 +198,7 @@ func (a *Parts) wireProtocols() {
 	}
 	a.Restarts = &restart.Planner{
 		Env: a.Env, State: section[restart.State](a), Launcher: a.Launcher, Status: a.Status, Claim: a.Claim, Server: a.Server,
-		Nodes: a.Nodes,
+		Nodes: a.Nodes, Attributes: a.Attributes,
 	}
 	a.Standby = &standby.Monitor{
 		Env: a.Env, State: section[standby.State](a), Peers: a.Peers, Status: a.Status, Server: a.Server, Scores: a.Scores,

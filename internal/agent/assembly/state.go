@@ -2,6 +2,7 @@ package assembly
 
 import (
 	"pgsqlms/internal/agent/archive"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/crash"
 	"pgsqlms/internal/agent/diverge"
 	"pgsqlms/internal/agent/judge"
@@ -56,8 +57,7 @@ type ActionState struct {
 	nodestatus.DelayState
 	server.DemotedState
 	LeftoverState
-	nodestatus.SelfTestState
-	nodestatus.LinkState
+	AttributeState
 }
 
 // These aliases give distinct names to the embedded fields whose types are all called State.
@@ -81,6 +81,7 @@ type (
 	SlotsState      = slots.State
 	UpstreamState   = upstream.State
 	LeftoverState   = leftover.State
+	AttributeState  = attribute.State
 )
 
 // section returns the part of the state file that has the type T.
@@ -93,7 +94,6 @@ func (m ActionState) keptByStart() ActionState {
 		RecordState:     m.RecordState.KeptByStart(),
 		StandbyState:    m.StandbyState.KeptByStart(),
 		BallotState:     m.BallotState.KeptByStart(),
-		RestartState:    m.RestartState.KeptByStart(),
 		ArchiveState:    m.ArchiveState.KeptByStart(),
 		SyncrepState:    m.SyncrepState.KeptByStart(),
 		SlotsState:      m.SlotsState.KeptByStart(),
@@ -101,8 +101,7 @@ func (m ActionState) keptByStart() ActionState {
 		TopologyState:   m.TopologyState,
 		HostsState:      m.HostsState,
 		DelayState:      m.DelayState,
-		SelfTestState:   m.SelfTestState,
-		LinkState:       m.LinkState,
+		AttributeState:  m.AttributeState.KeptByStart(),
 	}
 }
 

@@ -38,6 +38,6 @@ func TestALinkIsPublishedOnlyWhenItChanges(t *testing.T) {
 	expect("down", "attrd has the value, but its answer is lost")
 	host.up, cluster.Failing = true, nil
 	expect("up", "so the old value is written again")
-	a.Links.Republish()
+	a.Attributes.Reset()
 	expect("up", "attrd has lost it")
 }

@@ -4,14 +4,16 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/state"
 )
 
 // Reporter writes the node's status and version attributes, and gives a monitor its degraded result.
 type Reporter struct {
 	action.Env
-	Version string // of this program
-	State   state.Section[State]
+	Version    string // of this program
+	State      state.Section[State]
+	Attributes *attribute.Publisher
 
 	storageWarning string // see SetStorageWarning
 	warning        string // see SetWarning
@@ -26,10 +28,6 @@ type State struct {
 
 	// The name of the reason for which a monitor has last returned "degraded"; see Degrade.
 	DegradedReason string `json:"degraded,omitempty"`
-
-	// The version that PublishVersion has last written, and when it was last written or looked for.
-	PublishedVersion string    `json:"version,omitempty"`
-	VersionCheckedAt time.Time `json:"versionChecked,omitzero"`
 }
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.

@@ -3,12 +3,10 @@ package nodestatus
 import (
 	"context"
 	"errors"
-	"hash/crc32"
 	"time"
 
 	"pgsqlms/internal/agent/action"
-	"pgsqlms/internal/agent/state"
-	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
 	"pgsqlms/internal/command"
 	"pgsqlms/internal/nodereport"
@@ -19,17 +17,11 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// SelfTestState is the SelfTester's part of the state file. It survives a change of role, which a test would only delay.
-type SelfTestState struct {
-	SelfTestedAt     time.Time `json:"selfTested,omitzero"`
-	SelfTestChecksum uint32    `json:"selfTest,omitempty"` // of the published value
-}
-
 // SelfTester publishes what the commands on other nodes cannot ask for: this node's disk space, its libraries, and whether it could
 // log in at the other nodes. No decision of an agent depends on it, and no failure here fails an action.
 type SelfTester struct {
 	action.Env
-	State state.Section[SelfTestState]
+	Attributes *attribute.Publisher
 }
 
 const (
@@ -41,10 +33,9 @@ const (
 
 // Monitor runs the test if it is due, with a login at each node that may be the primary. It starts no process unless the result has changed.
 func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topology.Topology) {
-	if !t.Req.Recurring() || t.Req.Node() == "" || system.Within(t.Host, t.State.Get().SelfTestedAt, selfTestInterval) {
+	if !t.Req.Recurring() || t.Req.Node() == "" || !t.Attributes.Due(attribute.SelfTest, selfTestInterval) {
 		return
 	}
-	t.State.Update(func(st *SelfTestState) { st.SelfTestedAt = t.Host.Now() })
 	ctx, cancel := context.WithTimeout(ctx, timing.MonitorQueryTimeout)
 	defer cancel()
 	nodes := all.Successors(t.Req.Node())
@@ -52,7 +43,10 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 		nodes = nil
 	}
 	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
-		t.publish(ctx, nodereport.SelfTest{SelfTest: found})
+		if err := t.Attributes.Publish(ctx, attribute.SelfTest, nodereport.SelfTest{SelfTest: found}.String()); err != nil {
+			t.Log.Debugf("the result of the self-test is not published: %v", err)
+			t.Attributes.Assume(attribute.SelfTest, "", t.Host.Now()) // it may have been
+		}
 	}
 }
 
@@ -68,9 +62,8 @@ func (t *SelfTester) AfterFailure(ctx context.Context, why error) {
 	if errors.As(why, &refusal) {
 		failure.Reason, failure.ToDo = refusal.Name, refusal.Help
 	}
-	t.Republish()
 	found, _ := t.run(ctx, nil) // the server is probably down
-	t.publish(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
+	t.publishUntilMonitor(ctx, nodereport.SelfTest{SelfTest: found, Failure: failure})
 }
 
 // walEndTimeout bounds the search for the end of the WAL. A delayed standby may have too much to read, and then publishes none.
@@ -82,8 +75,8 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 	if n := t.Req.Notify; len(n.Stop) == 0 || len(n.Start) > 0 || len(action.Without(n.Active, n.Stop...)) > 0 {
 		return
 	}
-	if st := t.State.Get(); st.SelfTestedAt.IsZero() && st.SelfTestChecksum != 0 { // what AfterFailure has published says more
-		return
+	if published, at := t.Attributes.Last(attribute.SelfTest); published != "" && at.IsZero() {
+		return // what AfterFailure has published says more
 	}
 	ctx, cancel := timing.Part(ctx, timing.AnswerShare)
 	defer cancel()
@@ -94,12 +87,18 @@ func (t *SelfTester) AfterStop(ctx context.Context) {
 	if err == nil && found.Read {
 		report.WALEnd = found.End.String()
 	}
-	t.Republish()
-	t.publish(ctx, report)
+	t.publishUntilMonitor(ctx, report)
 }
 
-// Republish makes the next monitor run the test and publish it.
-func (t *SelfTester) Republish() { t.State.Update(func(st *SelfTestState) { *st = SelfTestState{} }) }
+// publishUntilMonitor publishes a report that the next monitor is to replace, without waiting for selfTestInterval.
+func (t *SelfTester) publishUntilMonitor(ctx context.Context, report nodereport.SelfTest) {
+	t.Attributes.Assume(attribute.SelfTest, "", time.Time{})
+	if err := t.Attributes.Write(ctx, attribute.SelfTest, report.String()); err != nil {
+		t.Log.Debugf("the result of the self-test is not published: %v", err)
+	}
+	published, _ := t.Attributes.Last(attribute.SelfTest)
+	t.Attributes.Assume(attribute.SelfTest, published, time.Time{})
+}
 
 func (t *SelfTester) run(ctx context.Context, nodes []string) (readiness.SelfTest, error) {
 	ctx, cancel := context.WithTimeout(ctx, selfTestTimeout)
@@ -109,17 +108,4 @@ func (t *SelfTester) run(ctx context.Context, nodes []string) (readiness.SelfTes
 		t.Log.Debugf("the self-test is incomplete: %v", err)
 	}
 	return found, err
-}
-
-func (t *SelfTester) publish(ctx context.Context, found nodereport.SelfTest) {
-	value := found.String()
-	checksum := crc32.ChecksumIEEE([]byte(value))
-	if checksum == t.State.Get().SelfTestChecksum {
-		return
-	}
-	if err := t.CRM.SetPrivate(ctx, t.Req.Node(), nodereport.SelfTestAttribute(t.Req.Instance), value); err != nil {
-		t.Log.Debugf("the result of the self-test is not published: %v", err)
-		checksum = 0 // it may have been
-	}
-	t.State.Update(func(st *SelfTestState) { st.SelfTestChecksum = checksum })
 }

@@ -48,7 +48,7 @@ func TestOnlyAChangeIsPublished(t *testing.T) {
 		assert.Empty(t, after(time.Minute))
 		db.found.LowSpace = []datadir.Space{{Path: "/srv"}}
 		assert.Contains(t, after(time.Minute), "/srv")
-		a.SelfTest.Republish()
+		a.Attributes.Reset()
 		assert.NotEmpty(t, after(0))
 
 		a.UseRequest(agenttest.PromotedMonitor())

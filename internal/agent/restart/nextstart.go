@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/timing"
-	"pgsqlms/internal/crm"
 	"pgsqlms/internal/pg"
 )
 
@@ -22,8 +22,8 @@ func (p *Planner) Monitor(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	next, err := p.nextStart(ctx)
-	if err == nil && next.String() != p.State.Get().NextStart {
-		err = p.publishNextStart(ctx, next.String())
+	if err == nil {
+		err = p.Attributes.Publish(ctx, attribute.NextStart, next.String())
 	}
 	if err == nil && p.Req.RolePromoted() && (len(next.Sizes) > 0 || p.lacksSuccessor(ctx)) {
 		err = p.restartIfRequested(ctx)
@@ -49,35 +49,12 @@ func (p *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) 
 		return next, err
 	}
 	// An upgrade may wait months for its restart, so the new binary is run only once.
-	m := p.State.Get()
-	if next.Version = pg.ParseNextStart(m.NextStart).Version; next.Version != "" && m.NextProgram == file {
+	published, _ := p.Attributes.Last(attribute.NextStart)
+	if next.Version = pg.ParseNextStart(published).Version; next.Version != "" && p.State.Get().NextProgram == file {
 		return next, nil
 	}
 	if next.Version, err = p.DB.InstalledVersion(ctx); err == nil {
 		p.State.Update(func(m *State) { m.NextProgram = file })
 	}
 	return next, err
-}
-
-// publishNextStart sets the attribute next-start, or deletes it if text is empty.
-func (p *Planner) publishNextStart(ctx context.Context, text string) error {
-	self, err := p.Req.NodeName(ctx)
-	if err != nil {
-		return err
-	}
-	name := crm.NextStartAttribute(p.Req.Instance)
-	if text == "" {
-		err = p.CRM.DeletePrivate(ctx, self, name)
-	} else {
-		err = p.CRM.SetPrivate(ctx, self, name, text)
-	}
-	if err == nil {
-		p.State.Update(func(m *State) { m.NextStart = text })
-	}
-	return err
-}
-
-// Republish makes the next monitor publish the attribute next-start again.
-func (p *Planner) Republish() {
-	p.State.Update(func(m *State) { m.NextStart = "" })
 }

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/crash/claim"
 	"pgsqlms/internal/agent/nodestatus"
 	"pgsqlms/internal/agent/peers"
@@ -15,20 +16,17 @@ import (
 // Planner publishes what a restart would change, and restarts a primary in place on request.
 type Planner struct {
 	action.Env
-	State    state.Section[State]
-	Launcher *background.Launcher
-	Status   *nodestatus.Reporter
-	Claim    *claim.Claim
-	Server   *server.Server
-	Nodes    *peers.TopologyReader
+	State      state.Section[State]
+	Attributes *attribute.Publisher
+	Launcher   *background.Launcher
+	Status     *nodestatus.Reporter
+	Claim      *claim.Claim
+	Server     *server.Server
+	Nodes      *peers.TopologyReader
 }
 
 // State is what the monitors know of the next start.
 type State struct {
-	NextStart        string    `json:"nextStart,omitempty"`      // the published value
-	NextStartChecked time.Time `json:"nextStartLooked,omitzero"` // when a monitor last checked it
-	NextProgram      string    `json:"nextProgram,omitempty"`    // the installed binary whose version NextStart has
+	NextStartChecked time.Time `json:"nextStartLooked,omitzero"` // when a monitor last checked the next start
+	NextProgram      string    `json:"nextProgram,omitempty"`    // the installed binary whose version is published
 }
-
-// KeptByStart returns the part of the state that survives a start: the attribute is still published.
-func (s State) KeptByStart() State { return State{NextStart: s.NextStart} }

@@ -19,7 +19,7 @@ import (
 // standbys advance their copies to where the primary's was, so the next primary still has all WAL that the consumer lacks.
 
 // attrPermanent is the private attribute with the positions of the primary's permanent slots. An older agent would refuse
-// them in attrSlots.
+// them in attribute.Slots.
 const attrPermanent = "permanent-slots"
 
 // PermanentState is what the last check of the permanent slots found.

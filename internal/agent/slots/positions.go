@@ -7,14 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"pgsqlms/internal/agent/system"
-	"pgsqlms/internal/agent/timing"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
 )
-
-// attrSlots is the private attribute in which a primary publishes its positions.
-const attrSlots = "slots"
 
 // positions are the LSNs from which a primary keeps WAL for each member, by slot name. They include the primary's own.
 type positions struct {
@@ -50,27 +46,14 @@ func parsePositions(text string, valid func(name string) bool) (p positions, err
 	return p, nil
 }
 
-// publish sets this node's attribute if it has changed, or has not been set for a while.
-func (sl *Manager) publish(ctx context.Context, self string, p positions) error {
-	text, st := p.String(), sl.State.Get()
-	if st.SlotsPublished == text && system.Within(sl.Host, st.SlotsPublishedAt, timing.RepublishInterval) {
-		return nil
-	}
-	if err := sl.CRM.SetPrivate(ctx, self, sl.Req.Attribute(attrSlots), text); err != nil {
-		return err
-	}
-	sl.State.Update(func(st *State) { st.SlotsPublished, st.SlotsPublishedAt = text, sl.Host.Now() })
-	return nil
-}
-
 // readPositions returns the positions of the members' slots.
 func (sl *Manager) readPositions(ctx context.Context) (positions, error) {
-	return sl.readLatest(ctx, attrSlots, query.IsMemberSlot)
+	return sl.readLatest(ctx, attribute.Slots.Name, query.IsMemberSlot)
 }
 
 // readLatest returns the positions that the primary with the highest timeline has published in an attribute.
-func (sl *Manager) readLatest(ctx context.Context, attribute string, valid func(name string) bool) (last positions, err error) {
-	values, err := sl.CRM.PrivateOfAll(ctx, sl.Req.Attribute(attribute))
+func (sl *Manager) readLatest(ctx context.Context, name string, valid func(name string) bool) (last positions, err error) {
+	values, err := sl.CRM.PrivateOfAll(ctx, sl.Req.Attribute(name))
 	for node, text := range values {
 		p, err := parsePositions(text, valid)
 		if err != nil {

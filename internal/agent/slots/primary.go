@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/wal"
@@ -37,7 +38,7 @@ func (sl *Manager) primaryTask(status query.Status) task {
 		}
 		soon := ss.warnOfInvalidated() || ss.lacksSlot(streaming)
 		sl.State.Update(func(st *State) { st.SlotsCheckSoon = soon })
-		return sl.publish(ctx, ss.self, p)
+		return sl.Attributes.Publish(ctx, attribute.Slots, p.String())
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"pgsqlms/internal/agent/action"
+	"pgsqlms/internal/agent/attribute"
 	"pgsqlms/internal/agent/score"
 	"pgsqlms/internal/agent/server"
 	"pgsqlms/internal/agent/state"
@@ -23,9 +24,10 @@ const (
 // Manager creates, advances and drops the slots.
 type Manager struct {
 	action.Env
-	State  state.Section[State]
-	Server *server.View
-	Scores *score.Keeper
+	State      state.Section[State]
+	Attributes *attribute.Publisher
+	Server     *server.View
+	Scores     *score.Keeper
 }
 
 // State is what the last check of the slots found.
@@ -36,9 +38,7 @@ type State struct {
 	// SlotsCheckSoon means that the primary had no slot for this standby, that a slot is yet to be made, or that the check failed.
 	SlotsCheckSoon bool `json:"slotsAwaited,omitempty"`
 
-	SlotsPublished    string    `json:"slotsTold,omitempty"` // the last value of the attribute
-	SlotsPublishedAt  time.Time `json:"slotsToldAt,omitzero"`
-	SlotsRefusedLimit string    `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
+	SlotsRefusedLimit string `json:"slotsRefused,omitempty"` // the max_slot_wal_keep_size because of which no slot was created
 
 	SlotManaged server.ManagedValue `json:"slotManaged,omitzero"` // the primary_slot_name that the agent has set
 
