@@ -35,6 +35,10 @@ func bansAndAllows(t *testing.T, transition election.Transition) {
 
 	instance.IsPrimary = false
 	assert.Error(t, decide(a, transition))
+	assert.Empty(t, cluster.PromotionBan, "a minority does not write to the CIB")
+
+	cluster.Configuration.Quorum, a.Req.Deadline = true, time.Now().Add(time.Minute)
+	assert.Error(t, decide(a, transition))
 	assert.Equal(t, "pgsqld-clone b", cluster.PromotionBan)
 
 	monitor, cancel := context.WithTimeout(t.Context(), 10*time.Second)
