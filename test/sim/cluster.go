@@ -44,6 +44,7 @@ type cluster struct {
 	splits              []*split
 	slowCIBs            []*slowCIB
 	aborts              *machine.Rand                    // while ManyAborts lasts
+	stateLosses         *stateLosses                     // while StateLost lasts
 	trigger             func(machine.Call) time.Duration // of the fault that waits for a call
 	progress            progress
 	comeback            comeback

@@ -48,6 +48,7 @@ type experience struct {
 	// Since the node was informed last:
 	interrupted bool    // it was stopped, or has lost the cluster or its attrd, so it may have missed any change
 	setAside    bool    // a primary may go on alone without telling it, after some kinds of stop and after a change of sites
+	forgot      bool    // it is one of two nodes, and has lost the state file which said that it had missed nothing
 	suspects    []*node // these nodes were the primary, or may have been promoted
 
 	// mayRunAlone means that it was the primary without any standby, and that no standby has been informed since.
@@ -63,7 +64,7 @@ func (c *cluster) informAll() {
 
 func (c *cluster) inform(n, primary *node) {
 	n.informed, n.interrupted, n.setAside, n.stopped = c.world.Elapsed(), false, false, false
-	n.suspects = append(n.suspects[:0], primary)
+	n.forgot, n.suspects = false, append(n.suspects[:0], primary)
 	c.noteCaughtUp(n)
 	if n != primary && c.mayBeSynchronous(n) {
 		for _, other := range c.nodes {
@@ -193,5 +194,5 @@ func (c *cluster) noteShutdown(n *node, lists ocf.Notification) {
 
 func (e *experience) interrupt() { e.interrupted, e.following = true, stopwatch{} }
 
-// hasBeenOutside reports whether the node has left the cluster since it was informed last.
-func (n *node) hasBeenOutside() bool { return n.lastOutside > n.informed }
+// mayHaveBeenOutside reports whether the node has left the cluster since it was informed last, or cannot rule that out.
+func (n *node) mayHaveBeenOutside() bool { return n.lastOutside > n.informed || n.forgot }

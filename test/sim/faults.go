@@ -75,6 +75,7 @@ type kind struct {
 	takesNodeAway bool   // it may outlast the other faults: the cluster has to do without the node, or say that it cannot
 	goesWith      []Kind // with which it matters: a seed that uses it uses some of those, too
 	harms         bool   // a monitor may fail for it
+	ownStream     bool   // it is drawn from a random stream of its own, and so changes nothing else in a seed's plan
 }
 
 var kinds = []kind{
@@ -115,6 +116,7 @@ var kinds = []kind{
 	{kind: LostSystemDisk, inject: loseDisks, lasts: true, takesNodeAway: true},
 	{kind: LostDisks, inject: loseDisks, lasts: true, takesNodeAway: true},
 	{kind: ReplacedData, inject: replaceInStandbyMode, lasts: true, takesNodeAway: true},
+	{kind: StateLost, inject: loseState, lasts: true, standing: true, ownStream: true},
 	{kind: SiteFollow}, // injectAll carries out these two
 	{kind: SitePromote},
 	{kind: AbortTransition, inject: abortTransition, share: 0.25},

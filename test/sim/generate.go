@@ -13,7 +13,18 @@ import (
 //
 // Most faults of a protocol need several things at once. So a seed uses only some kinds of fault, and has its own habits, which
 // then meet each other often (swarm testing).
-func NewPlan(seed uint64) Plan {
+func NewPlan(seed uint64) Plan { return newPlan(seed, stateLossShare) }
+
+// newPlan is NewPlan, with the share of the seeds that lose state files.
+func newPlan(seed uint64, losingState float64) Plan {
+	plan := planOfEpisodes(seed)
+	if machine.NewRand(seed, "loses state").Chance(losingState) {
+		return plan.withStateLosses()
+	}
+	return plan
+}
+
+func planOfEpisodes(seed uint64) Plan {
 	r := machine.NewRand(seed, "plan")
 	g := &generator{Rand: r, plan: Plan{Seed: seed, Setup: randomSetup(r)}}
 	g.plan.Setup.drawUnequal(machine.NewRand(seed, "unequal nodes"))
@@ -137,7 +148,8 @@ func (g *generator) chooseKinds() {
 	for !slices.ContainsFunc(used, func(k Kind) bool { return describe(k).movesPrimary }) {
 		used = nil
 		for _, k := range kinds {
-			if g.Chance(k.share) && (!g.plan.Setup.Init || !slices.Contains(outsideGuarantee, k.kind)) {
+			isRuledOut := g.plan.Setup.Init && slices.Contains(outsideGuarantee, k.kind)
+			if !k.ownStream && g.Chance(k.share) && !isRuledOut {
 				used = append(used, k.kind)
 				used = append(used, slices.DeleteFunc(slices.Clone(k.goesWith), func(Kind) bool { return g.Chance(0.3) })...)
 			}

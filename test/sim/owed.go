@@ -67,7 +67,7 @@ func (c *cluster) canProveCommits(voters []*node) bool {
 		return true
 	case c.postgres.OutsiderIsFarBehind(c.lastTerm.node.Node), c.mayShareUnknownTimeline(absent, voters):
 		return false
-	case prefers && len(c.nodes) == 2 && slices.ContainsFunc(voters, (*node).hasBeenOutside):
+	case prefers && len(c.nodes) == 2 && slices.ContainsFunc(voters, (*node).mayHaveBeenOutside):
 		return false // the other node had a quorum of its own meanwhile, and may have been promoted by force
 	case !c.mayIncludePrimary(absent, voters):
 		return true

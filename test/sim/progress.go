@@ -45,7 +45,10 @@ const (
 )
 
 // harmless are the kinds of fault that are an excuse for none of the checks.
-var harmless = []Kind{AbortTransition, ManyAborts, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails, FencingLies, SlowResource}
+var harmless = []Kind{
+	AbortTransition, ManyAborts, Reconfigure, ChangeParameter, CIBSavedLate, Lag, FencingSlow, FencingFails,
+	FencingLies, SlowResource, StateLost,
+}
 
 // onlyFaults reports whether all faults since a moment were harmless or of these kinds.
 func (c *cluster) onlyFaults(since time.Duration, allowed ...Kind) bool {

@@ -41,6 +41,7 @@ var (
 	planFile  = flag.String("plan", "", "play the plan in this file instead of a seed's; -seed and -runs then vary only its timing")
 	saveDir   = flag.String("save", "", "write the plan of each violation to this directory")
 	with      = flag.String("with", "", "play only the seeds that have one of these features, such as delayed,site")
+	loseShare = flag.Float64("lose-state", stateLossShare, "the share of the seeds that lose state files, from 0 to 1")
 	isWorker  = flag.Bool("worker", false, "play the seeds on standard input; for the search itself")
 )
 
@@ -125,7 +126,9 @@ func checkFeatures() error {
 
 // isWanted reports whether -with lets a seed be played.
 func isWanted(seed uint64) bool {
-	return *with == "" || slices.ContainsFunc(wantedFeatures(), func(name string) bool { return features[name](NewPlan(seed)) })
+	return *with == "" || slices.ContainsFunc(wantedFeatures(), func(name string) bool {
+		return features[name](newPlan(seed, *loseShare))
+	})
 }
 
 func checkDetail() error {
@@ -150,7 +153,7 @@ func checkPaths() error {
 // planFor returns the plan of a seed, or the one that -plan names.
 func planFor(t *testing.T, seed uint64) Plan {
 	if *planFile == "" {
-		return NewPlan(seed)
+		return newPlan(seed, *loseShare)
 	}
 	plan, err := ReadPlan(*planFile)
 	require.NoError(t, err)
@@ -254,7 +257,7 @@ func (s *searcher) useWorker() error {
 	defer answers.Close()
 	var output bytes.Buffer
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker",
-		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir)
+		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir, fmt.Sprint("-lose-state=", *loseShare))
 	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd}, &output, &output
 	seeds, err := cmd.StdinPipe()
 	if err == nil {
@@ -313,6 +316,8 @@ func (s *searcher) add(seed uint64, o outcome) {
 		again := fmt.Sprintf("make sim SEED=%d", seed)
 		if *planFile != "" {
 			again += fmt.Sprintf(" SIMFLAGS=%q", "-plan "+*planFile)
+		} else if givenAnyOf("lose-state") {
+			again += fmt.Sprintf(" SIMFLAGS=-lose-state=%v", *loseShare)
 		}
 		fmt.Printf("%sfound after %s; to replay it: %s\n\n", o.Report, time.Since(s.began).Round(time.Second), again)
 	}

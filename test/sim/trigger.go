@@ -55,6 +55,7 @@ func (c *cluster) injectAll() {
 func (c *cluster) onCall(call machine.Call) (delay time.Duration) {
 	c.checkCall(call)
 	c.abortDuring(call)
+	c.loseStateAt(call)
 	if call.Name == "Promote" {
 		c.reach(NextPromotion)
 	}

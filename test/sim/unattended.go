@@ -88,7 +88,7 @@ func (c *cluster) goesOn(such func(Kind) bool) bool {
 
 // faultsHaveStopped reports whether all that is left are slowness, nodes that are away, and what no cluster is without.
 func (c *cluster) faultsHaveStopped() bool {
-	tolerated := slices.Concat(absences, slowness, []Kind{ManyAborts, CIBSavedLate, FencingLies})
+	tolerated := slices.Concat(absences, slowness, []Kind{ManyAborts, CIBSavedLate, FencingLies, StateLost})
 	return c.world.Elapsed() > c.lastFault+progressEvery && c.commands == 0 && c.isAsConfigured() &&
 		!c.goesOn(func(k Kind) bool { return !slices.Contains(tolerated, k) })
 }

@@ -28,6 +28,13 @@ func isStateFile(path string) bool {
 	return strings.HasSuffix(path, ".json") && !strings.HasSuffix(path, "-cause.json")
 }
 
+// LoseStateFile deletes the agent's state file, and reports whether there was one.
+func (h *Host) LoseStateFile() bool {
+	before := len(h.files)
+	maps.DeleteFunc(h.files, func(path string, _ *file) bool { return isStateFile(path) })
+	return len(h.files) < before
+}
+
 // Lock is a lock that a process holds.
 type Lock struct {
 	File   string // without the directory
