@@ -106,6 +106,18 @@ func (a *Agent) UseRunDir(dir string) {
 	a.Assemble()
 }
 
+// Assemble builds the parts. A test begins without a state file, which here stands for an empty state: see LoseState.
+func (a *Agent) Assemble() {
+	a.Parts.Assemble()
+	a.State.IfLost = assembly.ActionState{}
+}
+
+// LoseState deletes the state file between two actions.
+func (a *Agent) LoseState() {
+	a.StateFile().Remove()
+	a.Parts.Assemble()
+}
+
 // UseInstance gives the agent the real instance that its configuration describes.
 func (a *Agent) UseInstance() {
 	a.DB = a.Open(a.Conf.Instance())

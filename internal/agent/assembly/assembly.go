@@ -113,6 +113,7 @@ func StatusReporter(env action.Env, runDir string) *nodestatus.Reporter {
 func (a *Parts) openState() {
 	a.Dir = state.NewDir(a.Req, a.Host, a.RunDir)
 	a.State = state.Open(a.StateFile(), a.Log, reconcile)
+	a.State.IfLost = lostState()
 }
 
 // Wire builds the parts, each from those that it may import.

@@ -105,6 +105,23 @@ func (m ActionState) keptByStart() ActionState {
 	}
 }
 
+// lostState returns what a node assumes if it has no state file. After a boot that costs nothing, because the start
+// of the instance resets the file.
+func lostState() (m ActionState) {
+	// n2 has voted unprompted, and streams from n1 again. If that vote stayed, n3 could count it after the loss of n1,
+	// and win without the commits that n2 has acknowledged since.
+	m.Voted = true
+
+	// A monitor on n1 was killed between ALTER SYSTEM and the reload. If the empty list stayed in the file, its rule
+	// would leave the record. After the next reload n1 would commit alone, and n2 could still be promoted.
+	m.ListChanging = true
+
+	// n2 could not store the record of the promotion of n3. If n2 trusted its record file, it would resume its WAL
+	// receiver beside n1, which has outlived its fencing.
+	m.Unstored = record.MayBeUnstored
+	return m
+}
+
 // reconcile keeps the later record when two processes have each seen one.
 func reconcile(merged *ActionState, before, onDisk, own ActionState) {
 	merged.RecordState = merged.WithLaterRecord(before.RecordState, onDisk.RecordState, own.RecordState)

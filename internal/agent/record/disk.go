@@ -90,7 +90,7 @@ func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) 
 // Otherwise it is empty.
 func (rk *Keeper) VoteWarning() string {
 	switch st := rk.State.Get(); {
-	case st.Unstored != "" && rk.KeepsList():
+	case st.Unstored != "" && st.Unstored != MayBeUnstored && rk.KeepsList():
 		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
 	case st.FlushedLSN == election.FlushedLSNUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
 		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"

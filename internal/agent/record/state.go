@@ -38,6 +38,10 @@ type State struct {
 	FlushedLSNStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
 
+// MayBeUnstored is the value of State.Unstored after the loss of the state file: no failure is known, and none is
+// ruled out.
+const MayBeUnstored = "the result of the last write is not known"
+
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State {
 	return State{FlushedLSN: s.FlushedLSN, FlushedLSNStoredAt: s.FlushedLSNStoredAt}

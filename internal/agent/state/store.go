@@ -14,6 +14,10 @@ import (
 // Store is one process's view of the state file. The file is read on first use, and written at the end of the action if anything
 // has changed. What another process needs, or what must survive a killed action, is saved at once.
 type Store[T any] struct {
+	// IfLost stands in for a file that is missing or unreadable. It has the cautious value of each field for which zero
+	// would claim that nothing is left to do.
+	IfLost T
+
 	file      File
 	log       *ocf.Logger
 	reconcile Reconcile[T] // may be nil
@@ -32,11 +36,11 @@ func Open[T any](f File, log *ocf.Logger, reconcile Reconcile[T]) *Store[T] {
 	return &Store[T]{file: f, log: log, reconcile: reconcile}
 }
 
-// OnDisk reads the file again. It returns an empty state if the file is missing or unreadable.
+// OnDisk reads the file again. It returns IfLost if the file is missing or unreadable.
 func (s *Store[T]) OnDisk() T {
-	var found, empty T
+	var found T
 	if s.file.Read(&found) != nil {
-		return empty
+		return s.IfLost
 	}
 	return found
 }
@@ -122,10 +126,9 @@ func isEmpty(field reflect.Value) bool {
 
 // Reset replaces the whole state, including what other processes have written.
 func (s *Store[T]) Reset(kept T) {
-	var empty T
 	s.file.Remove()
 	s.mu.Lock()
-	s.before, s.now, s.loaded = empty, kept, true
+	s.before, s.now, s.loaded = s.IfLost, kept, true
 	s.mu.Unlock()
 	s.All().FlushOrLog()
 }

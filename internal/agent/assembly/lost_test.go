@@ -1,0 +1,95 @@
+package assembly_test
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"pgsqlms/internal/agent/agenttest"
+	"pgsqlms/internal/agent/assembly"
+	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg/query"
+	"pgsqlms/internal/topology"
+	"pgsqlms/internal/wal"
+)
+
+// withStateFile returns an agent for a monitor on b that can write its state file.
+func withStateFile(t *testing.T, record string) (*agenttest.Agent, *agenttest.FakeCluster) {
+	a, cluster, _ := agenttest.MonitoredWith(t, "b", record, nil)
+	a.UseRunDir(t.TempDir())
+	return a, cluster
+}
+
+const recordOfA = "serial=3 timeline=1 node=a sync=a:1:b,c"
+
+func TestAVoteIsWithdrawnAfterTheStateFileIsLost(t *testing.T) {
+	a, cluster := withStateFile(t, recordOfA)
+	a.Ballots.NoteUnpromptedVote()
+	cluster.Attributes["b lsn_location-pgsqld"] = "1#500"
+	a.LoseState()
+	a.Standby.ClearTrouble(t.Context())
+	assert.NotContains(t, cluster.Attributes, "b lsn_location-pgsqld")
+	a.Next()
+	assert.False(t, a.Voter.HasCandidacy(), "later monitors have nothing to withdraw")
+}
+
+// settingsConn notes the values that are set.
+type settingsConn struct {
+	system.Conn
+	set []string
+}
+
+func (c *settingsConn) ChangeSetting(_ context.Context, _, value string) error {
+	c.set = append(c.set, value)
+	return nil
+}
+func (*settingsConn) CommitsWaitFrom(context.Context) (wal.LSN, error) { return 500, nil }
+func (*settingsConn) Close()                                           {}
+
+type listedPrimary struct {
+	agenttest.FakeInstance
+	conn settingsConn
+}
+
+func (p *listedPrimary) Connect(context.Context) (system.Conn, error) { return &p.conn, nil }
+func (*listedPrimary) Checkup(context.Context) (query.Checkup, error) { return query.Checkup{}, nil }
+
+func TestTheListIsSetAgainAfterTheStateFileIsLost(t *testing.T) {
+	const list = `ANY 1 ("a", "c")`
+	a, _ := withStateFile(t, "serial=1 timeline=1 node=b revision=1 system=7 sync=b:1:a,c")
+	db := &listedPrimary{}
+	a.DB = db
+	a.UseRequest(agenttest.PromotedMonitor())
+	a.LoseState()
+	a.Remember(func(m *assembly.ActionState) { m.Topology = topology.Topology{{Name: "a"}, {Name: "b"}, {Name: "c"}} })
+	flushed := wal.LSN(600)
+	status := query.Status{SynchronousStandbyNames: list}
+	for _, name := range []string{"a", "c"} {
+		standby := query.Standby{ApplicationName: name, State: "streaming", Sent: &flushed, Flush: &flushed}
+		status.Standbys = append(status.Standbys, standby)
+	}
+	for range 2 {
+		require.NoError(t, a.List.KeepRecord(t.Context(), "b", status, wal.History{Timeline: 1}))
+	}
+	assert.Equal(t, []string{list}, db.conn.set)
+}
+
+func TestTheRecordFileProvesNothingAfterTheStateFileIsLost(t *testing.T) {
+	a, _ := withStateFile(t, recordOfA)
+	a.LoseState()
+	assert.Nil(t, a.Records.StoredIfComplete().Record)
+	assert.Empty(t, a.Records.VoteWarning(), "no write is known to have failed")
+}
+
+// A node has no state file after a boot.
+func TestAStartEndsTheDoubtsOfALostStateFile(t *testing.T) {
+	a, _ := withStateFile(t, recordOfA)
+	a.LoseState()
+	a.SaveState()
+	assert.True(t, a.State.IsNew(), "the probe has written nothing")
+	a.Forget()
+	a.Parts.Assemble()
+	assert.Equal(t, assembly.ActionState{}, a.Remembered())
+}
