@@ -3,6 +3,7 @@ package assembly_test
 import (
 	"context"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -92,4 +93,26 @@ func TestAStartEndsTheDoubtsOfALostStateFile(t *testing.T) {
 	a.Forget()
 	a.Parts.Assemble()
 	assert.Equal(t, assembly.ActionState{}, a.Remembered())
+}
+
+func TestChangesAreLostWithTheStateFile(t *testing.T) {
+	a, _ := withStateFile(t, recordOfA)
+	a.Remember(func(m *assembly.ActionState) { m.Record = recordOfA })
+	a.Next()
+	a.Remember(func(m *assembly.ActionState) { m.Recorded = time.Now() })
+	a.StateFile().Remove()
+	a.SaveState()
+	assert.Equal(t, recordOfA, a.Remembered().Record, "the action goes on with what it knows")
+	a.Next()
+	assert.Zero(t, a.Remembered().Recorded)
+}
+
+// A background process may write a new state file before the monitor adds the time of its read.
+func TestAnEmptyCacheDoesNotShowThatThereIsNoRecord(t *testing.T) {
+	a, _ := withStateFile(t, recordOfA)
+	a.Records.CIBChanged()
+	a.Remember(func(m *assembly.ActionState) { m.Recorded = time.Now() })
+	record, err := a.Records.ReconcileIfChanged(t.Context())
+	require.NoError(t, err)
+	assert.NotNil(t, record)
 }

@@ -68,8 +68,9 @@ func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, err
 	if rk.CIBChanged() {
 		rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
 	}
-	if system.Within(rk.Host, rk.State.Get().Recorded, timing.VerifyInterval) {
-		if r, err := election.ParseRecord(rk.State.Get().Record); err == nil {
+	// Only the CIB can show that there is no record: the primary then writes one without the earlier rules.
+	if st := rk.State.Get(); st.Record != "" && system.Within(rk.Host, st.Recorded, timing.VerifyInterval) {
+		if r, err := election.ParseRecord(st.Record); err == nil {
 			return &r, nil
 		}
 		return nil, nil

@@ -24,7 +24,8 @@ type Store[T any] struct {
 
 	mu     sync.Mutex
 	loaded bool
-	before T // the file's content, as far as this process knows
+	onDisk bool // this process has read or written the file
+	before T    // the file's content, as far as this process knows
 	now    T
 }
 
@@ -38,11 +39,15 @@ func Open[T any](f File, log *ocf.Logger, reconcile Reconcile[T]) *Store[T] {
 
 // OnDisk reads the file again. It returns IfLost if the file is missing or unreadable.
 func (s *Store[T]) OnDisk() T {
-	var found T
-	if s.file.Read(&found) != nil {
-		return s.IfLost
+	content, _ := s.read()
+	return content
+}
+
+func (s *Store[T]) read() (content T, found bool) {
+	if s.file.Read(&content) != nil {
+		return s.IfLost, false
 	}
-	return found
+	return content, true
 }
 
 // IsNew reports whether no action has left a state since the node was booted.
@@ -61,13 +66,16 @@ func (s *Store[T]) Update(change func(*T)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.loaded {
-		s.before = s.OnDisk()
+		s.before, s.onDisk = s.read()
 		s.now, s.loaded = s.before, true
 	}
 	change(&s.now)
 }
 
 // Flush writes the fields that this process has changed, and keeps what other processes have written meanwhile.
+//
+// If the file was lost meanwhile, the changes are lost with it. They are true only beside the fields that have not
+// changed: the new time of a cache, without its content, would say that there is no record, or that there are no nodes.
 func (s *Store[T]) Flush() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -75,7 +83,10 @@ func (s *Store[T]) Flush() error {
 	if !s.copyChanges(&changes) {
 		return nil
 	}
-	latest := s.OnDisk()
+	latest, found := s.read()
+	if s.onDisk && !found {
+		return fmt.Errorf("%s was lost during this action", s.file.Path)
+	}
 	merged := latest
 	s.copyChanges(&merged)
 	if s.reconcile != nil {
@@ -84,7 +95,7 @@ func (s *Store[T]) Flush() error {
 	if err := s.file.Replace(&merged); err != nil && s.file.Overwrite(&merged) != nil {
 		return fmt.Errorf("cannot write %s: %w", s.file.Path, err)
 	}
-	s.before, s.now = merged, merged
+	s.before, s.now, s.onDisk = merged, merged, true
 	return nil
 }
 
@@ -128,7 +139,7 @@ func isEmpty(field reflect.Value) bool {
 func (s *Store[T]) Reset(kept T) {
 	s.file.Remove()
 	s.mu.Lock()
-	s.before, s.now, s.loaded = s.IfLost, kept, true
+	s.before, s.now, s.loaded, s.onDisk = s.IfLost, kept, true, false
 	s.mu.Unlock()
 	s.All().FlushOrLog()
 }
