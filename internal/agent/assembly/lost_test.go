@@ -11,6 +11,7 @@ import (
 	"pgsqlms/internal/agent/agenttest"
 	"pgsqlms/internal/agent/assembly"
 	"pgsqlms/internal/agent/system"
+	"pgsqlms/internal/pg"
 	"pgsqlms/internal/pg/query"
 	"pgsqlms/internal/topology"
 	"pgsqlms/internal/wal"
@@ -115,4 +116,24 @@ func TestAnEmptyCacheDoesNotShowThatThereIsNoRecord(t *testing.T) {
 	record, err := a.Records.ReconcileIfChanged(t.Context())
 	require.NoError(t, err)
 	assert.NotNil(t, record)
+}
+
+// followerOfA was promoted from a's timeline 3.
+type followerOfA struct{ agenttest.FakeInstance }
+
+func (*followerOfA) History(wal.Timeline) (wal.History, error) {
+	return wal.History{Timeline: 1}.After(3, 0x10).After(4, 0x20), nil
+}
+func (*followerOfA) Shutdown(context.Context, pg.ShutdownMode) error { return nil }
+
+func TestAnOvertakenCandidateIsShutDownAfterTheStateFileIsLost(t *testing.T) {
+	const ofA = "serial=7 timeline=3 node=a from=1@0/10 sync=a:1:b,c past=3:1795271000:c:a:fenced:%:?+"
+	for givenUp, shutDown := range map[string]bool{":b@1#16": true, ":c@1#16": false, "": false} {
+		a, _ := withStateFile(t, ofA+givenUp)
+		a.DB = &followerOfA{}
+		a.UseRequest(agenttest.PromotedMonitor())
+		a.LoseState()
+		err := a.Primary.RefuseSuperseded(t.Context(), query.Status{Current: wal.Position{Timeline: 4}})
+		assert.Equal(t, shutDown, err != nil, givenUp)
+	}
 }

@@ -33,7 +33,7 @@ func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) er
 	if err != nil {
 		h = wal.History{Timeline: status.Current.Timeline}
 	}
-	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.LastSeen().BegunSerial, h) {
+	if !record.Replaces(self, h) && !record.Overtakes(self, pm.Records.BegunSerial(record), h) {
 		return nil
 	}
 	err = parallel.Both(func() { pm.Scores.DisqualifySelf(ctx) }, func() error { return pm.DB.Shutdown(ctx, pg.Immediate) })

@@ -1,6 +1,8 @@
 package record
 
 import (
+	"math"
+	"slices"
 	"time"
 
 	"pgsqlms/internal/election"
@@ -41,6 +43,21 @@ type State struct {
 // MayBeUnstored is the value of State.Unstored after the loss of the state file: no failure is known, and none is
 // ruled out.
 const MayBeUnstored = "the result of the last write is not known"
+
+// BegunSerialUnknown is the value of State.BegunSerial after the loss of the state file. To an older agent, no record
+// is later than that.
+const BegunSerialUnknown = math.MaxUint64
+
+// BegunSerial returns the serial with which this node's promotion began. If that is not known, the promotion counts as
+// earlier than r only if the last election has given it up. A primary that PAF has promoted has no state file either.
+func (rk *Keeper) BegunSerial(r *election.Record) uint64 {
+	begun := rk.State.Get().BegunSerial
+	isOwn := func(g election.GivenUp) bool { return g.Node == rk.Req.Node() }
+	if begun == BegunSerialUnknown && r != nil && len(r.Past) > 0 && slices.ContainsFunc(r.Past[0].GivenUp, isOwn) {
+		return r.Serial - 1
+	}
+	return begun
+}
 
 // KeptByStart returns the part of the state that survives a start, a stop or a change of role.
 func (s State) KeptByStart() State {
