@@ -2,6 +2,7 @@ package assembly_test
 
 import (
 	"encoding/json"
+	"os"
 	"reflect"
 	"strings"
 	"testing"
@@ -48,10 +49,14 @@ func TestAStateThatMeansTheSameIsNotWritten(t *testing.T) {
 	a.Remember(func(m *assembly.ActionState) {
 		m.Verified, m.Scores = at.In(time.FixedZone("", 3600)), map[string]int{}
 	})
-	a.StateFile().Remove()
+	require.NoError(t, a.StateFile().Replace(assembly.ActionState{}))
+	before, err := os.Stat(a.StateFile().Path)
+	require.NoError(t, err)
 	require.NoError(t, a.WriteState())
-	require.NoFileExists(t, a.StateFile().Path)
+	after, err := os.Stat(a.StateFile().Path)
+	require.NoError(t, err)
+	require.True(t, os.SameFile(before, after))
 	a.Remember(func(m *assembly.ActionState) { m.Verified = at.Add(1) })
 	require.NoError(t, a.WriteState())
-	require.FileExists(t, a.StateFile().Path)
+	require.NotZero(t, agenttest.ReadState(a.StateFile()).Verified)
 }
