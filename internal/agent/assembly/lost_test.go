@@ -137,3 +137,14 @@ func TestAnOvertakenCandidateIsShutDownAfterTheStateFileIsLost(t *testing.T) {
 		assert.Equal(t, shutDown, err != nil, givenUp)
 	}
 }
+
+func TestTheFlushedLSNOfTheRecordFileOutlastsTheStateFile(t *testing.T) {
+	a, _ := withStateFile(t, recordOfA)
+	for _, flushed := range []wal.LSN{0x500, 0x600} {
+		a.Records.NoteFlushedLSN(t.Context(), query.Status{InRecovery: true, Receive: &flushed, Replay: &flushed})
+	}
+	a.Next()
+	assert.EqualValues(t, 0x600, a.Records.FlushedLSN())
+	a.LoseState()
+	assert.EqualValues(t, 0x500, a.Records.FlushedLSN())
+}

@@ -26,9 +26,15 @@ import (
 	"pgsqlms/metadata"
 )
 
-// ActionState is the content of the state file, which one action leaves for the next on this node. Each part has one owner. It
-// can be lost at any time: it saves queries to the cluster, and decides nothing that could cost data. What must not be lost is in
-// the record file. The JSON keys are flat and must not change, because an older agent on this node reads them.
+// ActionState is the content of the state file, which one action leaves for the next on this node. Each part has one
+// owner. The JSON keys are flat and must not change, because an older agent on this node reads them.
+//
+// The file can be lost at any time, so a field that guards commits must be cautious when it is zero, or have its
+// cautious value in lostState. A loss then costs queries, a restart or a wait: with sync=prefer, one of two nodes
+// waits for the other (KnowsLastPromotion). What must not be lost is in the record file.
+//
+// The exception is FlushedLSN, which falls back to the record file's value, as after a boot. That is up to 10 s and a
+// monitor older, so until the next monitor, WAL that is missing from that time goes unnoticed.
 type ActionState struct {
 	ScoreState
 	ServerState

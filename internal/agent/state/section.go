@@ -56,8 +56,7 @@ func (s Section[T]) Due(clock system.Clock, interval time.Duration, field func(*
 	return true
 }
 
-// FlushOrLog writes the file, and only logs a failure. That costs the next monitors some queries to the cluster, and nothing
-// else.
+// FlushOrLog writes the file, and only logs a failure. The next action then finds the earlier state, or none.
 func (s Section[T]) FlushOrLog() {
 	if err := s.Flush(); err != nil {
 		s.log.Debugf("%v", err)
