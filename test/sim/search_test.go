@@ -257,7 +257,8 @@ func (s *searcher) useWorker() error {
 	defer answers.Close()
 	var output bytes.Buffer
 	cmd := exec.Command(os.Args[0], "-test.run=^TestSearch$", "-worker",
-		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir, fmt.Sprint("-lose-state=", *loseShare))
+		"-shrink="+strconv.FormatBool(*shrink), "-plan="+*planFile, "-save="+*saveDir,
+		fmt.Sprint("-lose-state=", *loseShare))
 	cmd.Env, cmd.ExtraFiles, cmd.Stdout, cmd.Stderr = append(os.Environ(), "GOMAXPROCS=1"), []*os.File{theirEnd}, &output, &output
 	seeds, err := cmd.StdinPipe()
 	if err == nil {

@@ -1,7 +1,6 @@
 package sim
 
 import (
-	"slices"
 	"time"
 
 	"pgsqlms/metadata"
@@ -22,7 +21,7 @@ const eventfulFor = 15 * time.Second
 // withStateLosses returns the plan with state files that are lost from the beginning to the end.
 func (p Plan) withStateLosses() Plan {
 	choice := machine.NewRand(p.Seed, "state losses").Uint64()
-	p.Faults = slices.Insert(slices.Clone(p.Faults), 0, Fault{Kind: StateLost, Target: Standby, For: Forever, Choice: choice})
+	p.Faults = append([]Fault{{Kind: StateLost, Target: Standby, For: Forever, Choice: choice}}, p.Faults...)
 	return p
 }
 
