@@ -65,7 +65,7 @@ func TestWhatTheCandidateDoesBeforeItsPromotion(t *testing.T) {
 		t.Run(name, agenttest.InBubble(func(t *testing.T) {
 			a, cluster, next := agenttest.BeforePromotion(t)
 			var err error
-			cluster.Configuration, err = crm.ParseCIB(`<cib><configuration><resources>
+			cluster.Configuration, err = crm.ParseCIB(`<cib have-quorum="1"><configuration><resources>
 				<clone id="pgsqld-clone"><primitive id="pgsqld" type="pgsqlms"/></clone></resources></configuration></cib>`)
 			require.NoError(t, err)
 			cluster.Attributes["c lsn_location-pgsqld"] = "2#600"
