@@ -43,7 +43,8 @@ func (t *SelfTester) Monitor(ctx context.Context, status query.Status, all topol
 		nodes = nil
 	}
 	if found, err := t.run(ctx, nodes); !query.IsTimeout(err) && !errors.Is(err, command.ErrGivenUp) { // otherwise the last result stays
-		if err := t.Attributes.Publish(ctx, attribute.SelfTest, nodereport.SelfTest{SelfTest: found}.String()); err != nil {
+		report := nodereport.SelfTest{SelfTest: found}
+		if err := t.Attributes.Publish(ctx, attribute.SelfTest, report.String()); err != nil {
 			t.Log.Debugf("the result of the self-test is not published: %v", err)
 			t.Attributes.Assume(attribute.SelfTest, "", t.Host.Now()) // it may have been
 		}

@@ -52,7 +52,7 @@ func (sl *Manager) readPositions(ctx context.Context) (positions, error) {
 }
 
 // readLatest returns the positions that the primary with the highest timeline has published in an attribute.
-func (sl *Manager) readLatest(ctx context.Context, name string, valid func(name string) bool) (last positions, err error) {
+func (sl *Manager) readLatest(ctx context.Context, name string, valid func(string) bool) (last positions, err error) {
 	values, err := sl.CRM.PrivateOfAll(ctx, sl.Req.Attribute(name))
 	for node, text := range values {
 		p, err := parsePositions(text, valid)

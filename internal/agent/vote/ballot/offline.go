@@ -158,6 +158,8 @@ func (b *Box) readAnswers(ctx context.Context, self string, running []string) (v
 	if request == "" {
 		return nil, nil, nil
 	}
+	ctx, cancel := timing.ForQuery(ctx) // if attrd hangs, the candidate needs time to ban its own promotion
+	defer cancel()
 	answers, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrOfflineLSN))
 	for node, answer := range answers {
 		ballot, to, _ := strings.Cut(answer, requestSeparator)

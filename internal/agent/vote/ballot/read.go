@@ -69,6 +69,8 @@ func (b *Box) EarlyVotes(ctx context.Context, nodes []string) (votes []election.
 
 // PresentVotes returns the votes that are published now.
 func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote, error) {
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
 	found, _, err := b.readVotes(ctx, nodes, false)
 	return inOrder(nodes, found), err
 }

@@ -82,6 +82,8 @@ func (b *Box) ShutdownLSN(ctx context.Context, node string) (wal.Position, bool,
 
 // ShutdownLSNs returns the shutdown LSNs of all old primaries that were stopped cleanly. One that crashed has none.
 func (b *Box) ShutdownLSNs(ctx context.Context) (map[string]wal.Position, error) {
+	ctx, cancel := timing.ForQuery(ctx) // if attrd hangs, the candidate needs time to ban its own promotion
+	defer cancel()
 	texts, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrShutdown))
 	ends := map[string]wal.Position{}
 	for node, text := range texts {
@@ -98,6 +100,8 @@ func (b *Box) ReachesShutdownLSN(ctx context.Context, v election.Vacancy, node s
 	if v.Record == nil {
 		return false
 	}
+	ctx, cancel := timing.ForQuery(ctx)
+	defer cancel()
 	end, found, err := b.ShutdownLSN(ctx, v.Record.Node)
 	if err != nil || !found {
 		return false
