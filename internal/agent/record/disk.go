@@ -29,7 +29,7 @@ func (rk *Keeper) Stored() election.Stored {
 
 // StoredIfComplete is Stored, but empty if the last write has failed: the file may then lack a vote or a record.
 func (rk *Keeper) StoredIfComplete() election.Stored {
-	if rk.State.Get().Unstored != "" {
+	if st := rk.State.Get(); st.Unstored != "" || st.MayBeUnstored {
 		return election.Stored{}
 	}
 	return rk.Stored()
@@ -53,7 +53,7 @@ func (rk *Keeper) store(ctx context.Context, change func(election.Stored) electi
 		needed := from != to || !rk.Disk.IsCopied() && rk.Req.Action == metadata.Start
 		if needed && rk.Req.Node() != "" { // an action that is run by hand changes nothing
 			if last = rk.Disk.Replace(ctx, from, to); last == nil {
-				rk.State.Update(func(st *State) { st.Unstored = "" })
+				rk.State.Update(func(st *State) { st.Unstored, st.MayBeUnstored = "", false })
 			}
 		}
 		return !errors.Is(last, recordfile.ErrChanged), nil
@@ -90,7 +90,7 @@ func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) 
 // Otherwise it is empty.
 func (rk *Keeper) VoteWarning() string {
 	switch st := rk.State.Get(); {
-	case st.Unstored != "" && st.Unstored != MayBeUnstored && rk.KeepsList():
+	case st.Unstored != "" && rk.KeepsList():
 		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
 	case st.FlushedLSN == election.FlushedLSNUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
 		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"

@@ -31,6 +31,9 @@ type State struct {
 
 	Unstored string `json:"unstored,omitempty"` // why the last write of the record file failed
 
+	// MayBeUnstored is set after the loss of the state file: no failure of that write is known, and none is ruled out.
+	MayBeUnstored bool `json:"maybeUnstored,omitempty"`
+
 	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a primary outside the cluster
 
 	SystemUnreadAt time.Time `json:"systemUnread,omitzero"` // when a primary could not read its system identifier for the record
@@ -39,10 +42,6 @@ type State struct {
 	FlushedLSN         wal.LSN   `json:"walHeld,omitempty"`
 	FlushedLSNStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
-
-// MayBeUnstored is the value of State.Unstored after the loss of the state file: no failure is known, and none is
-// ruled out.
-const MayBeUnstored = "the result of the last write is not known"
 
 // BegunSerialUnknown is the value of State.BegunSerial after the loss of the state file. To an older agent, no record
 // is later than that.

@@ -92,10 +92,14 @@ func (s *Store[T]) Flush() error {
 	if s.reconcile != nil {
 		s.reconcile(&merged, s.before, latest, s.now)
 	}
-	if err := s.file.Replace(&merged); err != nil && s.file.Overwrite(&merged) != nil {
+	return s.write(merged)
+}
+
+func (s *Store[T]) write(content T) error {
+	if err := s.file.Replace(&content); err != nil && s.file.Overwrite(&content) != nil {
 		return fmt.Errorf("cannot write %s: %w", s.file.Path, err)
 	}
-	s.before, s.now, s.onDisk = merged, merged, true
+	s.before, s.now, s.onDisk = content, content, true
 	return nil
 }
 
@@ -135,11 +139,15 @@ func isEmpty(field reflect.Value) bool {
 	return field.IsZero()
 }
 
-// Reset replaces the whole state, including what other processes have written.
+// Reset replaces the whole state, including what other processes have written. It removes the file only if that cannot
+// be written: on a full file system, there might be no room for a new one.
 func (s *Store[T]) Reset(kept T) {
-	s.file.Remove()
 	s.mu.Lock()
-	s.before, s.now, s.loaded, s.onDisk = s.IfLost, kept, true, false
-	s.mu.Unlock()
-	s.All().FlushOrLog()
+	defer s.mu.Unlock()
+	s.loaded = true
+	if err := s.write(kept); err != nil {
+		s.log.Debugf("%v", err)
+		s.file.Remove()
+		s.before, s.now, s.onDisk = s.IfLost, kept, false
+	}
 }
