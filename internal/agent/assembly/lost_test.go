@@ -59,7 +59,7 @@ func (p *listedPrimary) Connect(context.Context) (system.Conn, error) { return &
 func (*listedPrimary) Checkup(context.Context) (query.Checkup, error) { return query.Checkup{}, nil }
 
 func TestTheListIsSetAgainAfterTheStateFileIsLost(t *testing.T) {
-	const list = `ANY 1 ("a", "c")`
+	const list = `ANY 1 (a,c)` // not as the agent would write it
 	a, _ := withStateFile(t, "serial=1 timeline=1 node=b revision=1 system=7 sync=b:1:a,c")
 	db := &listedPrimary{}
 	a.DB = db

@@ -49,12 +49,16 @@ func (rk *Keeper) readAttributes(ctx context.Context) (texts, versions map[strin
 	return texts, versions, errors.Join(err, versionsErr)
 }
 
-// storingNodes returns the nodes that are known to run an agent which stores the record: the agent has published its
-// version, and has written the attribute stored itself. A node that publishes no version may have been downgraded.
-func (rk *Keeper) storingNodes(ctx context.Context) (nodes []string) {
+// storingNodes returns the nodes that are known to have stored this version of the record: the agent has published its
+// own version, and has written the attribute stored itself. A node that publishes no version may have been downgraded.
+//
+// An earlier record is not enough. Example: n2 of two nodes is in standby mode, and its CIB lags. sync is changed from
+// strict to prefer, n1 continues alone, and is lost. n2 would still read strict, and win by its own vote.
+func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (nodes []string) {
 	texts, versions, _ := rk.readAttributes(ctx) // without an answer, no node is known to store the record
 	for node, version := range versions {
-		if _, valid := parseAttribute(texts[node], version); valid && version != "" {
+		summary, valid := parseAttribute(texts[node], version)
+		if valid && version != "" && !summary.Version.Before(wanted) {
 			nodes = append(nodes, node)
 		}
 	}

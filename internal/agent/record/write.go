@@ -129,16 +129,15 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 	return nil
 }
 
-// CheckAllCopies returns an error unless every node of the partition that may run an older agent has the record in its
-// own copy of the CIB. An older agent relies on that copy alone. An agent that stores the record is not asked: the
-// confirmations have counted it by what it has stored, and an election does not trust its copy of the CIB.
+// CheckAllCopies returns an error unless every node of the partition has stored the record, or has it in its own copy
+// of the CIB. An older agent relies on that copy alone, and a stopped instance stores nothing.
 //
 // This node's own copy is always checked, or the next step could write over the record of a successor.
 //
 // A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
 // the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two
 // nodes, sync is set to prefer, and n1 goes on alone and is lost. n2 would then be promoted by its older CIB.
-func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
+func (rk *Keeper) CheckAllCopies(ctx context.Context, record election.Record) error {
 	members, err := rk.CRM.Members(ctx)
 	if err != nil {
 		return err
@@ -153,13 +152,13 @@ func (rk *Keeper) CheckAllCopies(ctx context.Context, record string) error {
 	}
 	var storing []string
 	if len(members) > 1 { // a primary that is left alone has nobody to ask, and its commits are waiting
-		storing = rk.storingNodes(ctx)
+		storing = rk.storingNodes(ctx, record.Version())
 	}
 	return parallel.Each(members, func(node string) error {
 		// What a node has published says nothing once its Pacemaker has stopped.
 		if node != rk.Req.Node() && slices.Contains(storing, node) && !s.HasLeft(rk.Req.Instance, node) {
 			return nil
 		}
-		return rk.CheckCopy(ctx, node, record)
+		return rk.CheckCopy(ctx, node, record.String())
 	})
 }

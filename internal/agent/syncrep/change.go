@@ -19,6 +19,7 @@ type plan struct {
 	Change
 	present *election.Record // in the CIB; nil if there is none
 	record  election.Record  // has both rules
+	setting string           // synchronous_standby_names as it is
 }
 
 // keepList brings the record and the setting up to date, in an order that loses no commit.
@@ -30,7 +31,7 @@ func (sy *Keeper) keepList(
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	p := plan{Change: Change{Have: have, Want: have}, present: present}
+	p := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
 	var wantErr error
 	if sy.mayChangeList(ctx, have) {
 		if p.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil { // the record is still kept up to date
@@ -80,14 +81,19 @@ func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, e
 	case CheckConfirmations:
 		return sy.confirmed(ctx, p.record, p.Have, p.Want)
 	case CheckCopies:
-		return true, sy.Records.CheckAllCopies(ctx, p.record.String())
+		return true, sy.Records.CheckAllCopies(ctx, p.record)
 	case MakeDurable:
 		return true, sy.makeDurable(ctx, p.record)
 	case Apply:
 		sy.State.Update(func(st *State) { st.ListAwaitedSince = time.Time{} })
-		return true, sy.changeList(ctx, p.Want)
+		return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
 	case Reapply:
-		return true, sy.changeList(ctx, p.Want)
+		if p.Reorder {
+			return true, sy.changeList(ctx, p.Want, sy.Conf.SyncSpec.Setting(p.Want))
+		}
+		// The text stays as it is. Example: the list is ANY 1 (*), n2 still runs PAF, and n3 is off. The rule names only
+		// n2 then, and the list cannot be changed again beside PAF. Commits would later wait for n2 although n3 streams.
+		return true, sy.changeList(ctx, p.Want, p.setting)
 	case NoteInForce:
 		return true, sy.noteInForce(ctx)
 	case Done:
@@ -141,10 +147,10 @@ func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) err
 
 // changeList changes a primary's setting. It saves the state first: if this action is killed, the next one must not assume that the
 // new rule held at an LSN from before the change.
-func (sy *Keeper) changeList(ctx context.Context, want election.Rule) error {
+func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting string) error {
 	sy.Records.SetRuleInForceAt(0)
 	sy.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
-	if err := sy.setList(ctx, want); err != nil {
+	if err := sy.setSetting(ctx, setting); err != nil {
 		return err
 	}
 	sy.State.Update(func(st *State) { st.ListChanging = false })

@@ -101,35 +101,36 @@ func TestARemovedNodeDoesNotCountForTheMajority(t *testing.T) {
 // Only Corosync runs on c. If that is so on a, too, older agents there could elect a primary without the record.
 func TestAStoppedPacemakerNeedsNoCopyBesideAMajority(t *testing.T) {
 	for _, majority := range []bool{true, false} {
-		a, c, _ := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", nil)
+		a, c, record := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", nil)
 		c.Behind, c.ClusterState = "c", agenttest.ThreeNodes(func(s *crm.State) {
 			stoppedOn(s, "a", "c")
 			s.Nodes[0].Pending, s.Nodes[2].Pending = !majority, true
 		})
-		assert.Equal(t, majority, a.Records.CheckAllCopies(t.Context(), c.Record) == nil)
+		assert.Equal(t, majority, a.Records.CheckAllCopies(t.Context(), record) == nil)
 	}
 }
 
 // One node's copy of the CIB lacks the record, or cannot be read.
 func TestOnlyANodeThatMayRunAnOlderAgentIsAskedForItsCopy(t *testing.T) {
-	const stored = "stored=5.2 agent=2"
+	const stored = "stored=5.3 agent=2"
 	for name, c := range map[string]struct {
 		version, stored string
 		left, asked     bool
 	}{
 		"it stores the record":     {version: "2", stored: stored},
+		"it has an earlier record": {version: "2", stored: "stored=5.2 agent=2", asked: true},
 		"it publishes no record":   {version: "2", asked: true},
 		"it publishes no version":  {stored: stored, asked: true},
 		"it was downgraded":        {version: "1", stored: stored, asked: true},
 		"its Pacemaker is stopped": {version: "2", stored: stored, left: true, asked: true},
 	} {
-		a, cluster, _ := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
+		a, cluster, record := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b",
 			map[string]string{"c version-pgsqld": c.version, "c stored-pgsqld": c.stored})
 		cluster.Behind, cluster.ClusterState = "c", agenttest.ThreeNodes(func(s *crm.State) {
 			stoppedOn(s, "a", "c")
 			s.Nodes[0].Pending, s.Nodes[2].Pending = c.left, c.left
 		})
-		assert.Equal(t, c.asked, a.Records.CheckAllCopies(t.Context(), cluster.Record) != nil, name)
+		assert.Equal(t, c.asked, a.Records.CheckAllCopies(t.Context(), record) != nil, name)
 	}
 }
 
@@ -140,9 +141,9 @@ func TestAPrimaryChecksItsOwnCopyBesideCurrentAgents(t *testing.T) {
 	}
 	a, c, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", private)
 	c.Behind = "b" // for cibadmin --node
-	require.NoError(t, a.Records.CheckAllCopies(t.Context(), r.String()))
+	require.NoError(t, a.Records.CheckAllCopies(t.Context(), r))
 	c.Record = "serial=7 timeline=2 node=a revision=1 sync=a:1:c"
-	assert.ErrorContains(t, a.Records.CheckAllCopies(t.Context(), r.String()), "it has another one")
+	assert.ErrorContains(t, a.Records.CheckAllCopies(t.Context(), r), "it has another one")
 }
 
 // atLSN500 is a primary on which commits wait for the present list from LSN 500 on.

@@ -11,7 +11,7 @@ const (
 	Recorded               // the record has both the current and the wanted rule
 	Proposed               // the primary has published that record's version, so the standbys can confirm it
 	Confirmed              // enough nodes have stored the record
-	Copied                 // every member that may run an older agent has it in its own copy of the CIB
+	Copied                 // every member has stored it, or has it in its own copy of the CIB
 	Durable                // the primary has stored it, and no returning node's CIB can replace it
 	Applied                // the setting is changed; commits may still follow the old one for a while
 	InForce                // an LSN is known from which commits follow the setting, so older rules can leave the record
@@ -25,7 +25,7 @@ const (
 	WriteRecord                    // write the record to the CIB
 	Publish                        // publish its version
 	CheckConfirmations             // check what the other nodes have stored
-	CheckCopies                    // check the older agents' copies of the CIB
+	CheckCopies                    // check the CIB of each member that has not stored it
 	MakeDurable                    // raise admin_epoch, and store the record
 	Apply                          // set the wanted rule
 	Reapply                        // set the current rule again

@@ -12,7 +12,7 @@ func (j *checker) queryOfNode() {
 	const check = "synchronous"
 	_, err := j.OwnCopy.Get()
 	if errors.Is(err, crm.ErrNoQueryOfNode) {
-		j.Fail("no-query-of-node", check, j.Node, crm.ErrNoQueryOfNode.Error()+": commits would go on waiting for a lost standby",
+		j.Fail("no-query-of-node", check, j.Node, crm.ErrNoQueryOfNode.Error()+": commits would go on waiting for a stopped standby",
 			"that option, which the parameter sync needs", crm.NoQueryOfNodeToDo)
 		return
 	}
