@@ -11,7 +11,10 @@ import (
 	"pgsqlms/metadata"
 )
 
-// start starts the instance, always as a standby: only a promotion makes a primary. A crashed primary replays its own WAL first.
+// start starts the instance, always as a standby: only a promotion makes a primary. A crashed primary replays its own
+// WAL first.
+//
+// Example: n1 loses power, and n2 is promoted. If n1 came back as the primary that it was, both would accept writes.
 func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 	failpoint.Hit("start-begin")
 	a.recallConstraints(ctx)
@@ -40,7 +43,13 @@ func (a *agent) start(ctx context.Context) (ocf.ExitCode, error) {
 }
 
 // startStopped starts an instance that does not run, unless it has diverged, and offers it as a candidate.
+//
+// The safety of a start rests on the order of these steps. PostgreSQL connects to a primary and confirms commits by
+// itself, as soon as it runs. So whatever keeps it from confirming the wrong commits comes before step 6. In the
+// examples, n1 is the primary, and its commits wait for ANY 1 (n2, n3).
 func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
+	// 1. End the processes that a dead postmaster has left. They could still write to the files that the next steps
+	// read, and PostgreSQL does not start while they use its shared memory.
 	if err := a.Server.EndOrphans(ctx); err != nil {
 		return reason.Refuse(err)
 	}
@@ -48,21 +57,54 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 	if err != nil {
 		return reason.Refuse(a.Req.SoftenIfLate(reason.Control.Because(err, a.Conf.DataDir)))
 	}
+
+	// 2. Find out whether the instance was a primary, and whether its data was replaced. The start destroys the
+	// evidence: it overwrites the state in pg_control, and renames backup_label. Example: only n3 confirms a commit,
+	// and is then restored from an older base backup. If n3 did not notice that, and n1 were lost, the votes of n2 and
+	// n3 could settle an election although neither has the commit.
+	//
+	// This step also precedes the others that read the record, because it drops a stored record that is about other
+	// data.
 	wasPrimary := a.Server.WasPrimary(control.State)
 	a.Records.CheckData(ctx, control)
+
+	// 3. Undo what is left of the last run, and decide where the standby will connect. Steps 4 and 5 ask the server
+	// that primary_conninfo leads to, which must be the one that PostgreSQL will stream from. Example: n3 has streamed
+	// from the standby n2, which has diverged since. If n3 kept that route, it would be compared with the primary, and
+	// then receive the WAL of n2.
 	a.Receiver.Drop()
 	a.Upstream.Leave(ctx, "this standby is started")
 	a.Site.BeforeStart(ctx)
 	a.Hosts.BeforeStart(ctx)
+
+	// 4. Refuse a start after which the standby would confirm commits wrongly. First remove the history files of
+	// timelines that the cluster has abandoned, so that the checks see the instance as PostgreSQL will start it.
 	a.Divergence.RemoveAbandonedTimelines(ctx, control)
+
+	// Example: n1 is lost with WAL up to LSN 300, and n2 is promoted at LSN 200. If n1 were started, its WAL receiver
+	// would report LSN 300. n2 would take that to confirm its own commit at LSN 250, which n1 does not have.
 	if err := a.Divergence.RefuseBeforeStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
+
+	// Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is restarted before it has any WAL of n2, and
+	// its primary_conninfo still leads to n1. n3 would confirm commits of n1, which n2 lacks.
 	if err := a.Divergence.RefuseOldPrimary(ctx, control); err != nil {
 		return reason.Refuse(err)
 	}
+
+	// 5. Correct what this node's votes rest on. The offline vote is withdrawn only now, because it stays true if the
+	// start is refused. It must not outlast the start. Example: n3 has said that its WAL ends at LSN 100, is started,
+	// and confirms a commit at LSN 200. An election by the old answer would overlook the commit.
 	a.Ballots.ClearOfflineLSN(ctx)
+
+	// If step 2 has found the data replaced, ask the primary how much WAL this node needs for its vote to count again.
+	// The primary may be lost before the first monitor could ask.
 	a.Records.BoundFlushedLSN(ctx)
+
+	// 6. Start PostgreSQL. Whether to wait for the replay is decided first, by the files as the crash has left them.
+	// The second attempt is for a diverged instance that PostgreSQL refuses to start, while there is no primary and an
+	// election may need its vote.
 	failover := a.Crashes.ShouldFailOver(ctx, control)
 	replaying, err := a.Server.StartAfterCrash(ctx, failover)
 	if timeline, needed := a.Divergence.TimelineToVoteFrom(ctx, err); needed {
@@ -72,28 +114,45 @@ func (a *agent) startStopped(ctx context.Context) (ocf.ExitCode, error) {
 		return reason.Refuse(err)
 	}
 	failpoint.Hit("start-up")
+
+	// 7. Reset the state file, which describes the last run. That comes before the remaining steps, or it would erase
+	// what they note. A server that still replays answers no query, so the monitors take over from here.
 	a.Forget()
 	if replaying {
 		a.leaveReplaying(ctx, wasPrimary)
 		return ocf.Success, nil
 	}
+
+	// 8. The server has come up, so its storage does not hang. Compare it with the primary once more, before it can
+	// become a candidate: step 4 lets the start pass if it cannot tell, and PostgreSQL may have replayed more WAL from
+	// the archive.
 	a.Storage.ForgetHang()
 	if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 		return reason.Refuse(err)
 	}
+
+	// 9. Take part in the choice of the next primary. This comes last, because a promotion score lets Pacemaker promote
+	// the node. The delay is published first, so that an election knows of a delayed standby.
 	a.publishDelay(ctx)
 	if failover && a.Conf.AfterCrash == metadata.AfterCrashFailover {
 		a.Standby.NoteNotStreaming()
 		a.Voter.YieldAfterCrash(ctx)
 		return ocf.Success, nil
 	}
-	a.Scores.RetryPromotion(ctx, a.takeRefusal() && control.State != datadir.StateArchiveRecovery) // a crash is no lasting cause
+
+	// A promotion that was refused is left to the monitors: repeating it at once would use up migration-threshold. But
+	// if the standby has crashed, the crash explains the refusal, and this start has removed that cause.
+	refusalMayLast := a.takeRefusal() && control.State != datadir.StateArchiveRecovery
+	a.Scores.RetryPromotion(ctx, refusalMayLast)
 	a.Voter.NominateAfterStart(ctx, wasPrimary)
 	a.Standby.AfterOwnStart()
 	return ocf.Success, nil
 }
 
 // startRunning handles an instance that runs already. It succeeds for a standby that is not being promoted.
+//
+// Pacemaker takes a started instance for a standby. Example: n2 was promoted by hand, while n1 is the primary. If the
+// start of n2 succeeded, Pacemaker would show one primary while two accept writes.
 func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 	status, err := a.Server.StatusOrRole(ctx)
 	switch {
@@ -109,10 +168,14 @@ func (a *agent) startRunning(ctx context.Context) (ocf.ExitCode, error) {
 	case promoting:
 		return reason.Refuse(reason.StartOnPromoting.With(a.Conf.DataDir))
 	}
+
+	// Ask again: a promotion that has completed between the two checks above has escaped both.
 	status, err = a.Server.StatusOrRole(ctx)
-	if err != nil || !status.InRecovery { // a promotion has completed meanwhile
+	if err != nil || !status.InRecovery {
 		return reason.Refuse(reason.StartOnPrimary.With(a.Conf.DataDir))
 	}
+
+	// A standby that was started by hand has not been through the checks of startStopped.
 	if !status.Streams() {
 		if err := a.Divergence.RefuseAfterStart(ctx); err != nil {
 			return reason.Refuse(err)
