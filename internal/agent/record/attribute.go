@@ -15,7 +15,10 @@ import (
 // attrStored is the private attribute in which a node publishes the version of its stored record, and its votes.
 const attrStored = "stored"
 
-// writtenBy precedes the agent's version in the attribute. After a downgrade, the older agent does not update the attribute.
+// writtenBy precedes the agent's version in the attribute, which is valid only beside the same value in the node's
+// attribute "version". Example: n3 is downgraded to an agent that does not update "stored". The old value remains, and
+// would still claim that the record of n3 is current. Only a separate attribute can expose that, so the two are not
+// merged.
 const writtenBy = " agent="
 
 // Published returns the valid attributes of all nodes.
@@ -24,13 +27,16 @@ func (rk *Keeper) Published(ctx context.Context) (map[string]election.StoredSumm
 	return known, err
 }
 
-// publishedOrReplaced is Published, and also returns the nodes whose attribute was written by another agent than they now run.
-func (rk *Keeper) publishedOrReplaced(ctx context.Context) (known map[string]election.StoredSummary, replaced []string, err error) {
+// publishedOrReplaced is Published, and also returns the nodes that now run another agent than the one which wrote
+// their attribute.
+func (rk *Keeper) publishedOrReplaced(
+	ctx context.Context,
+) (known map[string]election.StoredSummary, replaced []string, err error) {
 	texts, versions, err := rk.readAttributes(ctx)
 	known = map[string]election.StoredSummary{}
 	for node, text := range texts {
-		if k, valid := parseAttribute(text, versions[node]); valid {
-			known[node] = k
+		if summary, valid := parseAttribute(text, versions[node]); valid {
+			known[node] = summary
 		} else if _, wellFormed := parseAttribute(text, ""); wellFormed {
 			replaced = append(replaced, node)
 		}
@@ -68,52 +74,55 @@ func (rk *Keeper) storingNodes(ctx context.Context, wanted election.Version) (no
 // ownSummary returns this node's attribute, or the zero value if it has no valid one.
 func (rk *Keeper) ownSummary(ctx context.Context) (election.StoredSummary, error) {
 	text, _, err := rk.CRM.Private(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored))
-	k, _ := parseAttribute(text, rk.Program)
-	return k, err
+	summary, _ := parseAttribute(text, rk.Program)
+	return summary, err
 }
 
 // parseAttribute parses the attribute of a node whose agent has the given version. An empty version matches any writer.
-func parseAttribute(text, version string) (k election.StoredSummary, valid bool) {
+func parseAttribute(text, version string) (summary election.StoredSummary, valid bool) {
 	text, writer, _ := strings.Cut(text, writtenBy)
 	if version != "" && version != writer {
-		return k, false
+		return summary, false
 	}
-	k, err := election.ParseStoredSummary(text)
-	return k, err == nil
+	summary, err := election.ParseStoredSummary(text)
+	return summary, err == nil
 }
 
-// formatAttribute returns the value of this node's attribute for k.
-func (rk *Keeper) formatAttribute(k election.StoredSummary) string {
-	return k.String() + writtenBy + rk.Program
+// formatAttribute returns the value of this node's attribute for a summary.
+func (rk *Keeper) formatAttribute(summary election.StoredSummary) string {
+	return summary.String() + writtenBy + rk.Program
 }
 
 // publish sets this node's attribute.
-func (rk *Keeper) publish(ctx context.Context, k election.StoredSummary) error {
+func (rk *Keeper) publish(ctx context.Context, summary election.StoredSummary) error {
+	// Forget the cached value first: after a failure it is not known which value attrd has.
 	rk.State.Update(func(st *State) { st.StoredPublished = "" })
-	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(k))
+	return rk.CRM.SetPrivate(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(summary))
 }
 
-// publishAndWait sets this node's attribute and waits until attrd has it, so that later answers of other nodes come after it.
-func (rk *Keeper) publishAndWait(ctx context.Context, k election.StoredSummary) error {
-	if err := rk.publish(ctx, k); err != nil {
+// publishAndWait sets this node's attribute and waits until attrd has it, so that whatever this node reads next is
+// later than the write. ConfirmWithPrimary has the order of events that needs this.
+func (rk *Keeper) publishAndWait(ctx context.Context, summary election.StoredSummary) error {
+	if err := rk.publish(ctx, summary); err != nil {
 		return err
 	}
-	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(k))
+	return rk.Peers.AwaitAttribute(ctx, rk.Req.Node(), rk.Req.Attribute(attrStored), rk.formatAttribute(summary))
 }
 
-// PublishStored updates the attribute from the record file, and returns its new value. It never makes the node unbroken.
+// PublishStored updates the attribute from the record file, and returns its new value. It keeps the claim that the
+// node's record is current, but never adds it: that takes the primary's word.
 //
-// lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all attributes of its
-// node, and this can tell up to a minute before the version is read back.
-func (rk *Keeper) PublishStored(ctx context.Context) (k election.StoredSummary, lost bool, err error) {
+// lost means that the attribute was missing although an earlier action had published it. A restart of attrd loses all
+// attributes of its node, and lost shows that up to a minute before the attribute "version" is read back.
+func (rk *Keeper) PublishStored(ctx context.Context) (summary election.StoredSummary, lost bool, err error) {
 	published, err := rk.ownSummary(ctx)
 	before, _ := parseAttribute(rk.State.Get().StoredPublished, "")
 	lost = err == nil && published.Version.Serial == 0 && before.Version.Serial != 0
-	k = rk.Stored().StoredSummary(published.RecordIsCurrent)
-	if err == nil && k.String() != published.String() {
-		err = rk.publishAndWait(ctx, k)
+	summary = rk.Stored().StoredSummary(published.RecordIsCurrent)
+	if err == nil && summary.String() != published.String() {
+		err = rk.publishAndWait(ctx, summary)
 	}
-	return k, lost, err
+	return summary, lost, err
 }
 
 // PublishAsPrimary publishes the version of the primary's record. The caller has brought the record up to date.
@@ -121,15 +130,25 @@ func (rk *Keeper) PublishAsPrimary(ctx context.Context, record election.Record) 
 	if !record.Synchronous() {
 		return nil
 	}
-	s, err := rk.storeOrWarn(ctx, election.Stored.Confirmed)
-	k, st := s.StoredSummary(true), rk.State.Get()
-	k.Version = record.Version()
-	if err != nil || st.StoredPublished == rk.formatAttribute(k) && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
+	stored, err := rk.storeOrWarn(ctx, election.Stored.Confirmed)
+	if err != nil {
 		return err
 	}
-	if err := rk.publishAndWait(ctx, k); err != nil {
+	summary, st := stored.StoredSummary(true), rk.State.Get()
+
+	// The version is that of record, even if the disk has an earlier one. Example: n1 proposes with revision 2 to
+	// continue alone, and has stored only revision 1 (see Write). If n1 published revision 1, it would vouch for a
+	// standby that knows nothing of the proposal.
+	summary.Version = record.Version()
+	isUnchanged := st.StoredPublished == rk.formatAttribute(summary)
+	if isUnchanged && system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) {
+		return nil
+	}
+	if err := rk.publishAndWait(ctx, summary); err != nil {
 		return err
 	}
-	rk.State.Update(func(st *State) { st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(k), rk.Host.Now() })
+	rk.State.Update(func(st *State) {
+		st.StoredPublished, st.StoredPublishedAt = rk.formatAttribute(summary), rk.Host.Now()
+	})
 	return nil
 }

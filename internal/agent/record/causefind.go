@@ -27,29 +27,31 @@ func (f *CauseFinder) FindLater(ctx context.Context) {
 	}
 }
 
-// needsCause reports whether this node may replace a primary that loses its role. Every standby may: Pacemaker's candidate can
-// yield or be refused, and the transition that then promotes another node no longer names the old primary. The old primary needs
-// the cause only if it is promoted again.
+// needsCause reports whether this node may replace a primary that loses its role. The old primary needs the cause only
+// if it is promoted again, but every standby does. Example: n1 is lost, and Pacemaker's candidate n2 yields to n3. The
+// transition that promotes n3 no longer names n1.
 func needsCause(n ocf.Notification, self string) bool {
 	return len(n.Demote) > 0 && (slices.Contains(n.Promote, self) || !slices.Contains(n.Demote, self))
 }
 
-// Find is the body of the background process. It saves the cause if this node needs it, and writes the scores to the journal.
+// Find is the body of the background process. It saves the cause if this node needs it, and writes the scores to the
+// journal.
 func (f *CauseFinder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, causeTimeout)
 	defer cancel()
-	n := f.Req.Notify
+	notify := f.Req.Notify
 	var writeErr error
 	_ = parallel.Both(
 		func() {
-			if needsCause(n, f.Req.Node()) && !f.demotesRefusedCandidate(ctx) {
+			if needsCause(notify, f.Req.Node()) && !f.demotesRefusedCandidate(ctx) {
 				writeErr = f.file().Replace(f.causeOf(ctx, f.Req.Transition()))
 			}
 		},
 		func() error {
-			soon, cancel := context.WithTimeout(ctx, timing.AttrdTimeout) // any later, the promotion has changed them
+			soon, cancel := context.WithTimeout(ctx, timing.AttrdTimeout) // before the promotion changes the scores
 			defer cancel()
-			scores, err := f.Scores.Read(soon, slices.Concat(n.Available, n.Active, n.Promoted, n.Unpromoted, n.Start))
+			nodes := slices.Concat(notify.Available, notify.Active, notify.Promoted, notify.Unpromoted, notify.Start)
+			scores, err := f.Scores.Read(soon, nodes)
 			if err == nil {
 				f.Journal.NoteScores(scores)
 			}
@@ -58,8 +60,8 @@ func (f *CauseFinder) Find(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, writeErr
 }
 
-// causeOf asks Pacemaker why a transition takes the role from the old primary. It answers for the case that this node is promoted,
-// whichever node the transition names: no other node reads the answer.
+// causeOf asks Pacemaker why a transition takes the role from the old primary. It answers for the case that this node
+// is promoted, whichever node the transition names: no other node reads the answer.
 func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundCause {
 	tenure := past.Tenure{From: t.OldPrimary, To: f.Req.Node()}
 	found := foundCause{From: t.OldPrimary, FoundAt: f.Host.Now(), HasSuccessor: len(f.Req.Notify.Promote) > 0}
@@ -77,6 +79,8 @@ func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundC
 		if node, _ := state.Node(t.OldPrimary); node.Online && !node.Unclean {
 			state.Fencings = nil // the node has rejoined since it was last fenced
 		}
+
+		// What happened to the old primary before its own promotion is not why it loses the role.
 		if len(state.Fencings)+len(state.Failures) > 0 {
 			tenure.Since = past.TenureBegan(f.record(ctx))
 		}
@@ -92,7 +96,8 @@ func (f *CauseFinder) causeOf(ctx context.Context, t election.Transition) foundC
 	return found
 }
 
-// demotesRefusedCandidate reports whether the saved finding still holds. Pacemaker also demotes a node whose promotion has failed.
+// demotesRefusedCandidate reports whether the saved finding still applies, although another node is demoted now.
+// Example: n1 is lost, and the promotion of n2 is refused. Pacemaker demotes n2, but it is still n1 that n3 replaces.
 func (f *CauseFinder) demotesRefusedCandidate(ctx context.Context) bool {
 	found, demoted := f.readFinding(), f.Req.Transition().OldPrimary
 	return found.From != "" && found.From != demoted && f.stillHolds(found, f.record(ctx), demoted)

@@ -13,33 +13,50 @@ import (
 // IsConfirmed reports whether ConfirmWithPrimary has nothing to do for a standby that receives timeline t.
 func (rk *Keeper) IsConfirmed(t wal.Timeline) bool { return rk.isConfirmed(rk.Stored(), t) }
 
-// IsLasting reports whether a standby that receives timeline t can wait with reading the record until Pacemaker has saved a
-// change of the CIB. A primary that is alone may soon wait for this standby again. Until the standby has stored that, it could not
-// take over after a power loss. And a new primary confirms a standby only once that has stored the record of the new timeline. No
-// such record follows if the primary is outside the cluster.
+// IsLasting reports whether a standby that receives timeline t can put off reading the record until Pacemaker has saved
+// a change of the CIB. Pacemaker may save it late, so in two cases the standby reads the record in each monitor.
 func (rk *Keeper) IsLasting(t wal.Timeline) bool {
-	s := rk.Stored()
-	behind := s.Record.Synchronous() && s.Record.History.Timeline < t && !s.FollowsForeignPrimary
-	return rk.isConfirmed(s, t) && !s.Record.Alone() && !behind
+	stored := rk.Stored()
+
+	// A new primary vouches for a standby only once the standby has stored the record of the new timeline. Example: n3
+	// streams timeline 6 from n2, but has stored only that the promotion has begun. If n2 were lost now, the election
+	// would wait for n2. A foreign primary writes no record, so there is nothing to read.
+	behind := stored.Record.Synchronous() && stored.Record.History.Timeline < t && !stored.FollowsForeignPrimary
+
+	// A primary that is alone may soon wait for this standby again. Example: n1 is alone, n2 returns, and n1 records
+	// that its commits wait for n2. Both lose power. Unless n2 has stored the new record, it cannot take over.
+	return rk.isConfirmed(stored, t) && !stored.Record.Alone() && !behind
 }
 
-func (rk *Keeper) isConfirmed(s election.Stored, t wal.Timeline) bool {
+// isConfirmed reports whether the last result of ConfirmWithPrimary still applies.
+func (rk *Keeper) isConfirmed(stored election.Stored, t wal.Timeline) bool {
 	st := rk.State.Get()
-	return st.StoredPublished == rk.formatAttribute(s.StoredSummary(true)) && st.ConfirmedTimeline == t &&
-		(system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || !s.Record.Synchronous() && !s.FollowsForeignPrimary)
+	isUnchanged := st.StoredPublished == rk.formatAttribute(stored.StoredSummary(true)) && st.ConfirmedTimeline == t
+
+	// attrd may lose the attribute, and a foreign primary may be replaced by one of the cluster. So both are checked
+	// again from time to time.
+	neverExpires := !stored.Record.Synchronous() && !stored.FollowsForeignPrimary
+	return isUnchanged && (system.Within(rk.Host, st.StoredPublishedAt, timing.VerifyInterval) || neverExpires)
 }
 
-// ConfirmWithPrimary makes a standby unbroken if it receives timeline t from the record's primary, and that has no later record.
-// It publishes what this node has stored before it reads what the primary has, so that at least one of them sees the other's latest
-// value. For attributesLost, see PublishStored.
-func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (attributesLost bool, err error) {
+// ConfirmWithPrimary lets a standby's record count as current if the standby receives timeline t from the record's
+// primary, and the primary has no later record. For attributesLost, see PublishStored.
+func (rk *Keeper) ConfirmWithPrimary(
+	ctx context.Context, record *election.Record, t wal.Timeline,
+) (attributesLost bool, err error) {
 	var done bool
 	switch {
 	case record == nil:
 		done = true
 	case !record.Synchronous() || rk.Stored().Record.Version() != record.Version():
+		// There is nothing to vouch for: no commit waits for a standby, or this node has not stored the record.
 		done, err = rk.detectForeignPrimary(ctx, record, t)
 	default:
+		// The standby publishes what it has stored before it reads what the primary has, and the primary does likewise.
+		// So at least one of them sees the other's latest value. Example of the other order: n2 has just joined, and
+		// reads that n1 has revision 1. n1 publishes revision 2, finds no attribute of n2, is content with the copy of
+		// the CIB on n2, and continues alone. n2 then claims that its stored revision 1 is current. If the CIB loses
+		// the write, n2 could be elected without the commits of n1.
 		var published election.StoredSummary
 		if published, attributesLost, err = rk.PublishStored(ctx); err == nil {
 			done, err = rk.compareWithPrimary(ctx, record, t, published)
@@ -54,8 +71,8 @@ func (rk *Keeper) ConfirmWithPrimary(ctx context.Context, record *election.Recor
 	return attributesLost, err
 }
 
-// compareWithPrimary stores and publishes the confirmation if the primary vouches for the record. If done is false, the next monitor
-// has to try again.
+// compareWithPrimary stores and publishes that this node's record is current, if the primary vouches for the record. If
+// done is false, the next monitor has to try again.
 func (rk *Keeper) compareWithPrimary(
 	ctx context.Context, record *election.Record, t wal.Timeline, published election.StoredSummary,
 ) (done bool, err error) {
@@ -63,29 +80,49 @@ func (rk *Keeper) compareWithPrimary(
 	if err != nil {
 		return false, err
 	}
-	if !vouched { // for another timeline than the record's, no primary vouches before the record has changed
+
+	// Streaming alone proves nothing. Example: n1 continues alone while n2 is stopped. n2 is started and streams, but
+	// its CIB still says that commits wait for n2. If that record counted as current and n1 were lost, n2 would be
+	// elected without the commits that it has not received yet.
+	if !vouched {
 		done, err := rk.detectForeignPrimary(ctx, record, t)
-		return done && (t != record.History.Timeline || rk.Stored().FollowsForeignPrimary), err
+		if !done {
+			return false, err
+		}
+
+		// Asking again is of no use on another timeline than the record's, for which no primary vouches before the
+		// record has changed. Nor does a foreign primary ever vouch.
+		return t != record.History.Timeline || rk.Stored().FollowsForeignPrimary, err
 	}
 	s, err := rk.Store(ctx, func(s election.Stored) election.Stored { return s.ConfirmedBy(primary) })
 	if err == nil && s.StoredSummary(true).String() != published.String() {
 		err = rk.publish(ctx, s.StoredSummary(true))
 	}
+
+	// A standby counts for the majority only once a primary that counts has vouched for it. If the primary has not
+	// published that yet, the next monitor asks again.
 	majorityIsNew := record.Majority > 0 && !primary.InMajority && primary.Version.Before(record.Version())
 	return err == nil && !majorityIsNew, err
 }
 
-// primaryVouches reports whether the record's primary has no later record, and has voted for no other node. A primary with an
-// older agent publishes nothing and writes no revision; then it is enough that Pacemaker considers it promoted. k is what it publishes.
-func (rk *Keeper) primaryVouches(ctx context.Context, record *election.Record, t wal.Timeline) (k election.StoredSummary, _ bool, _ error) {
+// primaryVouches reports whether the record's primary has no later record, and has voted for no other node. summary is
+// what the primary publishes.
+func (rk *Keeper) primaryVouches(
+	ctx context.Context, record *election.Record, t wal.Timeline,
+) (summary election.StoredSummary, _ bool, _ error) {
+	// During an unfinished promotion, or on another timeline, the standby may be streaming from another node than the
+	// record's primary.
 	if len(record.Next) > 0 || record.History.Timeline != t {
-		return k, false, nil
+		return summary, false, nil
 	}
 	known, replaced, err := rk.publishedOrReplaced(ctx)
-	older := record.Revision == 0 || slices.Contains(replaced, record.Node)
-	if k, found := known[record.Node]; err != nil || found || !older {
-		return k, err == nil && k.VouchesFor(record.Version()), err
+	hasOlderAgent := record.Revision == 0 || slices.Contains(replaced, record.Node)
+	if summary, found := known[record.Node]; err != nil || found || !hasOlderAgent {
+		return summary, err == nil && summary.VouchesFor(record.Version()), err
 	}
+
+	// A primary with an older agent publishes nothing and writes no revision. It is then enough that Pacemaker
+	// considers it promoted.
 	promoted, err := rk.CRM.Promoted(ctx, rk.Req.Instance)
-	return k, slices.Contains(promoted, record.Node), err
+	return summary, slices.Contains(promoted, record.Node), err
 }

@@ -15,10 +15,14 @@ import (
 	"pgsqlms/metadata"
 )
 
-// storeTimeout bounds a write of the record file.
+// storeTimeout bounds a write of the record file. A separate process flushes the file, because a process that waits for
+// a hung disk cannot be ended, and the action must be able to return.
 const storeTimeout = 2 * time.Second
 
 // Stored returns the contents of the record file. A file that cannot be read counts as empty.
+//
+// Actions read a copy below /run, so that a hung disk does not block them. If there was no space for the copy, they
+// read the file itself, and a monitor can time out if the disk then hangs, too.
 func (rk *Keeper) Stored() election.Stored {
 	s, err := rk.Disk.Read()
 	if err != nil {
@@ -28,6 +32,8 @@ func (rk *Keeper) Stored() election.Stored {
 }
 
 // StoredIfComplete is Stored, but empty if the last write has failed: the file may then lack a vote or a record.
+//
+// Example: n3 sees the record of n2's promotion, but its disk is full. Its file still names n1 as the primary.
 func (rk *Keeper) StoredIfComplete() election.Stored {
 	if st := rk.State.Get(); st.Unstored != "" || st.MayBeUnstored {
 		return election.Stored{}
@@ -35,30 +41,37 @@ func (rk *Keeper) StoredIfComplete() election.Stored {
 	return rk.Stored()
 }
 
-// Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied, so that
-// no monitor reads the disk. After an error, the result is what should have been stored.
+// Store changes the record file, and returns when it is flushed. The first start after a boot also has the file copied,
+// so that no monitor reads the disk. After an error, the result is what should have been stored.
 func (rk *Keeper) Store(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
 	return rk.store(command.WithMaxTimeout(ctx, 0), change)
 }
 
-// store is Store within the patience of ctx, for a step that fails without it.
-func (rk *Keeper) store(ctx context.Context, change func(election.Stored) election.Stored) (after election.Stored, err error) {
+// store is Store with the longer timeout that ctx may allow, for a step that fails without the write.
+func (rk *Keeper) store(
+	ctx context.Context, change func(election.Stored) election.Stored,
+) (after election.Stored, err error) {
 	ctx, cancel := command.WithTimeout(ctx, storeTimeout)
 	defer cancel()
-	var last error
+	var writeErr error
+
+	// The file is replaced only if it is still as it was read; otherwise change is applied again. Example: one process
+	// on n3 reads the file to store a record, while another stores a vote for n2. A plain write by the first process
+	// would erase the vote.
 	err = timing.Poll(ctx, timing.PollInterval, func() (bool, error) {
 		before := rk.Stored()
-		after, last = change(before), nil
+		after, writeErr = change(before), nil
 		from, to := recordfile.Encode(before), recordfile.Encode(after)
-		needed := from != to || !rk.Disk.IsCopied() && rk.Req.Action == metadata.Start
+		makesCopy := from == to && !rk.Disk.IsCopied() && rk.Req.Action == metadata.Start
+		needed := from != to || makesCopy
 		if needed && rk.Req.Node() != "" { // an action that is run by hand changes nothing
-			if last = rk.Disk.Replace(ctx, from, to); last == nil {
+			if writeErr = rk.Disk.Replace(ctx, from, to); writeErr == nil {
 				rk.State.Update(func(st *State) { st.Unstored, st.MayBeUnstored = "", false })
 			}
 		}
-		return !errors.Is(last, recordfile.ErrChanged), nil
+		return !errors.Is(writeErr, recordfile.ErrChanged), nil
 	})
-	if err = cmp.Or(last, err); err != nil {
+	if err = cmp.Or(writeErr, err); err != nil {
 		err = fmt.Errorf("this node cannot store the record on its disk: %w", err)
 		rk.State.Update(func(st *State) { st.Unstored = err.Error() })
 		return after, err
@@ -73,9 +86,12 @@ func (rk *Keeper) StoreOrLog(ctx context.Context, change func(election.Stored) e
 	}
 }
 
-// storeOrWarn is Store, but fails only with a managed list and sync_guard, which rely on the file. With the administrator's own
-// list an election is safe without it, as long as the CIB keeps the record.
-func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) election.Stored) (election.Stored, error) {
+// storeOrWarn is Store, but fails only with a managed list and sync_guard, which rely on the file. With the
+// administrator's own list an election is safe without the file, as long as the CIB keeps the record. A full disk then
+// need not prevent a failover.
+func (rk *Keeper) storeOrWarn(
+	ctx context.Context, change func(election.Stored) election.Stored,
+) (election.Stored, error) {
 	if rk.KeepsList() && rk.Conf.SyncGuard {
 		return rk.store(ctx, change)
 	}
@@ -86,14 +102,15 @@ func (rk *Keeper) storeOrWarn(ctx context.Context, change func(election.Stored) 
 	return s, nil
 }
 
-// VoteWarning returns the node's status while it gives no vote that counts: it cannot store the record, or its data was replaced.
-// Otherwise it is empty.
+// VoteWarning returns the node's status while it gives no vote that counts: it cannot store the record, or its data was
+// replaced. Otherwise the result is empty.
 func (rk *Keeper) VoteWarning() string {
 	switch st := rk.State.Get(); {
 	case st.Unstored != "" && rk.KeepsList():
 		return "gives no vote" + ocf.HelpMark + "repair this: " + st.Unstored
 	case st.FlushedLSN == election.FlushedLSNUnknown && rk.Conf.SyncGuard && rk.Stored().Record.Synchronous():
-		return "its data was replaced, and its vote does not count" + ocf.HelpMark + "let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"
+		return "its data was replaced, and its vote does not count" + ocf.HelpMark +
+			"let it stream from the primary; if it cannot, run pgsqlms rejoin --clone here"
 	}
 	return ""
 }

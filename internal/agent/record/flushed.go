@@ -15,34 +15,47 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// A node's vote counts only if its WAL reaches as far as it has before. Each monitor notes that LSN in the state file, and some of them
-// in the record file. If the data was replaced, the node may have acknowledged more than any monitor has seen. The LSN is then unknown
-// until the primary says how far it has written.
+// A node's vote counts only if its WAL reaches as far as it has before. Each monitor notes the flushed LSN in the state
+// file, and some monitors also in the record file. If the data was replaced, the node may have confirmed more than any
+// monitor has seen. The flushed LSN is then unknown until the primary says how far it has written.
+//
+// Example: a monitor finds n3 at LSN 100, and n3 alone then confirms a commit at LSN 200. n3 is restored from a base
+// backup that reaches LSN 150, and n1 is lost. If the vote of n3 counted, n2 and n3 would settle the election without
+// the commit.
 
 const (
-	// heldInterval is the time between two writes of the LSN to the disk, while it advances.
-	heldInterval = 10 * time.Second
+	// flushedLSNInterval is the time between two writes of the LSN to the disk, while it advances.
+	flushedLSNInterval = 10 * time.Second
 
-	// heldTimeout is how long a monitor waits for such a write, which goes on without it.
-	heldTimeout = 200 * time.Millisecond
+	// flushedLSNTimeout is how long a monitor waits for the write, which then continues without it.
+	flushedLSNTimeout = 200 * time.Millisecond
 )
 
 // FlushedLSN returns the LSN that this node's WAL must reach for its vote to count.
 func (rk *Keeper) FlushedLSN() wal.LSN { return max(rk.State.Get().FlushedLSN, rk.Stored().FlushedLSN) }
 
-// CheckData finds out whether the data of a stopped instance was replaced, and stores that with its system identifier.
+// CheckData finds out whether the data of a stopped instance was replaced, and stores the result with the data's system
+// identifier.
 func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
-	if rk.Stored().IsEmpty() { // only the record can tell whether this node should have stored something
+	// An empty record file belongs to a new node, or to a node that has lost its system disk. Only the record can tell
+	// whether this node should have stored something; see election.Stored.AfterSeeing.
+	if rk.Stored().IsEmpty() {
 		if _, err := rk.ReconcileBriefly(ctx); err != nil && !rk.Server.MayBeBackup() {
 			return // the file stays empty, so that the next read of the record decides
 		}
 	}
-	// A rejoin removes only WAL after the fork, and the noted LSN may lie there.
+
+	// A rejoin removes only WAL after the fork, and the flushed LSN may lie there. Example: n1 has flushed up to LSN
+	// 300, and is rewound to follow n2, which was promoted at LSN 200. n1 has lost no acknowledged commit, so its vote
+	// must count before n2 has written up to LSN 300.
 	rejoined := rk.DB.IsRejoined()
 	if rejoined && rk.FlushedLSN() != election.FlushedLSNUnknown {
 		rk.lowerFlushedLSN(ctx, min(rk.FlushedLSN(), control.Checkpoint))
 	}
-	replaced := !rejoined && rk.Server.MayBeBackup() || rk.isReplaced(ctx, control)
+
+	// Any other base backup may be older than a commit that this node has confirmed since its last monitor.
+	isBaseBackup := !rejoined && rk.Server.MayBeBackup()
+	replaced := isBaseBackup || rk.isReplaced(ctx, control)
 	if replaced {
 		rk.State.Save(func(st *State) { st.FlushedLSN = election.FlushedLSNUnknown })
 	}
@@ -56,23 +69,29 @@ func (rk *Keeper) CheckData(ctx context.Context, control datadir.ControlData) {
 
 // isReplaced reports whether the data is of another system, or lacks WAL that it has had.
 func (rk *Keeper) isReplaced(ctx context.Context, control datadir.ControlData) bool {
-	held := rk.FlushedLSN()
+	flushed := rk.FlushedLSN()
 	switch {
-	case held == election.FlushedLSNUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
+	// Example: n3 has confirmed commits, and gets a new instance from initdb. Its LSNs say nothing about those commits.
+	case flushed == election.FlushedLSNUnknown, !rk.Stored().IsAbout(control.SystemIdentifier):
 		return true
-	case control.Replayed().LSN >= held:
+	case control.Replayed().LSN >= flushed:
 		return false
 	}
+
+	// pg_control lags behind the WAL, so the WAL itself is read. Example: n3 has flushed up to LSN 200, and its volume
+	// is reset to a snapshot that ends at LSN 100. A snapshot has no backup_label, so only its shorter WAL gives it
+	// away.
 	found, err := rk.DB.WALPositionOnDisk(ctx)
-	if err != nil || !found.Read || found.End.LSN >= held { // the vote compares the position again
+	if err != nil || !found.Read || found.End.LSN >= flushed { // the vote compares the position again
 		return false
 	}
 	rk.Log.Warnf("the WAL in %s ends at %s, but this node has held WAL up to %s: "+
-		"its vote does not count until it has caught up with a primary", rk.Conf.DataDir, found.End.LSN, held)
+		"its vote does not count until it has caught up with a primary", rk.Conf.DataDir, found.End.LSN, flushed)
 	return true
 }
 
-// BoundFlushedLSN replaces an unknown LSN before a start or a demotion, if the primary answers. Without a record, no commit is known to be at stake.
+// BoundFlushedLSN replaces an unknown flushed LSN before a start or a demotion, if the primary answers. Without a
+// record, no commit is known to be at stake.
 func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
 	if rk.FlushedLSN() != election.FlushedLSNUnknown {
 		return
@@ -82,61 +101,73 @@ func (rk *Keeper) BoundFlushedLSN(ctx context.Context) {
 	}
 }
 
-// boundByPrimary lowers the LSN to the end of the primary's WAL, which has every commit that this node has acknowledged.
+// boundByPrimary lowers the flushed LSN to the end of the primary's WAL, which has every commit that this node has
+// confirmed. The node's vote then counts again as soon as it has caught up.
 func (rk *Keeper) boundByPrimary(ctx context.Context, record *election.Record) {
 	wait, cancel := command.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	s, err := rk.DB.FirstServer(wait)
-	ownSystem := s.System == cmp.Or(rk.Stored().System, s.System)
-	if err != nil || !s.Primary || !ownSystem || s.End >= rk.FlushedLSN() {
+	server, err := rk.DB.FirstServer(wait)
+	ownSystem := server.System == cmp.Or(rk.Stored().System, server.System)
+	isOwnPrimary := err == nil && server.Primary && ownSystem
+	if !isOwnPrimary || server.End >= rk.FlushedLSN() {
 		return
 	}
-	if !record.IsServedBy(s.System, s.Timeline) { // it may be from before the end of that primary's promotion
+
+	// The record may be from before the end of the promotion of the primary that has answered.
+	if !record.IsServedBy(server.System, server.Timeline) {
 		record, _ = rk.ReconcileBriefly(ctx)
 	}
-	if record.IsServedBy(s.System, s.Timeline) {
-		rk.lowerFlushedLSN(ctx, s.End)
+
+	// Only the record's primary will do. Example: n1 has outlived its fencing at LSN 100, and n3 has confirmed commits
+	// of n2 up to LSN 200. n3 is cloned again. If it believed n1, its vote would count from LSN 100 on.
+	if record.IsServedBy(server.System, server.Timeline) {
+		rk.lowerFlushedLSN(ctx, server.End)
 	}
 }
 
+// lowerFlushedLSN sets the flushed LSN in both files, because FlushedLSN takes the higher of the two.
 func (rk *Keeper) lowerFlushedLSN(ctx context.Context, to wal.LSN) {
 	rk.State.Update(func(st *State) { st.FlushedLSN = to })
 	rk.StoreOrLog(ctx, func(s election.Stored) election.Stored { s.FlushedLSN = to; return s })
 }
 
-// NoteFlushedLSN notes how much WAL a monitor has found.
+// NoteFlushedLSN notes how far a monitor has found the WAL flushed.
 func (rk *Keeper) NoteFlushedLSN(ctx context.Context, status query.Status) {
 	switch {
 	case status.Flushed() >= rk.FlushedLSN():
 	case !status.InRecovery && rk.Req.RolePromoted():
+		// This node is the cluster's primary, as after a forced promotion. Its own WAL is now the measure.
 		rk.lowerFlushedLSN(ctx, 0)
 	case status.Streams():
+		// A standby that streams asks the primary, which may not have answered at the start.
 		asking, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 		defer cancel()
 		rk.boundByPrimary(asking, rk.Stored().Record)
 	}
-	held := election.FlushedLSNAfter(rk.FlushedLSN(), status.Flushed())
-	rk.State.Update(func(st *State) { st.FlushedLSN = held })
-	rk.storeFlushedLSN(ctx, held)
+	flushed := election.FlushedLSNAfter(rk.FlushedLSN(), status.Flushed())
+	rk.State.Update(func(st *State) { st.FlushedLSN = flushed })
+	rk.storeFlushedLSN(ctx, flushed)
 }
 
 // storeFlushedLSN writes the LSN to the record file if that is due. A failure only leaves an earlier LSN there.
-func (rk *Keeper) storeFlushedLSN(ctx context.Context, held wal.LSN) {
+func (rk *Keeper) storeFlushedLSN(ctx context.Context, flushed wal.LSN) {
 	before := rk.Stored()
 	storedAt := func(st *State) *time.Time { return &st.FlushedLSNStoredAt }
-	if before.FlushedLSN >= held || !before.Record.Synchronous() || !rk.State.Due(rk.Host, heldInterval, storedAt) {
+	isWorthStoring := flushed > before.FlushedLSN && before.Record.Synchronous()
+	if !isWorthStoring || !rk.State.Due(rk.Host, flushedLSNInterval, storedAt) {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, heldTimeout)
+	ctx, cancel := context.WithTimeout(ctx, flushedLSNTimeout)
 	defer cancel()
 	after := before
-	after.FlushedLSN = held
+	after.FlushedLSN = flushed
 	if err := rk.Disk.Replace(ctx, recordfile.Encode(before), recordfile.Encode(after)); err != nil {
 		rk.Log.Debugf("the end of this node's WAL is not stored yet: %v", err)
 	}
 }
 
-// Identify gives a primary's record the system identifier if it lacks one, and reports whether it has.
+// Identify gives a primary's record the system identifier if it lacks one, and reports whether it has added one. An
+// election needs the identifier to leave out the vote of a node with other data.
 func (rk *Keeper) Identify(ctx context.Context, r *election.Record) bool {
 	if r.System != "" || system.Within(rk.Host, rk.State.Get().SystemUnreadAt, timing.VerifyInterval) {
 		return false

@@ -10,14 +10,21 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// All nodes of a cluster may follow a primary at another site. Then none of them is promoted, not even when that primary stops
-// answering: from here, its loss looks like a loss of the link. Each node that finds such a primary stores that fact, until the
-// record is deleted or the cluster has a primary of its own.
+// All nodes of a cluster may follow a foreign primary, such as one at another site. Then none of them is promoted, not
+// even when the foreign primary stops answering: from here, its loss looks like a loss of the link. Each node that
+// finds a foreign primary stores that fact, until the record is deleted or the cluster has a primary of its own.
+//
+// Example: n1, n2 and n3 stream from another site, and the link to that site fails. If they elected n1, both sites
+// would accept writes.
+//
+// The opposite mistake is costly, too. If n3 takes the cluster's own primary for a foreign one, no node is promoted
+// when that primary is lost. Most of this file rules that out.
 
-// outsideMonitors is how many consecutive monitors must find such a primary. A node that was promoted by hand is stopped sooner.
-const outsideMonitors = 2
+// foreignMonitors is how many consecutive monitors must find a foreign primary. A node that was promoted by hand is
+// stopped sooner.
+const foreignMonitors = 2
 
-// FollowingForeignPrimary is the change for Store that notes a primary outside the cluster.
+// FollowingForeignPrimary is the change for Store that notes a foreign primary.
 func FollowingForeignPrimary(s election.Stored) election.Stored {
 	s.FollowsForeignPrimary = s.Record != nil
 	return s
@@ -28,47 +35,64 @@ func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 	return record != nil && len(record.Next) == 0 && t > record.History.Timeline
 }
 
-// OutsideServer returns the server in primary_conninfo, and whether it is outside the cluster. The cluster must have no primary,
-// so any primary is outside. If this node is on an unrecorded timeline, so is any server that answers and is not on a member,
-// such as a standby at another site.
-func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (s remote.Server, outside bool) {
-	s, _ = rk.DB.FirstServer(ctx)
-	if s.Primary || !unrecorded || s.Address == "" {
-		return s, s.Primary
+// OutsideServer returns the server in primary_conninfo, and whether it is a foreign primary or passes on the WAL of
+// one. The cluster must have no primary, so any primary is foreign. unrecorded says that this node is on a timeline
+// which the record does not explain.
+func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (server remote.Server, foreign bool) {
+	server, _ = rk.DB.FirstServer(ctx)
+	if server.Primary || !unrecorded || server.Address == "" {
+		return server, server.Primary
 	}
+
+	// On an unrecorded timeline, any server counts that answers and is not on a member. Example: another site has taken
+	// over and begun timeline 6, which n1 receives from a standby there. No primary answers n1, yet its promotion would
+	// make a second one.
 	members, err := rk.CRM.Members(ctx)
-	return s, err == nil && !slices.ContainsFunc(members, func(node string) bool { return rk.Host.IsOn(ctx, s, node) })
+	runsServer := func(node string) bool { return rk.Host.IsOn(ctx, server, node) }
+	return server, err == nil && !slices.ContainsFunc(members, runsServer)
 }
 
-// detectForeignPrimary notes whether a standby follows a primary outside the cluster. It receives timeline t, for which no primary
-// of the cluster vouches. If done is false, the next monitor has to check again.
-func (rk *Keeper) detectForeignPrimary(ctx context.Context, record *election.Record, t wal.Timeline) (done bool, err error) {
-	s, err := rk.CRM.State(ctx)
+// detectForeignPrimary notes whether a standby follows a foreign primary. The standby receives timeline t, for which no
+// primary of the cluster vouches. If done is false, the next monitor has to check again.
+func (rk *Keeper) detectForeignPrimary(
+	ctx context.Context, record *election.Record, t wal.Timeline,
+) (done bool, err error) {
+	cluster, err := rk.CRM.State(ctx)
 	if err != nil {
 		return false, err
 	}
-	if len(s.Promoted(rk.Req.Instance)) > 0 {
+
+	// The cluster has a primary of its own, which ends an earlier finding.
+	if len(cluster.Promoted(rk.Req.Instance)) > 0 {
 		rk.State.Update(func(st *State) { st.OutsideSeen = 0 })
-		_, err := rk.Store(ctx, func(s election.Stored) election.Stored { s.FollowsForeignPrimary = false; return s })
+		_, err := rk.Store(ctx, func(s election.Stored) election.Stored {
+			s.FollowsForeignPrimary = false
+			return s
+		})
 		return true, err
 	}
+
+	// A node that the record names may still be a primary, unless Pacemaker runs it as a standby. Example: n1 is
+	// wrongly reported as fenced. n2 records its promotion, finds that n1 still sends WAL, and gives up. Pacemaker
+	// shows no primary, but n3 streams from the cluster's own.
 	standbys := slices.DeleteFunc(append(record.Successors(), record.Node), func(node string) bool {
-		i, _ := s.On(rk.Req.Instance, node)
+		i, _ := cluster.On(rk.Req.Instance, node)
 		return i.Role != crm.RoleUnpromoted
 	})
-	if record.MayBeServedByNode(t, standbys) || len(s.UnderWay(rk.Req.Instance)) > 0 || rk.Stored().FollowsForeignPrimary {
+	actionIsPending := len(cluster.UnderWay(rk.Req.Instance)) > 0 // it may be a promotion or a demotion
+	if record.MayBeServedByNode(t, standbys) || actionIsPending || rk.Stored().FollowsForeignPrimary {
 		return rk.Stored().FollowsForeignPrimary, nil
 	}
 	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
 		return false, err
 	}
-	server, outside := rk.OutsideServer(ctx, IsUnrecorded(record, t))
+	server, foreign := rk.OutsideServer(ctx, IsUnrecorded(record, t))
 	rk.State.Update(func(st *State) {
-		if st.OutsideSeen++; !outside {
+		if st.OutsideSeen++; !foreign {
 			st.OutsideSeen = 0
 		}
 	})
-	if rk.State.Get().OutsideSeen < outsideMonitors {
+	if rk.State.Get().OutsideSeen < foreignMonitors {
 		return false, nil
 	}
 	rk.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+
@@ -77,11 +101,14 @@ func (rk *Keeper) detectForeignPrimary(ctx context.Context, record *election.Rec
 	return err == nil, err
 }
 
-// mayBeTakenForStandby reports whether timeline t may come from the record's primary, although Pacemaker shows that as a standby.
-// It does so after each reload until the next monitor's result, and after an aborted one until it has promoted the node again.
-// The node has its promotion score all the while. If it is a standby after all, that score has it promoted, and the promotion
-// looks for a primary outside the cluster, too. Without a score its server is asked, because attrd may have lost the score.
+// mayBeTakenForStandby reports whether timeline t may come from the record's primary, although Pacemaker shows that
+// node as a standby.
+//
+// Example: a parameter is changed, and Pacemaker reloads n1. It then shows n1 as a standby until the next monitor's
+// result, and after an aborted reload until it has promoted n1 again. Meanwhile n3 streams from a primary that
+// Pacemaker does not show.
 func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Record, t wal.Timeline) (bool, error) {
+	// An earlier timeline than the record's may come from the record's primary, too: n3 may lag.
 	if IsUnrecorded(record, t) {
 		return false, nil
 	}
@@ -90,5 +117,9 @@ func (rk *Keeper) mayBeTakenForStandby(ctx context.Context, record *election.Rec
 	if err != nil || node == rk.Req.Node() {
 		return false, err
 	}
+
+	// The primary has its promotion score all the while. If the node is a standby after all, the score has it promoted,
+	// and the promotion looks for a foreign primary, too. Without a score its server is asked, because attrd may have
+	// lost the score.
 	return scores[node] > 0 || rk.Server.IsPrimaryOn(ctx, node), nil
 }

@@ -13,8 +13,8 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// Read returns the later of the CIB's record and this node's; nil if there is none. It writes nothing. With sync_guard, a record that
-// cannot be parsed is an error, because it may be the only evidence against a promotion. Without, it is ignored.
+// Read returns the later of the CIB's record and this node's; nil if there is none. It writes nothing. With sync_guard,
+// a record that cannot be parsed is an error. Without sync_guard, it is ignored.
 func (rk *Keeper) Read(ctx context.Context) (*election.Record, error) {
 	found, err := rk.read(ctx)
 	return found.inForce, err
@@ -27,8 +27,9 @@ func (rk *Keeper) ReadBriefly(ctx context.Context) (*election.Record, error) {
 	return rk.Read(ctx)
 }
 
-// Reconcile is Read, and then writes the later record over the other: to the record file, or to the CIB, which aborts a transition.
-// A node calls it before it votes, confirms, streams or acts as the primary, so that it never goes back to an earlier record.
+// Reconcile is Read, and then writes the later record over the other: to the record file, or to the CIB, which aborts a
+// transition. A node calls it before it votes, confirms, streams or acts as the primary, so that it never goes back to
+// an earlier record.
 func (rk *Keeper) Reconcile(ctx context.Context) (*election.Record, error) {
 	found, err := rk.read(ctx)
 	if err == nil && !found.malformed {
@@ -52,8 +53,11 @@ func (rk *Keeper) Refresh(ctx context.Context) error {
 	return err
 }
 
-// BeforeStart handles the pre-start notification: the node that is about to start an instance may have brought an older record
-// when it joined. The primary checks that; if there is none, every node does.
+// BeforeStart handles the pre-start notification: the node that is about to start an instance may have brought an older
+// record when it joined. The primary checks that; if there is no primary, every node does.
+//
+// Example: n2 has replaced n1. n1 returns, and its copy of the CIB wins. n2 restores the record, so that the start of
+// n1 does not read that n1 is still the last primary.
 func (rk *Keeper) BeforeStart(ctx context.Context) error {
 	n := rk.Req.Notify
 	if len(n.Promoted) > 0 && !slices.Contains(n.Promoted, rk.Req.Node()) {
@@ -62,13 +66,19 @@ func (rk *Keeper) BeforeStart(ctx context.Context) error {
 	return rk.Refresh(ctx)
 }
 
-// ReconcileIfChanged returns the record for a primary's monitor, from the cache if that is recent and the CIB has not changed.
-// A record that cannot be parsed gives nil, so that the primary replaces it.
+// ReconcileIfChanged returns the record for a primary's monitor, from the cache if that is recent and the CIB has not
+// changed. A record that cannot be parsed gives nil, so that the primary replaces it.
+//
+// The cache saves a process in each monitor. It lasts for a minute at most, because the time of the CIB's file is only
+// a hint.
 func (rk *Keeper) ReconcileIfChanged(ctx context.Context) (*election.Record, error) {
 	if rk.CIBChanged() {
 		rk.State.Update(func(st *State) { st.Recorded = time.Time{} })
 	}
-	// Only the CIB can show that there is no record: the primary then writes one without the earlier rules.
+
+	// An empty cache does not show that there is no record; only the CIB does. Example: the cache on n1 is empty, while
+	// the record still has an earlier rule that some commits have waited for. If n1 took the record for deleted, it
+	// would write a new one without that rule and without the past promotions.
 	if st := rk.State.Get(); st.Record != "" && system.Within(rk.Host, st.Recorded, timing.VerifyInterval) {
 		if r, err := election.ParseRecord(st.Record); err == nil {
 			return &r, nil
@@ -97,7 +107,8 @@ func (rk *Keeper) CIBChanged() bool {
 	return changed
 }
 
-// OncePerCIB runs check when the saved CIB has stayed the same for quiet, unless check has already succeeded for that CIB.
+// OncePerCIB runs check when the saved CIB has stayed the same for quiet, unless check has already succeeded for that
+// CIB.
 func (rk *Keeper) OncePerCIB(quiet time.Duration, check func() error) error {
 	saved, changed := system.CIBChanged(rk.Host, rk.State.Get().CIBChecked, quiet)
 	if !changed {
@@ -130,6 +141,10 @@ func (rk *Keeper) read(ctx context.Context) (reading, error) {
 		r, outdated := rk.inForce(present)
 		return reading{text: text, present: present, inForce: &r, outdated: outdated}, nil
 	}
+
+	// A record that cannot be parsed may be the only evidence against a promotion. Example: only n3 has confirmed the
+	// last commit, and its instance is stopped. The property is damaged, and n1 is lost. If the damaged record passed
+	// for none, no rule would make n2 wait for the vote of n3.
 	found := reading{text: text, malformed: true}
 	if !rk.Conf.SyncGuard {
 		return found, nil
@@ -139,66 +154,85 @@ func (rk *Keeper) read(ctx context.Context) (reading, error) {
 		crm.PropertyName(rk.Req.Instance), err)
 }
 
-// reconcile stores a record that is newer than any this node has seen, and replaces an older one. A deleted record stays deleted.
+// reconcile stores a record that is newer than any this node has seen, and replaces an older one in the CIB.
 func (rk *Keeper) reconcile(ctx context.Context, found reading) {
-	r := found.inForce
-	if r == nil {
+	record := found.inForce
+
+	// A deleted record stays deleted, and the flushed LSN goes with it. That is how an administrator restores a cluster
+	// from a backup: every node then has less WAL than before, and no vote would count.
+	if record == nil {
 		rk.State.Update(func(st *State) { st.Record, st.Recorded, st.FlushedLSN = "", rk.Host.Now(), 0 })
 		rk.StoreOrLog(ctx, election.Stored.Deleted)
 		return
 	}
 	if found.outdated {
-		rk.restore(ctx, found.present, *r)
+		rk.restore(ctx, found.present, *record)
 	} else if before := rk.State.Get().Record; before != found.text {
 		rk.Journal.NoteRecord(before, found.text)
 		rk.State.Update(func(st *State) { st.Record, st.Recorded = found.text, rk.Host.Now() })
 	}
-	// A primary stores its own revisions only when it acts on them.
-	if r.Node != rk.Req.Node() || !rk.Stored().Record.SamePromotion(r) || r.Revision == 0 {
-		rk.StoreOrLog(ctx, seeing(*r))
+
+	// A primary stores its own revisions only when it acts on them; see Write.
+	isOwnRevision := record.Node == rk.Req.Node() && rk.Stored().Record.SamePromotion(record) && record.Revision != 0
+	if !isOwnRevision {
+		rk.StoreOrLog(ctx, seeing(*record))
 	}
 }
 
 // inForce returns the record that is valid, and whether the one in the CIB is outdated.
 func (rk *Keeper) inForce(present election.Record) (election.Record, bool) {
 	seen := rk.Stored()
-	if last, err := election.ParseRecord(rk.State.Get().Record); err == nil && !last.Version().Before(seen.Record.Version()) {
+	last, err := election.ParseRecord(rk.State.Get().Record)
+	if err == nil && !last.Version().Before(seen.Record.Version()) {
 		seen.Record = &last // an older agent has read it, or the disk has failed
 	}
-	r, outdated := seen.InForce(present)
+
+	// Example: n2 replaces n1. n1 returns, and its older CIB wins. By that record the vote of n1 would settle an
+	// election without the commits of n2.
+	record, outdated := seen.InForce(present)
 	if own := seen.Record; rk.hasOutdatedRules(own, &present) {
-		r, outdated = *own, true
+		record, outdated = *own, true
 	}
-	return r, outdated
+	return record, outdated
 }
 
-// restore replaces an older record in the CIB. A node that is cut off changes its CIB when it elects itself DC, perhaps more
-// often than the nodes that continue without it. When it rejoins, the CIB with the higher version replaces the others (seen on
-// Pacemaker 2.1.5; the version is admin_epoch.epoch.num_updates). The record is also older after StoreUnwritten.
+// restore replaces present, an older record in the CIB, by later. It restores no other setting, and the warning says
+// so.
 //
-// A streaming standby leaves rules without a revision alone: they may be the latest ones of a primary with an older agent.
-func (rk *Keeper) restore(ctx context.Context, present, r election.Record) {
-	if present.Serial == r.Serial && present.Revision == 0 && rk.Req.Recurring() && !rk.Req.RolePromoted() && !rk.NotStreaming() {
+// Example: n1 is cut off, and changes its CIB when it elects itself DC, perhaps more often than n2 and n3 change
+// theirs. When n1 rejoins, the CIB with the higher version replaces the others (seen on Pacemaker 2.1.5; the version is
+// admin_epoch.epoch.num_updates). The record in the CIB is also older after StoreUnwritten.
+func (rk *Keeper) restore(ctx context.Context, present, later election.Record) {
+	// A streaming standby leaves rules without a revision alone. Example: n1 is downgraded, and its older agent writes
+	// new rules without a revision. n2 has stored revision 3, which looks later. If n2 restored it, the record would
+	// get back rules that n1 has given up.
+	mayBeFromOlderAgent := present.Serial == later.Serial && present.Revision == 0
+	isStandbyMonitor := rk.Req.Recurring() && !rk.Req.RolePromoted()
+	if mayBeFromOlderAgent && isStandbyMonitor && !rk.NotStreaming() {
 		return
 	}
 	if rk.HasUnwrittenPromotion() {
-		if err := rk.writeUnwritten(ctx, r); err != nil {
+		if err := rk.writeUnwritten(ctx, later); err != nil {
 			rk.Log.Warnf("the CIB does not show this node's promotion yet: %v", err)
 		}
 		return
 	}
 	rk.Log.Warnf("the CIB has an older promotion record (%s) than this node has seen, "+
-		"as after the return of a node that was cut off: it is restored to %s; check whether other settings were put back, too",
-		present, r)
-	rk.State.Update(func(st *State) { st.Record = r.String() })
-	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, r.String()); err != nil {
+		"as after the return of a node that was cut off: it is restored to %s; "+
+		"check whether other settings were put back, too", present, later)
+	rk.State.Update(func(st *State) { st.Record = later.String() })
+	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, later.String()); err != nil {
 		rk.Log.Warnf("the promotion record cannot be restored: %v", err)
 	}
 }
 
-// hasOutdatedRules reports whether the rules in the CIB differ from those that this primary has written since the same promotion.
-// No other node writes them, so they come from an older CIB.
+// hasOutdatedRules reports whether the rules in the CIB differ from the rules that this primary has written since the
+// same promotion. No other node changes them, so they come from an older CIB. Unlike a standby, the primary can tell
+// that even if the revisions are equal.
 func (rk *Keeper) hasOutdatedRules(known, present *election.Record) bool {
-	return known.SamePromotion(present) && rk.Req.IsPromoted() && known.Node == rk.Req.Node() && present.Revision <= known.Revision &&
-		known.WithoutPast().String() != present.WithoutPast().String()
+	isOwnPromotion := known.SamePromotion(present) && rk.Req.IsPromoted() && known.Node == rk.Req.Node()
+	if !isOwnPromotion || present.Revision > known.Revision {
+		return false
+	}
+	return known.WithoutPast().String() != present.WithoutPast().String()
 }

@@ -24,8 +24,9 @@ type Keeper struct {
 	NotStreaming func() bool // the last monitor has found a standby that does not stream
 }
 
-// KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes nothing:
-// replication that the record shows as asynchronous stays so, and any other keeps its safeguards and its current list.
+// KeepsList reports whether the agent manages synchronous_standby_names. An invalid value of the parameter sync changes
+// nothing: replication that the record shows as asynchronous stays so, and any other keeps its safeguards and its
+// current list. A typing error must not turn the safeguards off.
 func (rk *Keeper) KeepsList() bool {
 	if rk.Conf.SyncUnknown() {
 		record := rk.Stored().Record
@@ -34,7 +35,12 @@ func (rk *Keeper) KeepsList() bool {
 	return rk.Conf.Sync != ""
 }
 
-// TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a second ago.
+// TermByClock returns a term derived from the clock. It is later than any term begun by votes, and than one derived a
+// second ago.
+//
+// It orders elections that have no voter in common. Example, with two nodes and sync=strict: n1 is elected by its own
+// vote, stores its promotion, and is lost. Within the same minute n2 is elected by its own vote. If both took the same
+// term, the record of n1 could win when n1 returns. So the unit is a second.
 func (rk *Keeper) TermByClock() election.Term { return election.Term(rk.Host.Now().Unix()) }
 
 // ErrSuperseded is the reason why a primary that has been replaced does not write the record.

@@ -15,11 +15,14 @@ type State struct {
 	Record   string    `json:"record,omitempty"`
 	Recorded time.Time `json:"recorded,omitzero"`
 
-	// RuleInForceAt is an LSN that was reached after the record's rule had come into force, or zero. Every Write resets it.
+	// RuleInForceAt is an LSN that was reached after the record's rule had come into force, or zero. Every Write resets
+	// it.
 	RuleInForceAt wal.LSN `json:"since,omitempty"`
 
-	CIBWritten time.Time `json:"cibWritten,omitzero"` // the modification time of the CIB file when the record was last read
-	CIBChecked time.Time `json:"cibChecked,omitzero"` // the same when the check of OncePerCIB last succeeded
+	// The modification time of the CIB file when the record was last read, and when the check of OncePerCIB last
+	// succeeded.
+	CIBWritten time.Time `json:"cibWritten,omitzero"`
+	CIBChecked time.Time `json:"cibChecked,omitzero"`
 
 	// The last known value of the attribute, and its time. On a standby, also the timeline that it was receiving then.
 	StoredPublished   string       `json:"told,omitempty"`
@@ -34,11 +37,12 @@ type State struct {
 	// MayBeUnstored is set after the loss of the state file: no failure of that write is known, and none is ruled out.
 	MayBeUnstored bool `json:"maybeUnstored,omitempty"`
 
-	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a primary outside the cluster
+	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a foreign primary
 
-	SystemUnreadAt time.Time `json:"systemUnread,omitzero"` // when a primary could not read its system identifier for the record
+	// When a primary could not read its system identifier for the record.
+	SystemUnreadAt time.Time `json:"systemUnread,omitzero"`
 
-	// How much WAL this node has held by the last monitor, and when that was last written to the record file.
+	// How far the last monitor has found this node's WAL flushed, and when that was last written to the record file.
 	FlushedLSN         wal.LSN   `json:"walHeld,omitempty"`
 	FlushedLSNStoredAt time.Time `json:"walHeldStored,omitzero"`
 }
@@ -52,7 +56,11 @@ const BegunSerialUnknown = math.MaxUint64
 func (rk *Keeper) BegunSerial(r *election.Record) uint64 {
 	begun := rk.State.Get().BegunSerial
 	isOwn := func(g election.GivenUp) bool { return g.Node == rk.Req.Node() }
-	if begun == BegunSerialUnknown && r != nil && len(r.Past) > 0 && slices.ContainsFunc(r.Past[0].GivenUp, isOwn) {
+
+	// Example: n2 freezes just before PostgreSQL is promoted, and n3 is elected instead, which gives up the promotion
+	// of n2. n2 wakes up as a primary, and loses its state file. It must still find that n3 has overtaken it.
+	wasGivenUp := r != nil && len(r.Past) > 0 && slices.ContainsFunc(r.Past[0].GivenUp, isOwn)
+	if begun == BegunSerialUnknown && wasGivenUp {
 		return r.Serial - 1
 	}
 	return begun
@@ -70,10 +78,16 @@ func (s State) KeptByPromotion() State {
 	return kept
 }
 
-// WithLaterRecord returns s with the record in the state file, if that is later than the one this process has. If this process
-// has found the record deleted, only one that another process has written since counts as later.
+// WithLaterRecord returns s with the record in the state file, if that is later than the record of this process. before
+// is the state that this process has read at first, onDisk what the file has now, and own what this process has made of
+// before.
+//
+// Processes of one node may overlap. Example: a background process on n2 reads serial 17, and an action then saves
+// serial 18. When the background process saves its state, it must not put serial 17 back.
 func (s State) WithLaterRecord(before, onDisk, own State) State {
-	if own.Record == "" && onDisk.Record != before.Record || supersedes(onDisk.Record, own.Record) {
+	// If this process has found the record deleted, only a record that another process has written since is later.
+	writtenSinceDeletion := own.Record == "" && onDisk.Record != before.Record
+	if writtenSinceDeletion || supersedes(onDisk.Record, own.Record) {
 		s.Record, s.Recorded = onDisk.Record, onDisk.Recorded
 	}
 	return s

@@ -11,13 +11,19 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// No monitor runs on a stopped instance, so its node does not follow the record. The primary must not wait for it in vain.
+// No monitor runs on a stopped instance, so its node does not follow the record. The primary must not wait in vain for
+// that node to store a new record, and an election must not trust the node's old one.
 
 // releaseShare is the share of a stop's time for what the primary has to know of it.
 const releaseShare = 0.2
 
-// MarkBroken withdraws the unbroken status of a node whose instance is down. The primary no longer needs its confirmation, but for the
-// majority. For that the node publishes what it has stored.
+// MarkBroken withdraws the claim that this node's record is current, because its instance is down. The primary then no
+// longer needs the node's confirmation, except for the majority. For the majority, the node publishes what it has
+// stored.
+//
+// Example: n3 is stopped, and misses that n2 replaces n1. If n3 still claimed a current record after its start, an
+// election would take its word that there was no promotion. And as long as the claim stands, a primary may have to wait
+// for n3 before it changes its list.
 func (rk *Keeper) MarkBroken(ctx context.Context) {
 	if rk.Req.Node() == "" {
 		return
@@ -32,23 +38,27 @@ func (rk *Keeper) MarkBroken(ctx context.Context) {
 	ctx, cancel := command.WithTimeout(ctx, timing.WithdrawTimeout)
 	defer cancel()
 	published, err := rk.ownSummary(ctx)
-	k := published
-	if k.RecordIsCurrent = false; forMajority || published.InMajority {
-		k = stored.StoredSummary(false)
+	summary := published
+	if summary.RecordIsCurrent = false; forMajority || published.InMajority {
+		summary = stored.StoredSummary(false)
 	}
-	if err == nil && forMajority && rk.Req.Probe() { // the attribute is valid only beside its writer's version, and no monitor follows
+
+	// The attribute is valid only beside its writer's version, and no monitor follows a probe to publish the version.
+	if err == nil && forMajority && rk.Req.Probe() {
 		err = rk.CRM.SetPrivate(ctx, rk.Req.Node(), crm.VersionAttribute(rk.Req.Instance), rk.Program)
 	}
-	if err == nil && k.String() != published.String() {
-		err = rk.publish(ctx, k)
+	if err == nil && summary.String() != published.String() {
+		err = rk.publish(ctx, summary)
 	}
 	if err != nil {
 		rk.Log.Infof("the primary may wait for this stopped standby before it changes its list: %v", err)
 	}
 }
 
-// FollowWhileStopped is for a probe that finds the instance stopped. It stores the record, which a primary may need before it goes on
-// alone, and says so.
+// FollowWhileStopped is for a probe that finds the instance stopped. It stores the record, and publishes that it has.
+//
+// Example, with sync=prefer: n3 is in standby mode, and still counts for the majority. n2 is lost. n1 may continue
+// alone only when n3 has stored that record, so n1 has n3 probed.
 func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 	if rk.Conf.MayPrefer() && rk.Req.Node() != "" {
 		wait, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
@@ -62,7 +72,11 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 	}
 }
 
-// ReleaseIfNeeded takes a node out of the majority at its stop, if the primary could not have it probed later, or would have to at once.
+// ReleaseIfNeeded takes a node out of the majority at its stop, if the primary could not have it probed later, or would
+// have to at once.
+//
+// Example, with sync=prefer: n2 is off, and n3 is stopped after a failure. If n3 still counted, the commits of n1 would
+// wait until n3 has stored that n1 is alone. That takes a probe, which would erase the failure.
 func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
 	if !rk.Stored().InMajority || rk.Req.RestartsWithoutPrimary() {
 		return
@@ -71,7 +85,7 @@ func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
 	defer cancel()
 	query, cancelQuery := timing.ForQuery(ctx)
 	defer cancelQuery()
-	if s, err := rk.CRM.State(query); err == nil && !rk.holdsUpPrimary(s) {
+	if cluster, err := rk.CRM.State(query); err == nil && !rk.holdsUpPrimary(cluster) {
 		return
 	}
 	if _, err := rk.store(ctx, election.Stored.Released); err != nil {
@@ -79,23 +93,27 @@ func (rk *Keeper) ReleaseIfNeeded(ctx context.Context) {
 	}
 }
 
-// holdsUpPrimary reports whether a primary may have to wait for this node after its stop. A node that has lost the quorum is started
-// when that returns, and one that shuts down is probed when it joins. One in standby mode can be probed, which takes seconds.
-func (rk *Keeper) holdsUpPrimary(s crm.State) bool {
-	self, n := rk.Req.Node(), rk.Req.Notify
-	node, _ := s.Node(self)
+// holdsUpPrimary reports whether a primary may have to wait for this node after its stop.
+func (rk *Keeper) holdsUpPrimary(cluster crm.State) bool {
+	self, notify := rk.Req.Node(), rk.Req.Notify
+	node, _ := cluster.Node(self)
 	switch {
-	case !s.Quorum || node.Shutdown:
+	// A node that has lost the quorum is started when the quorum returns. A node that shuts down is probed when it
+	// joins.
+	case !cluster.Quorum || node.Shutdown:
 		return false
-	case rk.Peers.HasFailed(s, self):
+	case rk.Peers.HasFailed(cluster, self):
 		return true
 	}
-	lastStandby := len(action.Without(n.Unpromoted, n.Stop...)) == 0
+	lastStandby := len(action.Without(notify.Unpromoted, notify.Stop...)) == 0
 	// The transition may name a primary that is lost. For example, n2 is off, and then the primary n1 fails. n3 is
-	// stopped for want of a quorum, which returns with n2 during that stop. Their election needs n3 to go on counting.
+	// stopped for want of a quorum, which returns with n2 during that stop. Their election needs n3 to count.
 	primaryStays := slices.ContainsFunc(rk.Req.StayingPrimaries(), func(name string) bool {
-		primary, _ := s.Node(name)
+		primary, _ := cluster.Node(name)
 		return primary.Online && primary.IsKnown()
 	})
+
+	// A node in standby mode can be probed, but that takes seconds, for which clients would wait if it is the last
+	// standby. After any other stop, such as by the ban of a rejoin, a probe might meet half-replaced data.
 	return primaryStays && (lastStandby || !node.Standby)
 }

@@ -11,79 +11,100 @@ import (
 
 // StoredVote is the result of StoreVote.
 type StoredVote struct {
-	StoredSummary *election.StoredSummary           // what this node has stored, for its ballot
-	Known         map[string]election.StoredSummary // what the nodes had published; nil if the record needs no stored votes, or a query has failed
+	// StoredSummary is what this node has stored, for its ballot.
+	StoredSummary *election.StoredSummary
+
+	// Known is what the nodes had published. It is nil if the record needs no stored votes, or a query has failed.
+	Known map[string]election.StoredSummary
 }
 
-// StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores only the
-// record.
+// StoreVote stores and publishes that this node agrees to the promotion of the candidates. Without candidates it stores
+// only the record.
 func (rk *Keeper) StoreVote(ctx context.Context, record *election.Record, candidates ...string) (StoredVote, error) {
 	if record == nil && len(candidates) > 0 {
 		rk.markRecordCurrent(ctx)
 	}
+
+	// With asynchronous replication no vote is stored. The ballot only has to tell of a foreign primary.
 	if !record.Synchronous() || rk.Req.Node() == "" {
-		if k := rk.Stored().StoredSummary(false); record != nil && k.FollowsForeignPrimary {
-			return StoredVote{StoredSummary: &k}, nil
+		if summary := rk.Stored().StoredSummary(false); record != nil && summary.FollowsForeignPrimary {
+			return StoredVote{StoredSummary: &summary}, nil
 		}
 		return StoredVote{}, nil
 	}
 	known, err := rk.Published(ctx)
-	s, storeErr := rk.storeOrWarn(ctx, func(s election.Stored) election.Stored {
-		return s.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
+	stored, storeErr := rk.storeOrWarn(ctx, func(stored election.Stored) election.Stored {
+		return stored.AfterSeeingAs(rk.Req.Node(), *record).Voting(known, candidates...)
 	})
+
+	// No vote is given that the disk has not stored. Example: n3 votes for n2, which is promoted. All nodes lose power,
+	// and the CIB loses the record of that promotion. Only the stored vote tells the election of n1 and n3 that n2 may
+	// have been the primary.
 	if storeErr != nil {
 		return StoredVote{}, storeErr
 	}
 	published := known[rk.Req.Node()]
-	k := s.StoredSummary(published.RecordIsCurrent)
+	summary := stored.StoredSummary(published.RecordIsCurrent)
 	switch {
-	case err != nil: // the vote then does not claim to be unbroken
+	case err != nil:
+		// A part of the attributes must not pass for all of them. Example: the attribute of n3 is not read, although
+		// n3 has stored a later record, or a vote for another node. The candidate would be promoted past n3.
 		rk.Log.Infof("what the nodes have stored is not known: %v", err)
 		known = nil
-	case k.String() != published.String():
-		rk.publishWithVote(ctx, k)
+	case summary.String() != published.String():
+		rk.publishWithVote(ctx, summary)
 	}
-	return StoredVote{StoredSummary: &k, Known: known}, nil
+	return StoredVote{StoredSummary: &summary, Known: known}, nil
 }
 
 // publishWithVote publishes what this node has stored. An error is only logged, because the vote counts without it.
-func (rk *Keeper) publishWithVote(ctx context.Context, k election.StoredSummary) {
+func (rk *Keeper) publishWithVote(ctx context.Context, summary election.StoredSummary) {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
-	if err := rk.publish(ctx, k); err != nil {
+	if err := rk.publish(ctx, summary); err != nil {
 		rk.Log.Infof("the other nodes are not told what this one has stored: %v", err)
 	}
 }
 
-// markRecordCurrent makes a voter in a new cluster's first election unbroken: there has been no record that it could have missed. Otherwise
-// the first primary could not be replaced until a monitor has had it confirm the record, since it might have gone on alone.
+// markRecordCurrent lets the record of a voter in a new cluster's first election count as current: there has been no
+// record that the voter could have missed. Example, with sync=prefer: n1 is the first primary, and is lost before a
+// monitor of n2 or n3 has confirmed the record. The election would otherwise wait for n1, which might have continued
+// alone.
+//
+// A node that has seen any serial is left out: its record was deleted, and it may have missed a promotion before.
 func (rk *Keeper) markRecordCurrent(ctx context.Context) {
 	if s := rk.Stored(); rk.Conf.MayPrefer() && s.LastSerial == 0 && rk.Req.Node() != "" {
 		rk.publishWithVote(ctx, s.StoredSummary(true))
 	}
 }
 
-// ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be stopped votes
-// with the end of its WAL, for whichever running node Pacemaker finally chooses.
+// ConsentToMove stores a vote in a switchover or a handover, which hold no election. A primary that is about to be
+// stopped votes with the end of its WAL, for whichever running node Pacemaker finally chooses.
+//
+// It does not vote for a node that is only to be started. Example: n1 hands over while n3 is to be started, and that
+// start fails. A stored vote for n3 would have each election wait for n3.
 func (rk *Keeper) ConsentToMove(ctx context.Context) error {
 	ctx, cancel := timing.ForSlowStep(ctx, timing.DemotionShare)
 	defer cancel()
-	t, self := rk.Req.Transition(), rk.Req.Node()
+	transition, self := rk.Req.Transition(), rk.Req.Node()
 	var candidates []string
 	switch {
-	case t.Kind == election.Switchover && t.Candidate != "":
-		candidates = []string{t.Candidate}
-	case t.Kind == election.Handover && t.OldPrimary == self:
+	case transition.Kind == election.Switchover && transition.Candidate != "":
+		candidates = []string{transition.Candidate}
+	case transition.Kind == election.Handover && transition.OldPrimary == self:
 		candidates = action.Lists(rk.Req.Notify).Candidates()
 	}
 	return rk.ConsentTo(ctx, candidates)
 }
 
-// ConsentTo stores a vote for each of the candidates, unless the stored votes say the same already. For example, n1 has voted for
-// n2 and n3, and the next transition stops n3. Then n1 votes for n2 again, in a later term than it has allowed n3.
+// ConsentTo stores a vote for each of the candidates, unless the stored votes say the same already.
+//
+// The terms are compared, too. Example: n1 has voted for n2 and n3, and the next transition stops n3. Then n1 votes for
+// n2 again, in a later term than it has allowed n3. Otherwise the shutdown LSN of n1 would not count for n2, because n3
+// may have begun the same term.
 func (rk *Keeper) ConsentTo(ctx context.Context, candidates []string) error {
-	s := rk.Stored()
-	if maps.Equal(s.Voting(nil, candidates...).VotedFor, s.VotedFor) || !s.Record.Synchronous() {
+	stored := rk.Stored()
+	if maps.Equal(stored.Voting(nil, candidates...).VotedFor, stored.VotedFor) || !stored.Record.Synchronous() {
 		return nil
 	}
 	record, err := rk.ReconcileBriefly(ctx)

@@ -12,13 +12,18 @@ import (
 	"pgsqlms/internal/failpoint"
 )
 
-// Write replaces present with wanted, and sets the version of wanted. The record goes to this node's disk first, unless it only
-// proposes a looser rule: a rule that never comes into force must not survive a restart of the node.
+// Write replaces present with wanted, and sets the version of wanted. The primary calls it right after its promotion,
+// and when its rule changes. proposes means that wanted only proposes a looser rule, on which the primary does not act
+// yet.
 func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, proposes bool) error {
 	failpoint.Hit("monitor-record")
 	st := rk.State.Get()
+
+	// The first record after a deletion must be later than any that a node may bring back. Example: the record is
+	// deleted while n3 is off. n3 may have stored a higher serial than any running node, so the term comes from the
+	// clock.
 	if present == nil {
-		if last := rk.lastSerial(ctx); last > 0 { // an absent node may have seen a higher serial
+		if last := rk.lastSerial(ctx); last > 0 {
 			wanted.Serial = max(last+1, wanted.InTerm(rk.TermByClock()).Serial)
 		}
 	}
@@ -26,6 +31,12 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 		wanted.Revision++
 	}
 	rk.Cause.AddTo(wanted, rk.Server.PromotedAt())
+
+	// The record goes to this node's disk first. Example: n1 continues alone, acknowledges commits, and loses power;
+	// the CIB loses the write. If n1 had not stored the record, its own vote would not show that it was alone.
+	//
+	// A mere proposal is not stored: a rule that never comes into force must not survive a restart of the node. An
+	// election tells by the vote of n1 whether n1 has acted on the proposal.
 	if !proposes || !rk.Stored().Record.SamePromotion(wanted) {
 		if _, err := rk.storeOrWarn(ctx, seeing(*wanted)); err != nil {
 			return err
@@ -33,7 +44,9 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 	}
 	rk.Journal.NoteRecord(st.Record, wanted.String())
 	rk.Log.Infof("the promotion record is now: %s", wanted)
-	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the later one.
+
+	// Saved first: after a timeout it is unknown whether the write happened, and restore must treat this record as the
+	// later one.
 	rk.State.Save(func(st *State) { st.Record, st.Recorded, st.RuleInForceAt = wanted.String(), time.Time{}, 0 })
 	if err := rk.CRM.SetProperty(ctx, rk.Req.Instance, wanted.String()); err != nil {
 		return err
@@ -46,13 +59,15 @@ func (rk *Keeper) Write(ctx context.Context, present, wanted *election.Record, p
 func (rk *Keeper) lastSerial(ctx context.Context) uint64 {
 	last := rk.Stored().LastSerial
 	known, _ := rk.Published(ctx) // after an error, this node's own serial is usually the latest
-	for _, k := range known {
-		last = max(last, k.Version.Serial)
+	for _, summary := range known {
+		last = max(last, summary.Version.Serial)
 	}
 	return last
 }
 
 // RaiseAdminEpoch makes this CIB, with its record, count as newer than any that an absent node may bring back.
+//
+// Pacemaker compares admin_epoch first, so the number of changes that the absent node has made no longer matters.
 func (rk *Keeper) RaiseAdminEpoch(ctx context.Context) error { return rk.CRM.RaiseAdminEpoch(ctx) }
 
 // NoteBegun remembers the record with which this node's promotion begins; see election.Record.Overtakes.
@@ -61,7 +76,13 @@ func (rk *Keeper) NoteBegun(next election.Record) {
 }
 
 // WriteBegun writes the record of a promotion that is about to begin, to the disk and to the CIB.
+//
+// The record is written before the promotion, and again by the new primary right after it. Example: n2 is promoted,
+// acknowledges commits, and is lost before its first monitor. Without the first write, those commits would be on a
+// timeline that the cluster does not know. So a promotion that cannot be recorded is refused.
 func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
+	// Either write may fail the promotion. Without the disk, n2 would have forgotten its own promotion after a power
+	// loss in which the CIB loses the write.
 	var storeErr error
 	err := parallel.Both(
 		func() { _, storeErr = rk.storeOrWarn(ctx, seeing(next)) },
@@ -69,34 +90,38 @@ func (rk *Keeper) WriteBegun(ctx context.Context, next election.Record) error {
 	return errors.Join(err, storeErr)
 }
 
-// StoreUnwritten is WriteBegun without the CIB, and reports whether it has succeeded. The next Reconcile on this node writes it
-// there; see HasUnwrittenPromotion.
+// StoreUnwritten is WriteBegun without the CIB, and reports whether it has succeeded. It is for a planned promotion, in
+// which the stored votes stand in for the record (election.Record.MayLeaveUnwritten): a write to the CIB would abort
+// the transition while clients wait. The next Reconcile on this node writes the record to the CIB; see
+// HasUnwrittenPromotion.
 func (rk *Keeper) StoreUnwritten(ctx context.Context, next election.Record) bool {
 	_, err := rk.Store(ctx, seeing(next))
 	rk.Expire()
 	return err == nil
 }
 
-// HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an earlier record
-// in the CIB.
+// HasUnwrittenPromotion reports whether this node has stored the beginning of its own promotion, and has seen only an
+// earlier record in the CIB.
 func (rk *Keeper) HasUnwrittenPromotion() bool {
 	seen, err := election.ParseRecord(rk.State.Get().Record)
 	return err == nil && rk.Stored().Record.BeginsPromotionAfter(seen, rk.Req.Node())
 }
 
-// writeUnwritten writes what StoreUnwritten has left out. This node may have been cut off since, and the CIB of a minority must not
-// come to count as the newest.
+// writeUnwritten writes what StoreUnwritten has left out. It raises admin_epoch only with a quorum. Example: n2 is cut
+// off right after its promotion, and n1 and n3 continue without it. If n2 raised admin_epoch, the CIB of the minority
+// could replace theirs when n2 returns.
 func (rk *Keeper) writeUnwritten(ctx context.Context, next election.Record) error {
 	raise := rk.KeepsList()
 	if raise {
-		s, err := rk.CRM.State(ctx)
-		raise = err == nil && s.Quorum
+		cluster, err := rk.CRM.State(ctx)
+		raise = err == nil && cluster.Quorum
 	}
 	return rk.writePromotion(ctx, next, raise)
 }
 
-// writePromotion writes the record of a promotion's beginning to the CIB. For a managed list it is also told to raise admin_epoch, so
-// that no returning node's CIB replaces this one. That comes first: Pacemaker saves it only with the next change.
+// writePromotion writes the record of a promotion's beginning to the CIB. For a managed list it is also told to raise
+// admin_epoch, so that no returning node's CIB replaces this one; restore has the example. admin_epoch comes first,
+// because Pacemaker saves it only with the next change.
 func (rk *Keeper) writePromotion(ctx context.Context, next election.Record, raiseAdminEpoch bool) error {
 	if raiseAdminEpoch {
 		if err := rk.RaiseAdminEpoch(ctx); err != nil {
@@ -132,22 +157,25 @@ func (rk *Keeper) CheckCopy(ctx context.Context, node, record string) error {
 // CheckAllCopies returns an error unless every node of the partition has stored the record, or has it in its own copy
 // of the CIB. An older agent relies on that copy alone, and a stopped instance stores nothing.
 //
-// This node's own copy is always checked, or the next step could write over the record of a successor.
+// This node's own copy is always checked. Example: n1 is wrongly reported as fenced while it changes its list, and n2
+// records its own promotion. The next step of n1 would write over the record of n2.
 //
 // A member on which only Corosync runs cannot be asked. It is left out if the others are a majority, so that it meets
 // the record when it returns. Otherwise it has a quorum without them. For example, Pacemaker is stopped on n2 of two
-// nodes, sync is set to prefer, and n1 goes on alone and is lost. n2 would then be promoted by its older CIB.
+// nodes, sync is set to prefer, and n1 continues alone and is lost. n2 would then be promoted by its older CIB.
 func (rk *Keeper) CheckAllCopies(ctx context.Context, record election.Record) error {
 	members, err := rk.CRM.Members(ctx)
 	if err != nil {
 		return err
 	}
-	s, err := rk.CRM.State(ctx)
+	cluster, err := rk.CRM.State(ctx)
 	if err != nil {
 		return err
 	}
-	running := slices.DeleteFunc(slices.Clone(members), func(node string) bool { return s.HasLeft(rk.Req.Instance, node) })
-	if 2*len(running) > s.Members() {
+	running := slices.DeleteFunc(slices.Clone(members), func(node string) bool {
+		return cluster.HasLeft(rk.Req.Instance, node)
+	})
+	if 2*len(running) > cluster.Members() {
 		members = running
 	}
 	var storing []string
@@ -156,7 +184,7 @@ func (rk *Keeper) CheckAllCopies(ctx context.Context, record election.Record) er
 	}
 	return parallel.Each(members, func(node string) error {
 		// What a node has published says nothing once its Pacemaker has stopped.
-		if node != rk.Req.Node() && slices.Contains(storing, node) && !s.HasLeft(rk.Req.Instance, node) {
+		if node != rk.Req.Node() && slices.Contains(storing, node) && !cluster.HasLeft(rk.Req.Instance, node) {
 			return nil
 		}
 		return rk.CheckCopy(ctx, node, record.String())
