@@ -26,7 +26,8 @@ const BugReport = "Report a bug in pgsqlms as an issue of the repository that yo
 //
 // It stays at 1.0 on purpose. From 1.1 on, Pacemaker ignores the `reload` action when a parameter changes, and
 // restarts the resource instead: correcting a typing error in maxlag would restart PostgreSQL on every node at once.
-// See docs/dev/design.md.
+// The action reload-agent and the attribute reloadable would prevent that, but the validators of resource-agents do not
+// accept them.
 const ocfVersion = "1.0"
 
 // Type is the content type of a parameter. Only the three that every validator knows exist here.

@@ -54,6 +54,9 @@ func (r resourceAgent) xml(version string) string {
 
 // WithOlderRoles gives meta-data the names that roles have up to Pacemaker 2.0. It knows no others, and pcs and crmsh take
 // those of operations from here.
+//
+// These names are Master and Slave. The meta-data otherwise has Promoted and Unpromoted, the only names that the schema
+// of resource-agents accepts.
 func WithOlderRoles(xml string) string {
 	return strings.NewReplacer(`role="Promoted"`, `role="Master"`, `role="Unpromoted"`, `role="Slave"`).Replace(xml)
 }

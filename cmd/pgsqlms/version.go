@@ -16,6 +16,10 @@ var number string
 var packaged string
 
 // version returns the version that the Makefile has set, or else that of a plain "go build".
+//
+// The number is in a file, because a clone may lack tags, and an archive has no git. Later commits add their count,
+// which makes a later package an upgrade, and their hash, which tells builds apart. Agents and commands compare the
+// nodes' versions only for equality.
 func version() string {
 	if packaged != "" {
 		return packaged

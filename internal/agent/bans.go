@@ -38,6 +38,9 @@ func (a *agent) recallConstraints(ctx context.Context) {
 }
 
 // startOrRepair is the action start. If it fails, Pacemaker bans the node, so only a process that is left now can try again.
+//
+// With the parameter repair, that process clears the failures when a start may succeed. The stop of a banned node
+// leaves it, too, if no primary is left, because a start may have been killed.
 func (a *agent) startOrRepair(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.start(ctx)
 	if code != ocf.Success {

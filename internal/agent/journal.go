@@ -27,6 +27,9 @@ func recentJournal(environ []string, req ocf.Request) string {
 }
 
 // storeJournalLater starts the process store-journal if a role change has left entries to store.
+//
+// The entries are moved to /var/log/pgsqlms once they are 10 s old. A separate process does that, so that no action
+// waits for a disk.
 func (a *agent) storeJournalLater(ctx context.Context) {
 	if !a.Host.ToStore(past.RecentPath(a.Dir.Name(), a.Req.Instance)) {
 		return

@@ -20,6 +20,10 @@ import (
 // monitor reports the state of the instance. While PostgreSQL answers, that costs one connection and no other process, unless a
 // promotion score or the CIB has changed, periodic upkeep is due, or the primary of this standby is alone. After a switchover, the first
 // one on the old primary starts it as a standby.
+//
+// Monitors have no general pause during a change of roles. Pacemaker cancels those of the old and the new primary
+// anyway. Pausing the others would not shorten the downtime, because most calls in that time are the new primary's
+// first writes of the record and the scores.
 func (a *agent) monitor(ctx context.Context) (ocf.ExitCode, error) {
 	code, err := a.monitorInstance(ctx)
 	if code == ocf.ErrGeneric && a.Req.Recurring() && !a.Req.RolePromoted() { // a failover would wait for the primary's

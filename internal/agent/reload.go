@@ -8,6 +8,8 @@ import (
 )
 
 // reload writes the cluster's settings, and makes PostgreSQL read its configuration files again.
+//
+// It must not fail because a parameter has a wrong new value: Pacemaker recovers from a failed reload by a restart.
 func (a *agent) reload(ctx context.Context) (ocf.ExitCode, error) {
 	a.Demoted.StartIfDeferred(ctx)
 	processes, err := a.DB.Processes()

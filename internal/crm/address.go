@@ -21,6 +21,8 @@ const (
 
 // LinkDelay is how long no node's link may have changed before attrd writes them all to the CIB, in one update. The nodes notice the
 // loss or the return of a switch at different times, and Pacemaker would move the primary to one that seems better off meanwhile.
+//
+// The delay also hides a loss of a few seconds.
 const LinkDelay = 5 * time.Second
 
 // SetLink sets the LinkAttribute of a node until its next reboot.
@@ -68,6 +70,9 @@ func stopOrderID(address string) string { return address + "-after-demote" }
 
 // addVirtualIP adds an address that starts after a promotion, and stops after a demotion, so that whoever streams through it receives
 // the old primary's last WAL. The second order is optional: a mandatory one blocks the stop while there is no primary to demote.
+//
+// The address would then block its node's shutdown. The optional order still holds whenever both actions are in one
+// transition.
 func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) {
 	name := r.Address()
 	address := c.addPrimitive(resources, name, r.IPAgent, values{"ip": r.VirtualIP.Addr().String(), "cidr_netmask": strconv.Itoa(r.VirtualIP.Bits())}, []Op{
@@ -86,6 +91,13 @@ func (c CIB) addVirtualIP(resources, constraints *etree.Element, r NewResource) 
 
 // addLinkRule bans an address from the nodes without a link. The colocation lowers their promotion scores to 1, and no further, so
 // the primary moves to a node with a link, and stays if there is none. A node that publishes nothing is not banned.
+//
+// The primary stays because a tie goes to the present primary (add_node_scores_matching_attr and
+// cmp_promotable_instance in Pacemaker). Without a primary, a tie goes to the higher promotion score
+// (pcmk__cmp_instance). So the winner of an election is promoted even without a link, and a switchover follows.
+//
+// Failures of the address could not replace the rule: Pacemaker would promote each node to try the address there, and
+// again whenever a failure expires.
 func addLinkRule(constraints *etree.Element, address string) {
 	id := address + "-needs-link"
 	rule := addElement(addElement(constraints, "rsc_location", "id", id, "rsc", address), "rule", "id", id+"-rule", "score", "-INFINITY")

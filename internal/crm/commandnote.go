@@ -15,6 +15,16 @@ import (
 // cluster property, which lasts as long as the constraint, and a private attribute of that node, which ends with its membership:
 //
 //	pgsqlms.command-cli-prefer-pgsqld-clone="node=n3 on=n2 until=1795271000"
+//
+// switchover, restart and rejoin write it before they create a constraint. A monitor that finds the property without
+// the attribute removes the constraint. That takes some seconds, in which the bans of restart and rejoin only keep a
+// standby stopped. A lifetime alone would not do: it must cover a slow switchover, and a node reboots within that time.
+//
+// A command that ends normally removes the constraint and the note one after the other. So a partition at that moment
+// can leave a constraint without a note, which `pgsqlms status` shows.
+//
+// The commands' other private attributes need no note, because they are harmless when late: restart names one run of
+// the server, and checkpoint one timeline.
 type CommandNote struct {
 	Constraint string    // the id
 	Node       string    // where the command runs

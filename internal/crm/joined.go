@@ -74,6 +74,9 @@ func changeOf(e *etree.Element, args ...string) Change {
 }
 
 // JoinedID returns the id of the constraint that lets a clone run on a node.
+//
+// Debian's package leaves a running primary at the resource's own paths, so nodes have to opt in. A ban for each other
+// node would not cover a node that is added later.
 func JoinedID(clone, node string) string { return clone + "-joined-by-" + node }
 
 func joinedLocation(clone, node string) *etree.Element {

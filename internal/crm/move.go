@@ -21,6 +21,12 @@ func IsMove(id string) bool {
 
 // TargetAttribute returns the name of the transient node attribute that marks the target of a switchover. Pacemaker deletes it when
 // the node leaves the cluster.
+//
+// The constraint of a switchover depends on it, because the agents need some seconds to remove the constraint of a lost
+// command, and in these seconds it could demote a healthy primary. A rule sees only the attributes of the node for
+// which it is evaluated, so it cannot depend on the command's node. Instead the attribute ends before a target that has
+// dropped out can be promoted again; see package score. Until the demotion, a command that is alive sets it again every
+// 2 s.
 func TargetAttribute(resource string) string { return "switchover-target-" + resource }
 
 // MarkTarget sets a node's TargetAttribute. It returns before the CIB has it.

@@ -57,6 +57,8 @@ type ScoreInput struct {
 // rankTolerance is how many bytes further ahead a standby must be to overtake another in the ranking. Under load the
 // order changes at every monitor, and each score that is written makes Pacemaker compute a transition. The vote before
 // a promotion compares exactly.
+//
+// So the tolerance costs no data. At worst a failover needs a second attempt.
 const rankTolerance = 1 << 20
 
 // Scores returns the promotion score of every node. The scores only choose Pacemaker's candidate; the election decides
@@ -100,6 +102,9 @@ func Scores(input ScoreInput) map[string]int {
 // Example: an administrator moves the primary's role from n1 to n2. n2 lacks WAL, so the switchover is cancelled, and
 // n2 is banned. The constraint of the move stays, and outweighs any finite score. If n2 got ScoreNotConnected now,
 // Pacemaker would demote the healthy n1 again.
+//
+// ScoreNotConnected is finite so that an administrator can still have a standby promoted by a rule if it is merely not
+// connected.
 func (input ScoreInput) atMost(node string, score int) int {
 	if input.Previous[node] <= ScoreBanned && input.Previous[node] != ScoreNever {
 		return ScoreBanned

@@ -45,6 +45,9 @@ func Listen(ctx context.Context, address string, h http.Handler) error {
 
 // systemdLife is the lifetime of a socket-activated process. The next request starts a new one, so an upgraded package is
 // soon in use, and nothing runs without requests.
+//
+// A process for each request would take 6 ms of CPU time, so 200 requests a second would take more than a core from the
+// database.
 const systemdLife = 10 * time.Minute
 
 // ListenForSystemd serves HTTP on the listening sockets that systemd has passed, for systemdLife. passed is false if there

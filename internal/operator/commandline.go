@@ -31,6 +31,10 @@ func parse(cmd cli.Command, p cli.Process) (*cli.Call, error) {
 // tree returns the commands as cobra knows them. Executing it only fills in c: Run prints errors and starts the action.
 //
 // No template of cobra is set, because text/template would keep the linker from dropping unused methods.
+//
+// cobra routes the nested commands. From the same declarations it completes commands, flags and values in bash, zsh and
+// fish, so no script parses the help. An action of the agent builds no tree, and pays only for the initialization of
+// the packages.
 func tree(c *cli.Call, all ...cli.Command) *cobra.Command {
 	root := &cobra.Command{Use: program, SilenceErrors: true, SilenceUsage: true}
 	root.CompletionOptions.DisableDefaultCmd = true

@@ -67,6 +67,8 @@ func declareFlags(cmd cli.Command, c *cli.Call, flags *pflag.FlagSet) cli.Action
 
 // respell rewrites a command's words for pflag, so that they mean what they mean to Go's package flag, which scripts rely on.
 // A flag may begin with one hyphen, "--" protects only the next word, and --help ends the line.
+//
+// pflag by itself would read -yes as three flags of one letter.
 func respell(flags *pflag.FlagSet, words []string) []string {
 	var options, args []string
 	for n := 0; n < len(words); n++ {

@@ -93,6 +93,8 @@ func Decode(text []byte) (election.Stored, error) {
 }
 
 // Read returns what is stored. It is empty, without an error, on a node that has stored nothing yet.
+//
+// If there was no space for the copy, Read uses the file itself. A monitor can then time out if its disk hangs, too.
 func (f File) Read() (election.Stored, error) {
 	// The copy comes first, so that a hung disk does not block the action. After a reboot there is no copy.
 	if stored, err := read(f.Copy); err == nil {

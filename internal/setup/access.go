@@ -55,6 +55,8 @@ func ReadPassword(path string) (string, error) {
 
 // derivedLogin returns the login whose password every node can compute from Corosync's key, so that nobody has to carry one
 // from node to node. The password does not reveal the key.
+//
+// The key is the only secret that all nodes share already, and whoever has it can change the CIB anyway.
 func (p *Planner) derivedLogin() (login, error) {
 	key, err := safefile.Read(safefile.Resolve(p.Root+authKey), safefile.MaxSmall)
 	const shortestKey = 16

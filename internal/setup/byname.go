@@ -24,6 +24,8 @@ const (
 )
 
 // streamByName appends the steps after which no standby streams through the virtual IP.
+//
+// An existing cluster changes only by this request, a second init. It sets a meta attribute, which restarts nothing.
 func (p *initPlanner) streamByName(ctx context.Context, followers []string) error {
 	own, _ := p.DB.ConfiguredConninfo(ctx) // refresh reports that error
 	address, nodes := p.streamingThrough(ctx, own, p.CIB.Addresses(followers))

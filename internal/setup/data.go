@@ -106,6 +106,8 @@ func isUsersEntry(name string) bool {
 
 // hasUserFiles reports whether the instance has a database, tablespace, table, sequence or large object that initdb has not
 // made. Each of them has a file from its creation on, so this holds for a running instance too.
+//
+// The next OID in pg_control cannot tell: autovacuum's first ANALYZE advances it in an empty instance.
 func (p *Planner) hasUserFiles() (bool, error) {
 	isUsers := func(name string) bool {
 		number, _, _ := strings.Cut(strings.ReplaceAll(name, "_", "."), ".") // as in 16384_fsm and 16384.1

@@ -7,4 +7,8 @@
 //
 // The step that lets Pacemaker start the instance comes after all that prepares it. Files of PostgreSQL are read and written
 // as its system user.
+//
+// So no progress is stored. Three files hold what cannot be found afresh. One says which data is being written to the
+// data directory, since half a clone looks like a damaged database. One marks a clone that has not passed the
+// comparison with the primary. The third is a copy of the blocks, which a template may overwrite.
 package setup

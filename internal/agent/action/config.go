@@ -21,6 +21,9 @@ import (
 
 // logDir is where PostgreSQL's output goes before, or without, a log of its own. It belongs to root, so nobody can plant a link
 // in it. PGSQLMS_LOG_DIR in Pacemaker's environment (/etc/default/pacemaker, /etc/sysconfig/pacemaker) overrides it.
+//
+// A pipe instead of a file would bind PostgreSQL to the agent's life, and /dev/null would lose the reason for a failed
+// start.
 const logDir = past.DefaultDir
 
 // Config holds the parsed parameters. validate-all refuses a wrong value, a monitor warns of it, and stop ignores it. start

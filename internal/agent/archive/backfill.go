@@ -183,6 +183,9 @@ func (bf *backfill) review(ctx context.Context, t wal.Timeline, published map[st
 
 // archiveFirstSegment has the first segment of the new timeline archived soon. An old primary that was cut off may archive its own
 // segment for that position, and a restore follows it past the switch point as long as there is no other; see datadir.ClusterWAL.
+//
+// For the same reason a rejoin archives only whole segments before the switch point. This segment has a copy of the
+// rest.
 func (bf *backfill) archiveFirstSegment(ctx context.Context, h wal.History) {
 	if len(h.Ancestors) == 0 {
 		return

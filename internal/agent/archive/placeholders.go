@@ -19,6 +19,20 @@ import (
 // It archives 4, then 3, then 2. The search then ends at 1 or at 4, and never at a placeholder, with which no standby starts.
 
 // archivePlaceholders gives each skipped number of h a history file in pg_wal, where standbys ask for it, and in the archive.
+//
+// The numbers come from the primary's own history, which also covers those that an earlier release or another node has
+// skipped. PostgreSQL's archiver does the work, so archive_library and pgBackRest's asynchronous mode need nothing
+// special. The other cases:
+//   - The archive refuses a placeholder, because it has the real file. That counts as archived. The node marks the file
+//     as .pgsqlms in archive_status, or every promotion would cost failed attempts.
+//   - The node that has really begun the timeline returns. Its rejoin withholds the real file. If the node is promoted
+//     again instead, an archive that refuses the file takes none of its WAL, and `pgsqlms status` shows that.
+//   - A lost site boots, and finds the timeline of the takeover in a shared archive. It promotes no node, because
+//     PostgreSQL would begin an even later timeline there.
+//   - With archive_mode=always, a standby archives the placeholders that it receives in its own order. They have the
+//     same text, and the primary offers them, too.
+//   - pg_receivewal fetches no placeholder, and nothing can make it. Its archive needs an archive_command as well
+//     (docs/backups.md), and `pgsqlms check` says so.
 func (bf *backfill) archivePlaceholders(ctx context.Context, h wal.History) {
 	numbers, err := bf.prepareHistories(h)
 	done := false

@@ -19,6 +19,8 @@ var (
 )
 
 // refused returns the files that the archive refuses because it has them. With an error, it returns those found so far.
+//
+// A file counts as archived only if the archive refuses it, takes another file, and then refuses it again.
 func (bf *backfill) refused(ctx context.Context, h wal.History, names []string) ([]string, error) {
 	if err := bf.ar.DB.MarkWALFiles(names, datadir.Unmarked); err != nil {
 		return nil, err

@@ -62,6 +62,10 @@ var (
 )
 
 // Table has every private attribute that the agent writes.
+//
+// A node's facts stay in separate attributes. attrd answers one name for each query, but a common attribute would be
+// one more to write: PAF and older agents need lsn_location and ballot. And only a separate version exposes a value of
+// stored from before a downgrade.
 var Table = []Attribute{
 	Version, SelfTest, NextStart, Slots, Archived,
 

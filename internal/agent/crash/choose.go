@@ -21,7 +21,12 @@ const (
 	failOver       recovery = "fail over"        // the instance starts as a standby, and the election picks the primary
 )
 
-// The bytes of WAL to replay above which another node is faster (docs/dev/design.md).
+// The bytes of WAL to replay above which another node is faster: at these amounts a replay takes about as long as a
+// failover. The second limit is higher because the election needs the crashed node's vote. To compare a restart with a
+// failover on other hardware:
+//
+//	bin/bench -what kill-pg-dirty -replay-mb 200 -dirty-mb 512 \
+//		-agents bin/pgsqlms:after_crash=recover,bin/pgsqlms:after_crash=failover
 const (
 	handoverBacklog = 200 << 20 // if the standbys' votes are enough
 	failoverBacklog = 500 << 20 // if Pacemaker starts the crashed instance first

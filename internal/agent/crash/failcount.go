@@ -37,6 +37,8 @@ func (h *Handler) CorrectDoubleCount(ctx context.Context) {
 }
 
 // CorrectCount lowers the fail count by one if Pacemaker has counted the last report twice. It tries once for each report.
+//
+// Pacemaker 2.1.5 does so for a failure that crm_resource --fail reports.
 func (h *Handler) CorrectCount(ctx context.Context) {
 	text, err := h.Host.ReadFile(h.ReportedFile())
 	if errors.Is(err, fs.ErrNotExist) {

@@ -37,6 +37,8 @@ func (h *Handler) IsKeptDown() bool {
 // Pacemaker restarts a failed instance before it promotes any node, and that start and its replay delay the election. With a
 // constraint instead of a reported failure, it promotes a standby in one transition. Removing the constraint is always safe:
 // that only lets the instance start.
+//
+// The crash is counted, but is no failed action.
 func (h *Handler) handOver(ctx context.Context, clone string) error {
 	began := h.Host.Now()
 	err := h.KeepDown(ctx, clone)
@@ -56,6 +58,9 @@ func (h *Handler) handOver(ctx context.Context, clone string) error {
 
 // KeepDown creates the constraint, and only then gives up the watcher's claim. Until then every action waits, so the constraint
 // cannot stop a server that was started meanwhile.
+//
+// If the watcher is killed, the constraint expires after constraintLifetime, and a monitor on any node removes it
+// (removeStaleBans in package agent).
 func (h *Handler) KeepDown(ctx context.Context, clone string) error {
 	err := h.Host.WriteFile(h.keptDownFile(), []byte(clone))
 	if err == nil {

@@ -34,6 +34,11 @@ func (h *Handler) restartOrReport(ctx context.Context) (restarted bool, err erro
 
 // recoverInPlace starts a crashed primary as a primary, and reports whether it accepts connections. Pacemaker would demote,
 // stop, start and promote it to the same end, with notifications between the steps, while no client can write.
+//
+// That would take seven rounds of notifications. No other node can be promoted during the restart, because Pacemaker
+// still regards this node as the primary. An action that begins meanwhile waits for the server, and an earlier action
+// prevents the restart (ClaimOrAwait in package claim). The crash is counted when the server is back, so
+// migration-threshold holds.
 func (h *Handler) recoverInPlace(ctx context.Context) bool {
 	launched, err := h.Server.LaunchInPlace(ctx)
 	if err == nil {

@@ -91,6 +91,17 @@ func proveRestart(ctx context.Context, db system.Postgres, control datadir.Contr
 }
 
 // objection returns nil if crash recovery keeps every acknowledged commit, and every complete record that a standby has.
+//
+// That takes all of the following:
+//   - The local WAL reaches the LSN that the last monitor found flushed. A stopped standby may have what is missing.
+//   - Every standby that Pacemaker runs has answered, after its WAL receiver has ended. A standby that was restarted
+//     must have replayed its own WAL, because until then it does not know how much that is.
+//   - The last complete local record ends at or after what each standby has flushed. A primary flushes whole pages, so
+//     a standby may also have a part of the next record. That part must be here, too.
+//   - By the record's rules, one of these standbys has each acknowledged commit. sync_guard=false leaves this out.
+//
+// If the WAL is too short and the standbys are enough, one of them takes over. After any other objection, and after
+// proofTimeout, the crash is left to Pacemaker.
 func (p restartProof) objection() error {
 	end := p.local.End
 	switch {

@@ -15,6 +15,9 @@ import (
 
 // Watch is the body of the watcher process, which claim.Claim.EnsureWatcher launches. Only the postmaster's lifetime bounds it.
 // If the watcher is killed, the next monitor launches another one, or finds the dead postmaster itself.
+//
+// The watcher waits on a pidfd, so it needs no CPU and 1.4 MB (RssAnon), and there is no watcher before Linux 5.3.
+// Every start, promotion and monitor makes sure that it runs.
 func (h *Handler) Watch(ctx context.Context) ocf.ExitCode {
 	lock, err := h.Claim.BecomeWatcher()
 	if err != nil {
@@ -59,6 +62,9 @@ func (h *Handler) watchOne(ctx context.Context, counting *sync.WaitGroup) (resta
 
 // HandleDeath recovers from a killed postmaster, and reports whether the server was restarted in place. A server that was shut
 // down, by whomever, is left to the monitors: it may be back in a moment.
+//
+// Only a killed postmaster leaves postmaster.pid behind, which tells the two apart. Nothing is done either while
+// Pacemaker does not manage the instance.
 func (h *Handler) HandleDeath(ctx context.Context, postmaster system.Watched) (restarted bool, err error) {
 	killed, err := h.DB.LeftPidFile(postmaster.Pid())
 	if err != nil || !killed {

@@ -122,6 +122,9 @@ func decideUnreadable(o Observation) Verdict {
 }
 
 // decideGone decides for an instance of which no process is left.
+//
+// A probe after a power loss answers "not running", although pg_control says "in production". Pacemaker would otherwise
+// demote and stop an instance that is not there, and keep a failed action after every fencing.
 func decideGone(o Observation) Verdict {
 	if o.controlErr != nil || validate.IsNotInstalled(o.installErr) {
 		return decideUnreadable(o)

@@ -76,6 +76,8 @@ func (o Observation) missed() bool {
 
 // probesRejoin reports whether a probe has found nothing but the crash recovery of a rejoin. That is not the instance: it accepts no
 // connections, and the rejoin's work directory keeps the agent from starting the data.
+//
+// If the probe reported that server, Pacemaker would stop the recovery. A stop still ends it.
 func (o Observation) probesRejoin() bool {
 	return o.probe && o.rejoining && o.processes.SingleUser && len(o.processes.Orphans) == 0
 }

@@ -44,6 +44,13 @@ func (c *StorageChecker) RefuseHung() error {
 }
 
 // Kill ends the server as a crash would, because any shutdown would wait for the storage.
+//
+// A checkpoint and a shutdown would each run into their timeout. The stop succeeds even if processes remain in state D:
+// with SIGKILL pending they run no more of PostgreSQL's code, so they can acknowledge nothing, and fencing would add no
+// safety. Any other stop fails while a process is left.
+//
+// If even cached files of the data directory cannot be read, as on a dead NFS server, the actions run into their
+// timeouts, and the node is fenced.
 func (c *StorageChecker) Kill(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, killTimeout)
 	defer cancel()

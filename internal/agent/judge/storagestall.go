@@ -14,6 +14,10 @@ import (
 var stallShown = timing.Debounce{Monitors: 2, Span: 8 * time.Second}
 
 // sample is what one monitor sees of the storage. Unknown values are zero.
+//
+// A sample needs no write. The monitor's one query also lists the processes that wait for WAL I/O or for a data file.
+// Writers in state D without a wait event count as well, because opening a file has no wait event. If PostgreSQL cannot
+// be asked, its processes in state D stand in for that list.
 type sample struct {
 	Written   wal.LSN     `json:"written,omitempty"`
 	WALWriter uint64      `json:"walWriter,omitempty"` // stands in for Written, see pg.Instance.Blocked
@@ -45,6 +49,8 @@ func (s stall) after(now sample, passed time.Duration) stall {
 }
 
 // stillWaits reports whether a process has not run between two samples, or is in a wait that cannot end unless the WAL grows.
+//
+// One wait event may cover many system calls. The context switches in /proc then show whether the process has run.
 func stillWaits(before, now pg.Waiter) bool {
 	asleep := now.Switches != 0 && now.Switches == before.Switches
 	return now.PID == before.PID && (asleep || now.Wait == before.Wait && (now.Wait.IsWALCall() || now.Wait.IsWALLock()))

@@ -34,6 +34,9 @@ type Probes struct {
 
 // retryBanned has Pacemaker probe each banned node that shows no sign of a repair process. That clears its failures, so a start follows,
 // and it resumes an interrupted repair.
+//
+// This covers a killed repair process, migration-threshold and a hard error. failure-timeout instead would need a
+// change of existing clusters, would not lift a rejoin's constraint, and would start a diverged node again and again.
 func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (failed error) {
 	before, now := f.State.Get().Banned, map[string]Banned{}
 	defer f.State.Update(func(st *State) { st.Banned = now })
@@ -62,6 +65,8 @@ func (f *Finder) retryBanned(ctx context.Context, cib crm.CIB, s crm.State) (fai
 }
 
 // isLeftAlone reports whether a node is not to be started now beside a primary.
+//
+// That is a node whose repair has given up, that would take the role back and fail again, or whose pause is not over.
 func (f *Finder) isLeftAlone(node string, seen Banned, record election.Record) bool {
 	probes := f.State.Get().Probes[node]
 	return seen.Repairing == crm.RepairEnded(uint32(record.History.Timeline)) || record.KeepsFailingBack(node) ||

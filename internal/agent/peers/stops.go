@@ -33,6 +33,9 @@ func NoteStops(req *action.Request, dir *state.Dir, acting []string) error {
 }
 
 // CompleteStops replaces the action's list of stops by that of its notification, or sets req.StopsInDoubt.
+//
+// The list is in doubt if the notification could leave no file. A shutdown checkpoint then does not prove a switchover.
+// The action start has no notification of its own, and keeps the short list.
 func CompleteStops(req *action.Request, dir *state.Dir) {
 	own := action.Lists(req.Notify)
 	var noted election.Lists

@@ -23,6 +23,9 @@ const deferInterval = 2 * time.Second
 // DefersWork reports whether this monitor leaves all work that starts processes to the next one, because the promotion has just
 // ended and that monitor comes soon. Until then, it is enough that the CIB has the record of its beginning, and this node's
 // score. A managed list cannot wait, because clients may be waiting for a listed standby that is gone.
+//
+// The first monitor runs beside the start of the virtual IP, and on a slow CPU each process delays that start. The
+// votes are removed one monitor after the deferred work.
 func (pm *Monitor) DefersWork() bool {
 	return pm.Req.RolePromoted() && pm.Req.Interval <= deferInterval && !pm.Records.KeepsList() &&
 		system.Within(pm.Host, pm.Server.PromotedAt(), timing.NewPrimaryWarmup)

@@ -18,6 +18,8 @@ const recordTimeout = 500 * time.Millisecond
 
 // RefuseSuperseded shuts down a primary that the record shows to be replaced, and returns the reason. It does not wait for Pacemaker,
 // which may have demoted the successor, and would let clients keep writing here during a round of notifications.
+//
+// The shutdown is in immediate mode.
 func (pm *Monitor) RefuseSuperseded(ctx context.Context, status query.Status) error {
 	self := pm.Req.Node()
 	if !pm.Req.IsPromoted() {

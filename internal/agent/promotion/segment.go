@@ -33,6 +33,8 @@ func (p *Promoter) NoteFork() {
 // SwitchSegment makes a new primary begin the next WAL segment, if NoteFork found that necessary. With AtHalf, the other standbys
 // ask for that segment before they stream at all; see query.Status.MayHavePartialRecord. Without a connection, or after a failure,
 // it is left to a monitor.
+//
+// The switch costs the standbys up to one segment to receive before the first commit.
 func (p *Promoter) SwitchSegment(ctx context.Context, conn system.Conn) {
 	if conn == nil || !p.State.Get().AtFork {
 		return

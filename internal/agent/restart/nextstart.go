@@ -40,6 +40,9 @@ func (p *Planner) lacksSuccessor(ctx context.Context) bool {
 }
 
 // nextStart returns the settings and the version that the next start would change.
+//
+// Over SQL, other nodes learn only which settings wait for a restart. They learn neither the new values nor which
+// binary is installed.
 func (p *Planner) nextStart(ctx context.Context) (next pg.NextStart, err error) {
 	if next.Sizes, err = p.DB.NextSizes(ctx); err != nil {
 		return next, err

@@ -28,6 +28,9 @@ func (k *Keeper) Nominate(ctx context.Context, node, self string, scores map[str
 // SuspendAll makes all nodes unpromotable until a start or a monitor finds the awaited votes. Otherwise Pacemaker would repeat a
 // promotion that can only be refused. It covers all members, because a stopped instance has a score, too, and would pass for a
 // candidate. This node stays banned until it streams or is nominated.
+//
+// The repeated promotions would reach migration-threshold. The one failed promotion remains, and shows which node the
+// cluster waits for.
 func (k *Keeper) SuspendAll(ctx context.Context, self string) error {
 	return k.suspendAllBut(ctx, self, nil)
 }

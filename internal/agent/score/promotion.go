@@ -72,6 +72,9 @@ func (k *Keeper) awaitBriefly(ctx context.Context, node string, e Event) error {
 // RetryPromotion changes this node's score when Pacemaker restarts the only promotable instance without promoting it, as it does
 // after a failure. Pacemaker computes a new transition only when something changes. refused says that promote has refused, for a
 // cause that may last.
+//
+// The score is lowered to 1, if no other node has one. A promotion that was refused before it began is left to the
+// monitors, which wait 30 s.
 func (k *Keeper) RetryPromotion(ctx context.Context, refused bool) {
 	n, self := k.Req.Notify, k.Req.Node()
 	least, wasPromoted := 0, slices.Contains(n.Promoted, self)

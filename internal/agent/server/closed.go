@@ -18,6 +18,17 @@ const closedWait = time.Second
 
 // closedStatus returns the status of a standby that accepts no connections. The end of its WAL may not be flushed yet, so the only LSN
 // that counts as held is the minimum recovery point.
+//
+// It costs a monitor five processes. This is what takes the place of SQL:
+//   - The replay has reached the end of the local WAL if the startup process waits for events, or a WAL receiver runs.
+//   - The server does not hang if the postmaster answers, and within two minutes the startup process has waited, has
+//     read more, or has moved to another file.
+//   - The end of the WAL is read from pg_wal, beginning at the REDO location.
+//   - The standby is consistent if that end reaches the minimum recovery point, and pg_control has no backup in
+//     progress. Before PostgreSQL 18, the refusal of a connection does not say whether consistency or a snapshot is
+//     lacking.
+//   - The WAL receiver's title, or its open segment, shows whether the standby streams.
+//   - The settings come from postgres -C. They are changed in postgresql.auto.conf, with a reload.
 func (v *View) closedStatus(ctx context.Context) (query.Status, error) {
 	s, err := v.Replay.Closed(ctx)
 	if err != nil {

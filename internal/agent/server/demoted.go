@@ -48,6 +48,11 @@ const deferredStartShare = 0.7
 // The promotion waits for the demotion, and does not need that standby. Started so early, it would also accept the clients and the
 // other standbys at the virtual IP, whose connections hang when the address moves. So the demotion leaves the start to a later
 // action.
+//
+// That action is as a rule the first monitor. The standby's first connection then usually meets the new primary,
+// whatever wal_retrieve_retry_interval is. If no resource follows the primary, the notification after the promotion
+// starts the standby. Without a monitor for the unpromoted role, the demotion does. A probe starts nothing, so if
+// maintenance mode begins before the start, the old primary stays down until that mode ends.
 type DemotedStarter struct {
 	action.Env
 	State  state.Section[DemotedState]

@@ -79,6 +79,11 @@ func (s *Server) members(ctx context.Context) []string {
 }
 
 // terminateBlockers ends the processes that have held up the shutdown for long enough.
+//
+// Before the shutdown checkpoint, a standby's blockerTimeout runs only while the walsender's socket has data that the
+// standby's host has not taken. The price is that a frozen standby whose host still takes data costs blockerTimeout
+// after the checkpoint. The agent can tell this only with TCP and update_process_title = on, the default. Otherwise the
+// time always runs.
 func (s *Server) terminateBlockers(ctx context.Context, w *shutdownWait) {
 	var checkpointPending bool
 	if time.Since(w.began) >= externalReceiverTimeout { // most shutdowns have ended by then
@@ -161,6 +166,9 @@ func (w *shutdownWait) isOverdue(worker pg.Worker, now time.Time) bool {
 
 // servesLostNode reports whether a worker is the walsender of a node that has left the partition. A fenced node's stays until
 // wal_sender_timeout, and no client could write meanwhile.
+//
+// It goes by membership, because a notification still lists a node that the same transition fences. While the members
+// are not known, the node counts as a standby.
 func (w *shutdownWait) servesLostNode(worker pg.Worker) bool {
 	sender, known := w.senders[worker.PID]
 	return known && len(w.members) > 0 && slices.Contains(w.nodes, sender.Name) && !slices.Contains(w.members, sender.Name)

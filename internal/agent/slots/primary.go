@@ -59,6 +59,9 @@ func (ss *session) lacksSlot(streaming map[string]wal.LSN) bool {
 
 // warnOfInvalidated warns about invalidated slots that are in use, and reports whether there is one. No position is published for such
 // a slot, so its standby stops using it, and a later check recreates it.
+//
+// PostgreSQL 16 and 17 let a standby stream through an invalidated slot, which keeps no WAL. Ending the walsender
+// instead could hold up commits.
 func (ss *session) warnOfInvalidated() bool {
 	var names []string
 	for name, slot := range ss.slots.ByName {

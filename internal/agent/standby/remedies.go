@@ -85,6 +85,13 @@ func (sb *Monitor) tryRemedies(ctx context.Context, a diverge.Answer, r Remedies
 
 // requestRestart returns the error that makes Pacemaker restart the instance. It returns nil if the record cannot be read, or does
 // not have the primary's history: that primary may have been promoted by hand.
+//
+// A restart helps in two cases:
+//   - The standby waits for the rest of a lost record. A primary with a full disk ends at the end of a segment, in the
+//     middle of a record. The other standbys then ask the new primary for the next segment, and find no end of that
+//     record there.
+//   - The standby waits for a timeline that never began. After a restart, PostgreSQL finds the primary's timeline by
+//     itself.
 func (sb *Monitor) requestRestart(ctx context.Context, a diverge.Answer) error {
 	up := a.Upstream
 	record, err := sb.Records.ReadBriefly(ctx)

@@ -97,6 +97,9 @@ func LeavesNoPrimary(r ocf.Request) bool {
 
 // AfterStop is BeforeStart for the notification after a stop or a fencing. If no standby has a promotion score, no vote follows
 // the loss of the primary.
+//
+// A fencing that is confirmed by hand after its transition has failed brings no notification at all. The standby then
+// waits for wal_receiver_timeout.
 func (sb *Monitor) AfterStop() {
 	if LeavesNoPrimary(sb.Req.Request) {
 		sb.NoteNotStreaming()

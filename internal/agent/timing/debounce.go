@@ -7,6 +7,14 @@ import (
 // Debounce is how long monitors must find the same condition before it is acted on: at least Monitors in a row, and for at least
 // Span. With a short interval the time decides, because most trouble passes by itself. With a long one the number decides,
 // because one observation proves little.
+//
+// These decisions wait for one:
+//   - Settled: a standby's trouble is shown; the score of a stopped instance is ignored while no primary answers; a
+//     standby that waits for another timeline is restarted.
+//   - Hangs: a PostgreSQL that runs and does not answer has failed, and so has a primary whose storage hangs.
+//   - In package standby: an unreachable primary is shown; all scores are ignored, because no primary answers and
+//     Pacemaker has promoted no node; the standbys continue without the missing votes.
+//   - In package judge: a primary's storage is shown to hang.
 type Debounce struct {
 	Monitors int
 	Span     time.Duration // from the first monitor to the last

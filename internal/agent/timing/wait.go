@@ -39,6 +39,10 @@ func ForQuery(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // ForSlowStep is Part for a step that must not fail for slowness. Its queries may take as long as the step.
+//
+// Each query gets four fifths of the step's remaining time, instead of its usual second or two. The price is that a
+// daemon which hangs for good is told from a slow one only after that time: a candidate whose attrd hangs steps back
+// after up to 25 s.
 func ForSlowStep(ctx context.Context, fraction float64) (context.Context, context.CancelFunc) {
 	if deadline, ok := ctx.Deadline(); ok {
 		ctx = command.WithMaxTimeout(ctx, time.Until(deadline))
@@ -56,6 +60,9 @@ func ForUpkeep(ctx context.Context, repeated bool) (context.Context, context.Can
 
 // AwaitAttributes repeats a query to attrd until it is complete, or for AttrdTimeout. The last query begins after that time, so on a
 // slow machine, too, it sees what was set before. It returns that query's error, or that of an earlier one which has timed out.
+//
+// A voter's notification ends only when its vote has gone round the cluster, so slowness cannot hide a vote from the
+// last query.
 func AwaitAttributes(ctx context.Context, query func(ctx context.Context, last bool) (complete bool, err error)) error {
 	for end := time.Now().Add(AttrdTimeout); ; {
 		last := time.Now().After(end)

@@ -19,6 +19,12 @@ import (
 //
 // A WAL receiver tries them in turn. It loses 3 s at a dead node, and waits for ever at a server that hangs. So the primary is put
 // first whenever the standby has to connect anyway; a new order would end a working connection. No failure here fails an action.
+//
+// A WAL receiver does not heed connect_timeout; the 3 s are tcp_user_timeout. No node is dropped for being dead, so the
+// checks for a primary that has outlived its fencing still reach it.
+//
+// The HostKeeper edits the block that init has written, and adds no route: an older agent would take an unknown route
+// for the administrator's line, and never update it.
 type HostKeeper struct {
 	action.Env
 	State state.Section[HostsState]
@@ -150,6 +156,9 @@ func (k *HostKeeper) readNodes(ctx context.Context) {
 
 // wanted returns the other nodes, in the list's order as far as it has them. ours is false for a list of other hosts than nodes, such
 // as their names in another network.
+//
+// The nodes are those of the CIB, even if they have not joined. A new node is thus listed before it can be promoted,
+// and the joins of a new cluster change nothing.
 func (k *HostKeeper) wanted(list hostlist.List) (hosts []string, ours bool) {
 	var nodes []string
 	for _, n := range k.Nodes.Last() {

@@ -41,6 +41,9 @@ func (r *Router) whyLeave(ctx context.Context, status query.Status) string {
 
 // starves reports whether a whole interval has brought no WAL although some was due. That one rule covers an upstream that hangs, is
 // cut off, is halted or has diverged, wherever in a chain. As long as WAL arrives, isDue is not asked.
+//
+// A monitor that finds no new WAL asks the primary for its position. If WAL was due and the next monitor still finds
+// none, the standby starves. The rule needs no information from another agent.
 func (r *Router) starves(end wal.Position, isDue func(wal.Position) bool) bool {
 	st := r.State.Get()
 	stands := end.LSN == st.UpstreamReceived

@@ -14,6 +14,10 @@ import (
 const isPrimary = "that node is the primary"
 
 // whyDirect returns why a standby that receives timeline t belongs on the primary, however well its upstream works; empty if it does not.
+//
+// Commits come first: a standby leaves the primary only while the other listed standbys are enough, by their promotion
+// scores. A managed list drops it only if another standby is spare. Otherwise its name stays, so that it acknowledges
+// commits as soon as it is back.
 func (r *Router) whyDirect(ctx context.Context, upstream string, t wal.Timeline) string {
 	record := r.Records.Stored().Record
 	if record == nil {

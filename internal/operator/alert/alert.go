@@ -35,6 +35,8 @@ const (
 
 // IsAlert reports whether Pacemaker runs the program as an alert agent. An alert agent gets no arguments, and a resource
 // agent always one.
+//
+// The agent's own file is the alert agent. No action of a resource agent has the variable CRM_alert_version.
 func IsAlert(args, env []string) bool {
 	return len(args) == 0 && command.Variable(env, alertVersion) != ""
 }

@@ -18,6 +18,9 @@ import (
 
 // ban creates the constraint that keeps the resource from this node. It first verifies that the primary is unchanged,
 // because the constraint would demote this node if it had been promoted. A constraint left by a killed rejoin is reused.
+//
+// Maintenance mode instead would also stop watching the primary, and somebody else's crm_resource --clear could remove
+// a ban of crm_resource --ban.
 func (r *rejoiner) ban(ctx context.Context) error {
 	r.say("tells Pacemaker to keep %s away from %s", r.found.Resource.Clone, r.plan.Node)
 	ctx, cancel := command.WithTimeout(ctx, cli.ConstraintWait)

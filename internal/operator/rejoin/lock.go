@@ -13,6 +13,9 @@ import (
 const planValidity = 3 * time.Second
 
 // planLock passes the lock of the data directory from a plan to its execution. A nil planLock holds none.
+//
+// With --yes, and in the first attempt of the repair process, the lock is taken before the data is inspected. Any other
+// plan is made again under the lock.
 type planLock struct{ held Work }
 
 func (l *planLock) isHeld() bool { return l != nil && l.held != nil }

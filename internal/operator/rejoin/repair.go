@@ -361,6 +361,8 @@ func (r *repairer) record(ctx context.Context, found repairSurvey, entry past.En
 
 // noteInCIB records this node's last repairs in the CIB, for all nodes. It merges them with those in the CIB, because the
 // journal may be on a new disk, and includes any that an earlier call failed to write.
+//
+// It writes only with a quorum. If the write fails, the repair stands.
 func (r *repairer) noteInCIB(ctx context.Context, found repairSurvey, last past.Entry) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*survey.ToolWait) // an interrupted repair is noted, too
 	defer cancel()

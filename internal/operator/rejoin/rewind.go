@@ -12,6 +12,10 @@ import (
 
 // beforeRewind waits for the primary's checkpoint and, if the data were shut down cleanly, makes a dry run of pg_rewind. If
 // that fails, it falls back to a new copy.
+//
+// It waits even on PostgreSQL 16 and later, where pg_rewind finds the timeline without that checkpoint. The rewound
+// data would replay from the primary's last restartpoint. A checkpoint that ends during the rewind can remove that WAL,
+// and pg_rewind then removes it from the target, too.
 func (r *rejoiner) beforeRewind(ctx context.Context) error {
 	if err := r.awaitCheckpoint(ctx, checkpointComplete); err != nil {
 		return err
@@ -26,6 +30,8 @@ func (r *rejoiner) beforeRewind(ctx context.Context) error {
 }
 
 // readClean finds out whether pg_rewind can take the stopped data as they are.
+//
+// All WAL must have been replayed, because pg_rewind sees none past the minimum recovery point.
 func (r *rejoiner) readClean(ctx context.Context) error {
 	control, err := r.queries().RejoinControl(ctx)
 	r.clean = err == nil && !control.NeedsRecovery() && !r.plan.Unreplayed

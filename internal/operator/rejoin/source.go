@@ -155,6 +155,9 @@ func (r *rejoiner) checkSilentPrimary(ctx context.Context, why error, since time
 
 // askCheckpoint has the primary make a checkpoint if --checkpoint was given, and reports whether that is complete. A role without
 // the right to do so asks the primary's agent.
+//
+// Before PostgreSQL 15 only a superuser has that right, and later also a role with pg_checkpoint. A rejoin in place
+// runs its crash recovery while the agent's checkpoint runs.
 func (r *rejoiner) askCheckpoint(ctx context.Context, source remote.RewindSource) (complete bool, err error) {
 	hint := checkpointHint
 	switch {

@@ -145,6 +145,9 @@ func (r *restarter) obstacle(found survey.Survey, i *instanceRestart) error {
 
 // halt creates the constraint that stops the instance, and removes it as soon as the stop has begun. So nothing keeps the
 // instance down if the command is killed later. If it is killed earlier, the constraint expires.
+//
+// Pacemaker starts the instance again by itself. crm_resource --restart instead bans the node without an end, and waits
+// for the start: if it is killed, it leaves the standby down.
 func (r *restarter) halt(ctx context.Context, found survey.Survey, node string) error {
 	clone := found.Resource.TopLevelName()
 	untilCreated := cli.Slowness(ctx, cli.NoteAnswers+1+cli.CreationAnswers) // one is for stillStandby

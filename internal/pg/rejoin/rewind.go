@@ -222,6 +222,9 @@ func (d *DataDir) restoreArgs(ctx context.Context, major int) []string {
 }
 
 // rejoinLabelFlag tells the agent that the copy has every commit that the old data had acknowledged.
+//
+// The node was stopped while the primary was copied, so its vote counts as it does after pg_rewind. Otherwise a primary
+// that is lost before the node's first start would leave it without a vote.
 const rejoinLabelFlag = "--label=" + datadir.RejoinLabel
 
 // BaseBackup creates the new data with pg_basebackup, including the WAL written during the copy. fast requests an immediate

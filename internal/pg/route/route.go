@@ -1,5 +1,9 @@
 // Package route leads a standby to other hosts than those of the administrator's primary_conninfo; see conninfo.Route. It keeps one
 // line at the end of postgresql.auto.conf, and changes no other. That line is told by its value, since ALTER SYSTEM drops comments.
+//
+// The route is a suffix of primary_conninfo. libpq takes a keyword's last value, so the WAL receiver follows the route.
+// The agent and the commands cut the suffix off, and still reach the primary. A primary_conninfo with a password gets
+// no route, because PostgreSQL logs each value that a reload changes.
 package route
 
 import (

@@ -18,6 +18,8 @@ import (
 
 // Access is the name under which a List has the rules of pg_hba.conf for all nodes. Older agents refuse a name with its prefix, and
 // apply the others.
+//
+// The rules are one word of the parameter settings, so Pacemaker needs no new meta-data.
 const Access = notePrefix + "hba"
 
 // Described returns names for a message.

@@ -21,6 +21,9 @@ import (
 
 // untilRecovery is the whole configuration of a postmaster that only reads pg_hba.conf. It does so after it has made a socket
 // (PostmasterMain in postmaster.c). Its startup process then ends with noWALMessage.
+//
+// The view pg_hba_file_rules would not do. It needs a running server, and reads only the real file, in which an error
+// would fail the next start.
 const untilRecovery = `listen_addresses = ''
 unix_socket_directories = 'global'
 shared_buffers = 1MB

@@ -69,6 +69,9 @@ func ReplaceAutoConf(ctx context.Context, c pg.Config, before, after string) err
 var errChanged = errors.New(autoConfName + " was changed meanwhile")
 
 // replaceAutoConf replaces the file atomically and durably, as the system user, if it still has the text before.
+//
+// The comparison is made a moment before the rename. The agent's own ALTER SYSTEM cannot come in between: it runs in
+// actions, which Pacemaker runs one after the other.
 func replaceAutoConf(ctx context.Context, c pg.Config, before, after autoConf) error {
 	path := filepath.Join(c.DataDir, autoConfName)
 	next := filepath.Join(c.DataDir, tempPrefix+".pgsqlms")

@@ -6,4 +6,7 @@
 // together with the settings, survive ALTER SYSTEM, and other nodes can read them with SQL.
 //
 // The same parameter and notes carry the rules of pg_hba.conf for all nodes; see Access.
+//
+// The notes are pgsqlms.settings and pgsqlms.settings_refused. They cannot disagree with the file after a crash or a
+// copy.
 package settings

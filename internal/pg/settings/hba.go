@@ -50,6 +50,9 @@ func (r Rule) String() string {
 
 // isOfNode reports whether a rule may name a node, and so differs between nodes: one that rejects replication, or one that is only
 // for the replication role from a single host. check tries those connections instead.
+//
+// The rules come from pg_hba_file_rules, which has no comments. So they are recognized by their content, and not by a
+// marked block.
 func (r Rule) isOfNode(role string) bool {
 	ours := r.Users == role && !slices.ContainsFunc(strings.Split(r.Databases, ","), func(name string) bool {
 		return name != "replication" && name != "postgres"

@@ -105,6 +105,8 @@ func (s trialServer) start(ctx context.Context, run func(context.Context, comman
 
 // judgeTrial reads the output of a trial, and returns the bytes of shared memory if it names them. A wrong value for a library's
 // setting is only a warning there.
+//
+// A message that is not known counts as a rejection.
 func judgeTrial(output string, changed []string) (uint64, error) {
 	var said []string
 	warned := false

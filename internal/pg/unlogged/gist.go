@@ -28,6 +28,8 @@ const (
 )
 
 // resetGiST does that to the kept GiST indexes. The init fork shows the kind of a relation, and the size of a page.
+//
+// It sets two fields of each page. A REINDEX instead would come after the first clients.
 func (d database) resetGiST(ctx context.Context) error {
 	for _, name := range d.files {
 		if !isNumber(name) {

@@ -52,6 +52,8 @@ ORDER BY 1, 2 LIMIT `
 
 // ListLocal lists the relations of this node's instance, which may be a standby. It connects only to the databases that have an init
 // fork, so without unlogged relations it opens no connection.
+//
+// A plan asks this instance rather than the primary, whose pg_hba.conf may open only one database to this node.
 func ListLocal(ctx context.Context, i *pg.Instance) (List, error) {
 	found, err := scanInstance(ctx, i)
 	if err != nil || len(found) == 0 {

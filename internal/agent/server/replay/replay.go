@@ -173,6 +173,9 @@ func (r *Tracker) WALEnd(ctx context.Context, roughly bool) (wal.Position, error
 
 // ExactEnd returns where the WAL ends. Copied data may never have had the WAL up to their minimum recovery point. Other data have, so
 // their WAL is damaged if a replay ends before that, and what follows the damage counts, too.
+//
+// A copy thus votes for the WAL that it has, since it has acknowledged no more. What follows damaged WAL was
+// acknowledged.
 func (r *Tracker) ExactEnd(ctx context.Context, control datadir.ControlData) (end wal.Position, known bool) {
 	now, _ := r.DB.Recovery()
 	end, err := r.replayable(ctx, control, now.Startup)

@@ -254,6 +254,10 @@ func (j *checker) checkWALWasRead() {
 }
 
 // notRewindable returns why pg_rewind cannot repair the diverged data, or "" if it can.
+//
+// A copy that has never become consistent is not rewound again. pg_rewind copies pages that are ahead of the WAL which
+// it copies. A crash recovery would take the end of that WAL for a consistent state, and a second rewind would leave
+// those pages. If the next primary has the missing WAL, the node just starts.
 func (j *checker) notRewindable() string {
 	s, end := j.Upstream, cmp.Or(j.End, j.Local.Report.End)
 	switch {

@@ -56,6 +56,8 @@ func attemptsOn(t wal.Timeline, journal []past.Entry, now time.Time) (a attempts
 }
 
 // judgeAttempts refuses one more repair, finally or for now. It returns the zero Verdict if it has no objection.
+//
+// A repair that has failed like the previous one is only paused, because its cause may end at any time.
 func judgeAttempts(f Situation, way assess.Way, most int, now time.Time) Verdict {
 	a := attemptsOn(f.Upstream.End.Timeline, f.Journal, now)
 	pause := min(firstRepeatPause<<min(max(a.repeats-1, 0), 10), longestRepeatPause)

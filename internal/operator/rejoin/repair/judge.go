@@ -106,6 +106,16 @@ func allows(mode string, way assess.Way, leftUnusable bool) bool {
 
 // judgeCommits refuses to repair data that may hold acknowledged commits: finally if a risk is found, and for now if
 // that is not known yet. It returns the zero Verdict if it has no objection.
+//
+// An election's proof decides whether a diverged node may have such commits. The count of diverged nodes decides only
+// where the record has no proof. These are the limits of a proof:
+//   - A node that was lost just after its promotion may have left the lineage before the next switch point, like a node
+//     that was promoted by hand. So the record names such promotions (election.GivenUp). If a node that is named there
+//     was in fact promoted by hand, the repair cannot tell.
+//   - No proof counts from before the end of a timeline that the lineage has abandoned, as after a forced promotion,
+//     because the node may be on that timeline. It does count if votes have proved every promotion since.
+//   - An election that abandons the timeline of a forced promotion proves nothing of the commits which the forced
+//     promotion gave up.
 func judgeCommits(f Situation, plan assess.Assessment) Verdict {
 	switch {
 	case plan.Risk != "" && f.Alone == past.AloneUnknown:
