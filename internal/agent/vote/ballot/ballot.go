@@ -28,9 +28,9 @@ type Box struct {
 type State struct {
 	Voted bool `json:"voted,omitempty"` // an unprompted vote of this node may still be published
 
-	LSNRequestedAt      time.Time     `json:"summoned,omitzero"`      // when this node asked stopped standbys for their LSNs
-	LSNRequestValidFor  time.Duration `json:"summoned_for,omitempty"` // how long their answers count
-	OfflineLSNPublished bool          `json:"testified,omitempty"`    // this node is such a standby, and has answered
+	LSNRequestedAt      time.Time     `json:"summoned,omitzero"`      // when this node made its LSN request
+	LSNRequestValidFor  time.Duration `json:"summoned_for,omitempty"` // how long the answers count
+	OfflineLSNPublished bool          `json:"testified,omitempty"`    // this node has published an offline vote
 
 	// The votes of the last promotion are still to be deleted.
 	CleanupDue        bool      `json:"published,omitempty"`
@@ -43,8 +43,11 @@ type State struct {
 // KeptByStart returns what still holds after the instance was stopped, started or promoted.
 func (s State) KeptByStart() State { return State{BannedClone: s.BannedClone} }
 
-// The private node attributes of an election. PAF's keeps its name and format, since both agents run in one cluster during a
-// migration.
+// The private node attributes of an election. lsn_location keeps PAF's name and format, since both agents run in one
+// cluster during a migration.
+//
+// The facts of a node stay in separate attributes, although attrd answers only one name for each query. PAF and older
+// agents need lsn_location and ballot, so a common attribute would be one more to write.
 const (
 	attrVote       = "lsn_location" // PAF's: <timeline>#<lsn in decimal>
 	attrBallot     = "ballot"       // the rest of the vote: election.Vote.Ballot

@@ -7,18 +7,22 @@ import (
 	"pgsqlms/internal/agent/timing"
 )
 
-// A candidate whose attrd hangs can neither read votes nor give up its promotion score, so Pacemaker would choose it again and
-// again. It therefore bans itself by a location constraint, which needs no attrd. Its monitor removes the constraint as soon
-// as attrd answers.
+// A candidate whose attrd hangs bans itself by a location constraint, which needs no attrd. Its monitor removes the
+// constraint as soon as attrd answers.
+//
+// Example: n1 is lost, and attrd hangs on n2, which has the best promotion score. n2 can neither read the vote of n3
+// nor give up its score. Without the ban, Pacemaker would choose n2 again after each refusal, and never try n3.
 
 // banDuration is how long the constraint lasts if nobody removes it.
 const banDuration = 10 * time.Minute
 
-// BanPromotion creates the constraint that keeps the promoted role from this node. A primary that Pacemaker takes for a standby needs
-// no votes to be promoted again, and gets none.
+// BanPromotion creates the constraint that keeps the promoted role from this node.
 func (b *Box) BanPromotion(ctx context.Context) {
 	ctx, cancel := b.Req.FinalContext(ctx)
 	defer cancel()
+
+	// A running primary is not banned. Example: after a reload Pacemaker takes n1 for a standby, and promotes it again.
+	// n1 needs no votes for that, and a ban would take the role from a healthy primary.
 	if standby, err := b.DB.StandbySignal(); err == nil && !standby {
 		return
 	}
@@ -36,11 +40,14 @@ func (b *Box) BanPromotion(ctx context.Context) {
 		return
 	}
 	b.State.Save(func(m *State) { m.BannedClone = resource.Clone })
-	b.Log.Warnf("the attribute manager of this node does not answer: a constraint keeps the promoted role from the node until it does")
+	b.Log.Warnf("the attribute manager of this node does not answer: " +
+		"a constraint keeps the promoted role from the node until it does")
 }
 
-// AllowPromotion removes the constraint once attrd answers. A primary's monitor calls it, too: the constraint may have expired by the
-// clock of the DC that promoted this node, and be in effect again under a DC whose clock is behind.
+// AllowPromotion removes the constraint once attrd answers.
+//
+// A primary's monitor calls it, too. Example: the ban of n2 expires by the clock of the DC, which promotes n2. Then n3
+// becomes the DC, and its clock is behind. The ban would be in effect again, and demote n2.
 func (b *Box) AllowPromotion(ctx context.Context) {
 	clone := b.State.Get().BannedClone
 	if clone == "" {

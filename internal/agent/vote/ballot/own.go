@@ -25,39 +25,49 @@ type Own struct {
 	Known  map[string]election.StoredSummary // see record.StoredVote
 }
 
-// OwnVote returns this node's vote. It is stored on the disk, but not published.
+// OwnVote returns this node's vote, and does not publish it.
+//
+// The vote is stored on the disk before any caller can publish it. Example: n3 votes for n2, n2 is promoted and lost,
+// and the CIB loses the record of that promotion. The next election learns from the stored vote of n3 that n2 may have
+// been the primary.
 func (b *Box) OwnVote(ctx context.Context, self string) (Own, error) {
 	var stored record.StoredVote
-	var r *election.Record
+	var current *election.Record
 	var recordErr error
-	var s datadir.WALPosition
+	var position datadir.WALPosition
 	err := parallel.Both(
 		func() {
 			wait, cancel := timing.ForQuery(ctx)
 			defer cancel()
-			if r, recordErr = b.Records.Reconcile(wait); recordErr == nil {
-				stored, recordErr = b.Records.StoreVote(ctx, r, b.candidates()...)
+			if current, recordErr = b.Records.Reconcile(wait); recordErr == nil {
+				stored, recordErr = b.Records.StoreVote(ctx, current, b.candidates()...)
 			}
 		},
-		func() (err error) { s, err = b.Server.WALPosition(ctx); return err })
-	var v election.Vote
+		func() (err error) { position, err = b.Server.WALPosition(ctx); return err })
+	var vote election.Vote
 	switch {
 	case recordErr != nil:
 		return Own{}, recordErr
-	case query.IsStartingUp(err), s.Closed == datadir.Inconsistent:
-		v, err = b.replayingVote(ctx, self, r, s.Closed == datadir.Inconsistent)
+	case query.IsStartingUp(err), position.Closed == datadir.Inconsistent:
+		// The instance cannot be promoted now, but the election may need its vote.
+		vote, err = b.replayingVote(ctx, self, current, position.Closed == datadir.Inconsistent)
 	case err != nil:
 		return Own{}, fmt.Errorf("the instance in %s: %w", b.Conf.DataDir, err)
-	case !s.EndKnown():
-		return Own{}, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, action.FormatPosition(s.Replayed))
+	case !position.EndKnown():
+		// After a restart, PostgreSQL reports only what it has replayed. Example: n3 confirms LSN 200, is restarted,
+		// and has replayed up to LSN 100 when n1 is lost. If n3 voted LSN 100, n2 would win with LSN 150.
+		replayed := action.FormatPosition(position.Replayed)
+		return Own{}, fmt.Errorf("%w: it has replayed it up to %s", ErrReplaying, replayed)
 	default:
-		v, err = b.voteOf(self, s)
+		vote, err = b.voteOf(self, position)
 	}
-	v.StoredSummary = stored.StoredSummary
-	return Own{Vote: v.Under(r, b.Records.FlushedLSN(), b.Conf.SyncGuard), Record: r, Known: stored.Known}, err
+	vote.StoredSummary = stored.StoredSummary
+	vote = vote.Under(current, b.Records.FlushedLSN(), b.Conf.SyncGuard)
+	return Own{Vote: vote, Record: current, Known: stored.Known}, err
 }
 
-// candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote has none.
+// candidates returns the candidate of the promotion that this action prepares or carries out. An unprompted vote, which
+// no notification has asked for, has no candidate.
 func (b *Box) candidates() []string {
 	if b.Req.Action == metadata.Promote || b.Req.Action == metadata.Notify {
 		return b.Req.Notify.Promote
@@ -72,22 +82,30 @@ func (b *Box) voteOf(self string, s datadir.WALPosition) (election.Vote, error) 
 		return election.Vote{}, err
 	}
 	return election.Vote{
-		Node: self, System: s.System, Position: s.End, History: history, Known: s.Known, IsPrimary: s.Primary, Unreplayed: s.Unreplayed,
-		Closed: s.Closed == datadir.LacksSnapshot,
+		Node: self, System: s.System, Position: s.End, History: history, Known: s.Known,
+		IsPrimary: s.Primary, Unreplayed: s.Unreplayed, Closed: s.Closed == datadir.LacksSnapshot,
 	}, nil
 }
 
-// replayingVote returns the vote of a node that cannot be promoted yet, from its WAL files. If they cannot be read
-// in time, or the election does not need the exact end, the vote names the end of the last file. This node then counts as one
-// that may have more WAL than the others, and never wins by that.
-func (b *Box) replayingVote(ctx context.Context, self string, record *election.Record, inconsistent bool) (election.Vote, error) {
-	spare := b.Conf.SyncGuard && record.SettledBy(action.Without(b.Req.Transition().Voters, self))
-	end, err := b.Server.Replay.WALEnd(ctx, spare && !inconsistent)
+// replayingVote returns the vote of a node that cannot be promoted yet, from its WAL files. That node still replays, or
+// it is not consistent, so that a promotion would shut it down.
+//
+// If the files cannot be read in time, or the election does not need the exact end, the vote names the end of the last
+// file. That may overstate, which loses no commit: the node counts as having more WAL than it has, and never wins by
+// it.
+func (b *Box) replayingVote(
+	ctx context.Context, self string, record *election.Record, inconsistent bool,
+) (election.Vote, error) {
+	// Example: n1 has crashed, and replays as a standby. The votes of n2 and n3 settle the rule, so reading all WAL of
+	// n1 would only delay the promotion.
+	othersAreEnough := b.Conf.SyncGuard && record.SettledBy(action.Without(b.Req.Transition().Voters, self))
+	end, err := b.Server.Replay.WALEnd(ctx, othersAreEnough && !inconsistent)
 	if err != nil {
 		return election.Vote{}, err
 	}
 	history, err := b.Server.History(end.Timeline)
 	return election.Vote{
-		Node: self, System: b.Records.Stored().System, Position: end, History: history, Replays: true, Inconsistent: inconsistent,
+		Node: self, System: b.Records.Stored().System, Position: end, History: history,
+		Replays: true, Inconsistent: inconsistent,
 	}, err
 }

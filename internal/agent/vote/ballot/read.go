@@ -22,8 +22,11 @@ var (
 	ErrNoAnswer = errors.New("the attribute manager does not answer")
 )
 
-// Votes waits for the votes of the given nodes. A node without a vote counts as absent, but an attrd that does not answer is
-// an error.
+// Votes waits for the votes of the given nodes. A node without a vote counts as absent, but an attrd that does not
+// answer is an error.
+//
+// A missing vote is awaited for timing.AttrdTimeout (2 s), and then for one more answer of attrd. A voter's
+// notification ends only when its vote has gone round the cluster, so slowness cannot hide a vote from that last query.
 func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, error) {
 	var found map[string]election.Vote
 	var missing map[string]error
@@ -47,9 +50,10 @@ func (b *Box) Votes(ctx context.Context, others []string) ([]election.Vote, erro
 	return inOrder(others, found), nil
 }
 
-// earlyVotesTimeout is how long EarlyVotes waits. All nodes vote at once, within some tens of milliseconds, in notifications
-// that Pacemaker waits for anyway. But under load it runs one notification after the other (load-threshold), and the others
-// may then come after this one.
+// earlyVotesTimeout is how long EarlyVotes waits. All nodes vote at once, within some tens of milliseconds, in
+// notifications that Pacemaker waits for anyway. But under load Pacemaker runs one notification after the other
+// (load-threshold). The notification of n3 may then begin only when the notification of n2 has ended, so a longer wait
+// on n2 would be in vain.
 const earlyVotesTimeout = 800 * time.Millisecond
 
 // EarlyVotes waits briefly for the votes of all given nodes. If one is still missing then, it returns none.
@@ -75,9 +79,13 @@ func (b *Box) PresentVotes(ctx context.Context, nodes []string) ([]election.Vote
 	return inOrder(nodes, found), err
 }
 
-// Changes returns the nodes whose votes are no longer published, and those that have given another one. It reads the two attributes at
-// the same time: a vote that is just being replaced or withdrawn differs in one of them, or has not changed yet.
+// Changes returns the nodes whose votes are no longer published, and the nodes that have given another vote. A
+// promotion reads the votes twice on purpose. Example: n2 reads the vote of n3, LSN 100, and is slow to write the
+// record. The hold of n3 runs out, so n3 withdraws its vote, and confirms LSN 200 to n1, whose fencing was reported
+// wrongly. Only the second read shows n2 that the vote no longer holds.
 func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, replaced []string, err error) {
+	// The two attributes can be read at the same time. A vote that is just being replaced or withdrawn differs in one
+	// of them, or has not changed yet.
 	var positions, ballots map[string]string
 	var ballotsErr error
 	err = parallel.Both(
@@ -89,9 +97,12 @@ func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, re
 	for _, was := range votes {
 		now, unread := b.parseVote(was.Node, positions[was.Node], ballots[was.Node])
 		now.Closed = was.Closed // a standby may open without having received anything
+		unchanged := unread == nil && now.Ballot() == was.Ballot()
+		positionDeleted := positions[was.Node] == ""
+		onlyBallotDeleted := ballots[was.Node] == "" && now.Position == was.Position
 		switch {
-		case unread == nil && now.Ballot() == was.Ballot():
-		case positions[was.Node] == "", ballots[was.Node] == "" && now.Position == was.Position:
+		case unchanged:
+		case positionDeleted, onlyBallotDeleted:
 			withdrawn = append(withdrawn, was.Node)
 		default:
 			replaced = append(replaced, was.Node)
@@ -100,8 +111,8 @@ func (b *Box) Changes(ctx context.Context, votes []election.Vote) (withdrawn, re
 	return withdrawn, replaced, nil
 }
 
-// PresentTimelines returns the published votes without their ballots. A switchover needs only the timeline numbers that other
-// nodes may have used.
+// PresentTimelines returns the published votes without their ballots. A switchover needs only the timeline numbers that
+// other nodes may have used.
 func (b *Box) PresentTimelines(ctx context.Context, nodes []string) (votes []election.Vote, err error) {
 	if len(nodes) == 0 {
 		return nil, nil
@@ -139,9 +150,8 @@ func (b *Box) readPosition(ctx context.Context, node, name string) (wal.Position
 	return p, true, nil
 }
 
-// readVotes returns the votes that nodes have published, and for each other node the reason why it has none. With allOrNone it
-// reads no ballots and returns no votes as long as one is missing. It reads the positions first, because they are written
-// last.
+// readVotes returns the votes that nodes have published, and for each other node the reason why it has none. With
+// allOrNone it reads no ballots and returns no votes as long as a vote is missing.
 func (b *Box) readVotes(
 	ctx context.Context, nodes []string, allOrNone bool,
 ) (found map[string]election.Vote, missing map[string]error, err error) {
@@ -149,6 +159,9 @@ func (b *Box) readVotes(
 	if len(nodes) == 0 {
 		return found, missing, nil
 	}
+
+	// The positions are read first, because they are written last. In the other order, n3 could publish both attributes
+	// between the two reads, and n2 would find a position without a ballot.
 	positions, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
 	if err != nil {
 		return nil, nil, err
@@ -173,27 +186,34 @@ func (b *Box) readVotes(
 	return found, missing, nil
 }
 
-// readBallots returns the ballots, and removes from positions the votes that were withdrawn meanwhile. Without its ballot such a vote
-// would pass for PAF's, and no longer say that its node cannot be promoted.
-func (b *Box) readBallots(ctx context.Context, voted []string, positions map[string]string) (map[string]string, error) {
+// readBallots returns the ballots, and removes from positions the votes that were withdrawn meanwhile.
+func (b *Box) readBallots(
+	ctx context.Context, voted []string, positions map[string]string,
+) (map[string]string, error) {
 	ballots, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrBallot))
 	if err != nil || !slices.ContainsFunc(voted, func(node string) bool { return ballots[node] == "" }) {
 		return ballots, err
 	}
+
+	// A position without a ballot is a vote of PAF's only if the position is still there. Example: n3 still replays,
+	// and has voted. n2 reads the position, n3 withdraws both attributes, and n2 finds no ballot. The vote would pass
+	// for PAF's, which needs no serial and does not say that n3 cannot be promoted.
 	again, err := b.CRM.PrivateOfAll(ctx, b.Req.Attribute(attrVote))
-	maps.DeleteFunc(positions, func(node, position string) bool { return ballots[node] == "" && again[node] != position })
+	maps.DeleteFunc(positions, func(node, position string) bool {
+		return ballots[node] == "" && again[node] != position
+	})
 	return ballots, err
 }
 
-// parseVote combines a node's two attributes. A position without a ballot is a vote of PAF's. One with the ballot of another
-// position is still being published.
+// parseVote combines a node's two attributes. A position without a ballot is a vote of PAF's.
 func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	if position == "" {
 		return election.Vote{}, errNoVote
 	}
 	p, err := wal.ParsePosition(position)
 	if err != nil {
-		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, b.Req.Attribute(attrVote), node, err)
+		name := b.Req.Attribute(attrVote)
+		return election.Vote{}, fmt.Errorf("%w: attribute %s of %s: %w", errNoVote, name, node, err)
 	}
 	if ballot == "" {
 		return election.Vote{Node: node, Position: p}, nil
@@ -202,6 +222,10 @@ func (b *Box) parseVote(node, position, ballot string) (election.Vote, error) {
 	if err != nil {
 		return election.Vote{}, fmt.Errorf("%w: %w", errNoVote, err)
 	}
+
+	// The two attributes belong to different votes. As a rule the new position is still being published. But the ballot
+	// may also be the older part. Example: n3 votes LSN 100, returns to PAF, and votes LSN 200. PAF writes only the
+	// position, so the ballot would understate.
 	if v.Position != p {
 		return election.Vote{}, errNoVote
 	}

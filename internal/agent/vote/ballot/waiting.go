@@ -11,15 +11,19 @@ import (
 	"pgsqlms/internal/ocf"
 )
 
-// WaitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster lacks, it
-// names them, since no vote can make up for those. It reads the CIB only if the record has nodes that are not members.
+// WaitingNotice returns the status text for an election without a winner. If the record has nodes that the cluster
+// lacks, the text names these nodes, since they will never vote. Example: the record says ANY 1 (n2, n3), n1 is lost,
+// and n3 is removed from the cluster. The usual text would tell the administrator to wait for n3.
 func WaitingNotice(
 	ctx context.Context, cluster pacemaker.Client, vacancy election.Vacancy, n election.Nomination,
 ) nodestatus.Notice {
 	usual := nodestatus.OfElection(n.Subject(), n.Reason, n.Awaits)
-	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(slices.Concat(vacancy.Members, vacancy.Setup.Outsiders))) == 0 {
+	present := slices.Concat(vacancy.Members, vacancy.Setup.Outsiders)
+	if len(n.Outcome.Awaits) == 0 || len(vacancy.Record.UnknownNodes(present)) == 0 {
 		return usual
 	}
+
+	// A node that is no member may merely be down. Only the CIB tells whether the cluster still has it.
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
 	cib, err := cluster.CIB(ctx)
