@@ -1,11 +1,21 @@
-// Package hold keeps a standby that has voted from acknowledging more WAL to the old primary.
+// Package hold keeps a standby that has voted from confirming more WAL to the old primary. Package election defines the
+// terms. As there, the examples assume that n1 is the primary, and that its commits wait for ANY 1 (n2, n3).
 //
-// A vote says where the standby's WAL ends. If the old primary is still alive because its fencing lied, it could otherwise go on
-// acknowledging commits that no election has counted. So the WAL receiver is halted before the vote is given, and is resumed when
-// there is a new primary that the standby can follow, or when the promotion has come to nothing. A background process, the
-// follower, waits for either. It is started before the receiver is halted, so that it is there if the action is killed. If it is
-// killed, too, the next monitor ends the hold.
+// Example: n1 is reported as fenced, but still runs. n2 and n3 vote LSN 100, and n2 wins. If n3 continued to stream, it
+// would confirm a commit at LSN 200 to n1. The client would see that commit acknowledged, and n2 would lack it.
 //
-// machine.go has the states and transitions, and driver.go carries them out. The package owns the file .promise in the runtime
-// directory, and shares its encoding with older releases.
+// So the WAL receiver is halted before the vote is given. The time for which it stays halted is the hold. The receiver
+// is resumed when there is a new primary that the standby can follow, or when the promotion has come to nothing. A
+// background process, the follower, waits for either. If the follower is killed, a monitor ends the hold.
+//
+// The package owns the marker file, .promise in the runtime directory, and shares its encoding with older releases.
+//
+// # Reading order
+//
+//  1. hold.go: when an action begins and ends a hold.
+//  2. machine.go and marker.go: the states and transitions, and the file that has the state.
+//  3. driver.go: the I/O of each transition.
+//  4. follow.go: the follower.
+//  5. expire.go: a hold that runs out without a new primary.
+//  6. monitor.go: what the monitors do.
 package hold

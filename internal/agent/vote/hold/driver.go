@@ -20,8 +20,8 @@ type result struct {
 	err           error
 }
 
-// handle carries out the transition for an event, and those for the events that follow from it. m is the marker of state s.
-// It returns the result of the last effect.
+// handle carries out the transition for an event, and the transitions for the events that follow from it. m is the
+// marker of state s. It returns the result of the last effect.
 func (h *Holder) handle(ctx context.Context, s State, m Marker, e event) result {
 	for {
 		step := next(s, e)
@@ -89,19 +89,27 @@ func resumeIf(safe bool) event {
 	return noEvent
 }
 
-// haltWithFollower begins a hold. If the marker cannot be written it halts nothing, because no process would end that hold.
-// A commit can then be lost only if fencing has lied.
+// haltWithFollower begins a hold.
 func (h *Holder) haltWithFollower(ctx context.Context, m Marker) error {
+	// Without a marker nothing is halted, because no process would end that hold. A commit can then be lost only if
+	// fencing was reported wrongly.
 	if h.Write(m) != nil {
 		return nil
 	}
+
+	// The follower is started before the halt. If this action were killed between the halt and that start, the receiver
+	// would stay halted until a monitor finds the hold overdue.
 	h.startFollower(ctx)
 	failpoint.Hit("vote-promised")
 	if h.Replay.IsCrashRecovery(ctx) {
 		return nil // the follower halts the receiver as soon as there is one
 	}
 	_, err := h.DB.HaltReceiver(ctx)
-	if !h.isCurrent(m) { // the follower of an earlier vote has just ended this hold with its own
+
+	// The follower of an earlier vote may have removed the new marker. Example: on n3, that follower decides to end its
+	// hold. This action writes its marker, the follower resumes the receiver and removes the marker, and this action
+	// halts the receiver. Without a marker, no process would resume it.
+	if !h.isCurrent(m) {
 		_ = h.Write(m)
 		h.startFollower(ctx)
 	}
@@ -118,9 +126,11 @@ func (h *Holder) extend(ctx context.Context, m Marker) bool {
 	return true
 }
 
-// resume lets the receiver go on. If that fails the marker stays, so that a monitor tries again. A cascading standby goes on
-// with the primary, because only that has been compared: its upstream may have diverged.
+// resume lets the receiver continue. If that fails the marker stays, so that a monitor tries again.
 func (h *Holder) resume(ctx context.Context) {
+	// A cascading standby continues with the primary, because only the primary's history has been compared. Example: n3
+	// streams from n4, which has WAL of n1 that the new primary n2 lacks. n4 would send that WAL to n3, and n3 would
+	// diverge, too. The cost is some seconds of streaming from the primary.
 	h.Upstream.Leave(context.WithoutCancel(ctx), "this standby has voted")
 	if err := h.DB.ResumeReceiver(); err != nil {
 		h.Log.Warnf("the WAL receiver cannot be woken: %v", err)
@@ -129,8 +139,12 @@ func (h *Holder) resume(ctx context.Context) {
 	h.File().Remove()
 }
 
-// endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was one. At the end of
-// the replay its WAL receiver would connect, and acknowledge WAL that it does not have. The next start checks the instance.
+// endReplay shuts down a server that still replays WAL which may have diverged, and reports whether there was such a
+// replay. The next start checks the instance.
+//
+// Example: n1 has crashed with WAL up to LSN 300, and replays it as a standby. n2 is promoted at LSN 200. n1 has no WAL
+// receiver to halt yet. At the end of the replay a receiver would connect to n2, and confirm commits of n2 up to
+// LSN 300, which n1 does not have.
 func (h *Holder) endReplay(ctx context.Context) bool {
 	if !h.Replay.InProgress(ctx) {
 		return false
@@ -143,7 +157,8 @@ func (h *Holder) endReplay(ctx context.Context) bool {
 	return true
 }
 
-// awaitSignal waits briefly until PostgreSQL has noticed the order to promote. If it takes longer, the follower ends the hold.
+// awaitSignal waits briefly until PostgreSQL has noticed the order to promote. If that takes longer, the follower ends
+// the hold.
 func (h *Holder) awaitSignal(ctx context.Context) event {
 	ctx, cancel := context.WithTimeout(ctx, timing.AttrdTimeout)
 	defer cancel()
@@ -155,8 +170,8 @@ func (h *Holder) checkSignal() event {
 	return resumeIf(err == nil && signalled)
 }
 
-// checkRecord decides about a hold after which no new primary has answered. There may be one that is unreachable so far, so the
-// receiver stays halted if the record shows a divergence. It also stays halted as long as it could connect to the old primary.
+// checkRecord decides about a hold after which no new primary has answered. There may be a new primary that is
+// unreachable so far, so the record decides.
 func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
 	diverged := h.Divergence.OnHoldExpired(ctx).Outcome == diverge.Diverged
 	var oldAnswers, oldMayAnswer bool
@@ -165,8 +180,18 @@ func (h *Holder) checkRecord(ctx context.Context, m Marker) event {
 	}
 	switch {
 	case !h.isCurrent(m):
+		// The checks take time. A later vote may have begun its own hold meanwhile, which must not be ended.
 		return noEvent
-	case diverged, oldAnswers, oldMayAnswer && !h.Replay.InProgress(ctx):
+	case diverged, oldAnswers:
+		// Example of a divergence: n3 has WAL up to LSN 300, and the record shows that n2 was promoted at LSN 200. As
+		// soon as n3 reached n2, it would confirm commits of n2 up to LSN 300, which it does not have.
+		//
+		// Example of an old primary: the record shows n2 as the primary, but n1 has outlived its fencing, and the
+		// primary_conninfo of n3 leads to n1. n3 would confirm commits to n1 that n2 lacks.
+		return unsafeToResume
+	case oldMayAnswer && !h.Replay.InProgress(ctx):
+		// A silent host may be the old primary, and may answer the WAL receiver a moment later. That doubt is not
+		// enough for a server that still replays, because keepHalted would shut it down.
 		return unsafeToResume
 	}
 	return safeToResume
@@ -178,5 +203,6 @@ func (h *Holder) checkPrimary(ctx context.Context, m Marker) (event, error) {
 	if v.Outcome == diverge.Diverged {
 		return noEvent, h.Divergence.Report(ctx, v.Divergence)
 	}
-	return resumeIf(v.Outcome == diverge.Follows && m.overdue(h.Host)), nil // before that there is nobody to follow
+	// Before the hold is overdue, there is no new primary to follow.
+	return resumeIf(v.Outcome == diverge.Follows && m.overdue(h.Host)), nil
 }

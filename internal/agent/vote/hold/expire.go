@@ -10,14 +10,22 @@ import (
 	"pgsqlms/internal/crm"
 )
 
-// expire handles a hold that has run out without a new primary. It extends the hold while a promotion is under way. Otherwise
-// it withdraws the vote, and then ends the hold if that is safe. It leaves the hold of a later vote alone.
+// expire handles a hold that has run out without a new primary. It extends the hold while a promotion is under way.
+// Otherwise it withdraws the vote, and then ends the hold if that is safe.
 func (h *Holder) expire(own Marker) {
-	ctx := command.WithMaxTimeout(context.Background(), Timeout) // the follower's has ended, and each step has its own timeout
+	// The follower's context has ended, and each step has its own timeout.
+	ctx := command.WithMaxTimeout(context.Background(), Timeout)
+
+	// The hold of a later vote is left alone. Example: n3 votes for n2, that promotion comes to nothing, and n3 votes
+	// again. The first follower would withdraw the second vote, and resume the receiver during the second promotion.
 	if m, current := h.reread(own); !current || h.extendForPromotion(ctx, m) {
 		return
 	}
-	h.Log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: the vote is taken back", Timeout)
+	h.Log.Infof("there is no new primary within %s of this node's vote, and no promotion is under way: "+
+		"the vote is taken back", Timeout)
+
+	// The vote goes before the hold. Example: n3 has voted LSN 100, resumes its receiver, and confirms LSN 200 to n1,
+	// which has outlived its fencing. A late promotion of n2 would still find the vote, and win with LSN 100.
 	h.Ballots.Withdraw(ctx)
 	time.Sleep(withdrawalDelay)
 	if s, m := h.read(); h.isCurrent(own) {
@@ -25,16 +33,21 @@ func (h *Holder) expire(own Marker) {
 	}
 }
 
-// reread returns the marker as it is now, and whether it is still that of m's hold. The state of a hold can change.
+// reread returns the marker as it is now, and whether it still belongs to the hold of m.
+//
+// The state of a hold can change. Example: the follower on n2 has read the marker in state Halted, and then n2 is told
+// to promote. If the follower extended the hold as it knew it, no process would resume the WAL receiver for which the
+// promotion waits.
 func (h *Holder) reread(m Marker) (now Marker, current bool) {
-	now, held := h.Current()
-	return now, held && now.Since.Equal(m.Since)
+	now, exists := h.Current()
+	return now, exists && now.Since.Equal(m.Since)
 }
 
 // overdueShare is the share of a monitor's time for the questions about a promotion. The follower has no deadline.
 const overdueShare = 0.3
 
-// extendForPromotion extends a hold if a promotion is under way. It also returns true if another process has replaced the hold meanwhile.
+// extendForPromotion extends a hold if a promotion is under way, and reports whether it did. It also returns true if
+// another process has ended or replaced the hold meanwhile.
 func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
 	asking, cancel := timing.Part(ctx, overdueShare)
 	defer cancel()
@@ -47,38 +60,57 @@ func (h *Holder) extendForPromotion(ctx context.Context, m Marker) bool {
 	return underWay && h.handle(ctx, m.state(), m, promotionContinues).stored
 }
 
-// promotionUnderWay reports whether the promotion for which this node has voted may still come to an end. Any time can pass before it
-// begins, and the new primary may have much to replay after that.
-//
-// For a minute it is enough that the record shows another node's promotion from after this node's vote, or that Pacemaker does not
-// answer. Otherwise Pacemaker must show that promotion, or be about to begin one.
+// promotionUnderWay reports whether the promotion for which this node has voted may still be completed. Any time can
+// pass before the promotion begins, and the new primary may have much to replay after that. The voter asks every 10 s
+// (Timeout), and keeps its vote and its hold as long as the answer is yes.
 func (h *Holder) promotionUnderWay(ctx context.Context, m Marker) bool {
 	if m.Renewals >= maxRenewalsWhileBusy {
 		return false
 	}
+
+	// For a minute it is enough that the record shows another node's promotion from after this node's vote.
 	begun, afterVote := h.begunPromotion(ctx)
 	if afterVote && m.Renewals < maxRenewals {
 		return true
 	}
-	s, err := h.CRM.State(ctx)
-	if i, found := s.On(h.Req.Instance, begun); begun != "" && found && !i.Failed && (i.Role == crm.RolePromoted || i.Pending == crm.Promoting) {
+
+	// Otherwise Pacemaker must show the promotion, too. Example: n2 has begun its promotion, and needs five minutes to
+	// replay its WAL. If the hold of n3 ran out, n3 could reconnect to n1, which has outlived its fencing, and confirm
+	// commits that n2 lacks.
+	cluster, err := h.CRM.State(ctx)
+	candidate, found := cluster.On(h.Req.Instance, begun)
+	isBeingPromoted := candidate.Role == crm.RolePromoted || candidate.Pending == crm.Promoting
+	pacemakerShowsIt := found && !candidate.Failed && isBeingPromoted
+	if begun != "" && pacemakerShowsIt {
 		return true
 	}
+
+	// What remains is a promotion that has yet to begin. Only a voter that simply waits keeps its hold for that: not a
+	// node that was told to promote itself, nor a node whose hold is left to the monitors.
 	if m.state() != Halted {
 		return false
 	}
 	due := false
 	if err == nil {
-		due, err = h.promotionDue(ctx, s)
+		due, err = h.promotionDue(ctx, cluster)
 	}
-	return (due || err != nil) && m.Renewals < maxRenewals || due && len(s.UnderWay("")) > 0
+
+	// For a minute it is enough that a promotion is due, or that Pacemaker does not answer. Beyond that, some action
+	// must be pending. Example: n1 is lost, n3 votes for n2, and Pacemaker then waits for the start of an address in a
+	// cloud. If n3 withdrew its vote meanwhile, it would count as absent, and the promotion of n2 would be refused.
+	mayBeDue := due || err != nil
+	inFirstMinute := m.Renewals < maxRenewals
+	waitsBriefly := mayBeDue && inFirstMinute
+	waitsForAction := due && len(cluster.UnderWay("")) > 0
+	return waitsBriefly || waitsForAction
 }
 
-// begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether that was after this
-// node's vote. The record is stored, so that the hold outlasts the return of an older CIB.
+// begunPromotion returns the other node whose promotion the record shows as begun and not ended, if any, and whether it
+// began after this node's vote. The record is stored, so that the hold outlasts the return of an older CIB.
 func (h *Holder) begunPromotion(ctx context.Context) (node string, afterVote bool) {
 	record, err := h.Records.ReconcileBriefly(ctx)
-	if err != nil || record == nil || len(record.Next) == 0 || record.LastToldToPromote() == h.Req.Node() {
+	hasAttempt := err == nil && record != nil && len(record.Next) > 0
+	if !hasAttempt || record.LastToldToPromote() == h.Req.Node() {
 		return "", false
 	}
 	votes, _ := h.Ballots.PresentVotes(ctx, []string{h.Req.Node()})

@@ -12,9 +12,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// With synchronous replication nobody can write until a standby streams from the new primary. By then no action runs on the
-// standby, and no earlier action may wait for that moment. So a vote starts the follower, a background process that waits for
-// the new primary, resumes the WAL receiver, and exits.
+// With synchronous replication no client can write until a standby streams from the new primary. By then no action runs
+// on the standby, and no earlier action may wait for that moment. So a vote starts the follower, the background process
+// "pgsqlms follow-new-primary". It looks for the new primary every 20 ms, resumes the WAL receiver, and exits.
+//
+// The resumed receiver exits, and PostgreSQL starts a new one. That also speeds up the failover. Example: n1 loses
+// power, and n2 is promoted. The receiver of n3 is still connected to n1, and would notice the loss only by a timeout.
+// The commits of n2 would wait all that time.
 
 const (
 	// followDelay is the follower's first pause: there is no new primary so soon, and the election needs the CPU.
@@ -34,10 +38,11 @@ func (h *Holder) startFollower(ctx context.Context) {
 	}
 }
 
-// Follow is the follower: it keeps the receiver halted until there is a new primary, this node is promoted, or the hold runs out.
+// Follow is the follower: it keeps the receiver halted until there is a new primary, this node is promoted, or the hold
+// runs out.
 func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
-	own, held := h.Current()
-	if !held {
+	own, exists := h.Current()
+	if !exists {
 		return ocf.Success, nil
 	}
 	if !h.Replay.InProgress(ctx) {
@@ -46,7 +51,7 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	ctx, cancel := context.WithTimeout(ctx, own.Since.Add(Timeout).Sub(h.Host.Now()))
 	defer cancel()
 	appeared := h.awaitPrimary(ctx)
-	var halted time.Time
+	var haltVerifiedAt time.Time
 	for ctx.Err() == nil {
 		if !h.isCurrent(own) { // a later vote has its own follower
 			h.handleCurrent(ctx, holdChanged)
@@ -59,15 +64,18 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 			return ocf.Success, nil
 		case <-time.After(followInterval):
 		}
+
+		// The halt is repeated. Example: n3 votes while it still replays, so there is no receiver to halt. At the end
+		// of the replay PostgreSQL starts a receiver, which would stream from n1.
 		e := polled
-		if time.Since(halted) > haltRecheckInterval { // PostgreSQL starts a receiver at the end of its replay
+		if time.Since(haltVerifiedAt) > haltRecheckInterval {
 			e = haltUnverified
 		}
 		switch r := h.handle(ctx, s, m, e); {
 		case r.released:
 			return ocf.Success, nil
 		case r.receiverFound:
-			halted = time.Now()
+			haltVerifiedAt = time.Now()
 		case r.err != nil && ctx.Err() == nil:
 			h.Log.Warnf("this node has voted, and may acknowledge WAL to the old primary: %v", r.err)
 		}
@@ -76,42 +84,55 @@ func (h *Holder) Follow(ctx context.Context) (ocf.ExitCode, error) {
 	return ocf.Success, nil
 }
 
-// awaitPrimary returns a channel that delivers the new primary as soon as it answers. A timeline later than this standby's is not
-// enough: a standby that lags by a promotion would take the primary that is being replaced for the new one.
-// If the new primary lacks this standby's slot, the standby gives that up first: the primary creates slots only for those that stream.
-//
-// The questions end with the hold, but do not see its deadline. The hosts of a list share the time that is left, so the last question
-// would skip an old primary that the WAL receiver then reaches.
-//
-// If the agent keeps that list, only the candidate is asked, and then put first: the lost node would delay each question, and then the
-// WAL receiver. If the order cannot be changed, the answer does not tell where the receiver connects, and all hosts are asked.
+// awaitPrimary returns a channel that delivers the new primary as soon as it answers.
 func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
+	// The queries end with the hold, but do not see its deadline, because the hosts of a list share the time that is
+	// left. Example: n1 has outlived its fencing, and comes before n2 in the list of n3. The last query would have too
+	// little time for n1, and find n2. n3 would resume its WAL receiver, which then reaches n1.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(hold))
 	context.AfterFunc(hold, cancel)
 	appeared := make(chan remote.Upstream, 1)
 	replaced, candidate := h.replacedTimeline(), h.Req.Transition().Candidate
 	await := func(host string) (remote.Upstream, bool, error) {
-		up, found, err := h.DB.AwaitPrimary(ctx, host)
-		for found && (up.Timeline <= replaced || up.LacksSlot()) {
-			if up.Timeline > replaced {
-				h.Slots.LeaveSlot(hold, up.Cause)
+		primary, found, err := h.DB.AwaitPrimary(ctx, host)
+		for found {
+			// A later timeline than this standby's is not enough. Example: n1 has begun timeline 2, which n3 has not
+			// reached yet. n1 is wrongly reported as fenced, and n3 votes for n2. n3 would take n1 for the new primary,
+			// and confirm commits that n2 lacks.
+			isNew := primary.Timeline > replaced
+			if isNew && !primary.LacksSlot() {
+				break
+			}
+			if isNew {
+				// The new primary lacks this standby's slot, and creates slots only for standbys that stream. So the
+				// standby gives up the slot first, or each node would wait for the other.
+				h.Slots.LeaveSlot(hold, primary.Cause)
 			}
 			if command.Pause(ctx, followDelay) != nil {
-				return up, false, nil
+				return primary, false, nil
 			}
-			up, found, err = h.DB.AwaitPrimary(ctx, host)
+			primary, found, err = h.DB.AwaitPrimary(ctx, host)
 		}
-		return up, found, err
+		return primary, found, err
 	}
 	go func() {
+		// If the agent keeps the list of hosts, only the candidate is asked, and then put first. The lost n1 would
+		// delay each query, and then the WAL receiver. The order changes only once the candidate is the primary: after
+		// an earlier reload, the replay would stop until the halted receiver has exited.
 		if candidate != "" && candidate != h.Req.Node() && h.Hosts.CanLead(ctx) {
-			if up, found, _ := await(candidate); found && (up.Divergence != nil || h.Hosts.Lead(ctx, candidate)) {
-				appeared <- up
-				return
+			if primary, found, _ := await(candidate); found {
+				staysHalted := primary.Divergence != nil
+				if staysHalted || h.Hosts.Lead(ctx, candidate) {
+					appeared <- primary
+					return
+				}
 			}
 		}
-		if up, found, err := await(""); found {
-			appeared <- up
+
+		// If the order cannot be changed, the candidate's answer does not tell where the receiver connects. So all
+		// hosts are asked.
+		if primary, found, err := await(""); found {
+			appeared <- primary
 		} else if err != nil && ctx.Err() == nil {
 			h.Log.Infof("the new primary cannot be waited for: %v", err)
 		}
@@ -119,15 +140,13 @@ func (h *Holder) awaitPrimary(hold context.Context) <-chan remote.Upstream {
 	return appeared
 }
 
-// replacedTimeline returns the timeline of the primary that this vote replaces, or zero if there is none. It goes by the record
-// on this node's disk, which a reboot does not lose.
+// replacedTimeline returns the timeline of the primary that this vote replaces, or zero if there is none. It goes by
+// the record on this node's disk, which a reboot does not lose.
 func (h *Holder) replacedTimeline() wal.Timeline {
 	return h.Records.Stored().Record.TimelineReplacedBy(h.Req.Transition().Candidate)
 }
 
-// ResumeOnNewPrimary lets the WAL receiver connect to the new primary, unless this node has diverged from it. The receiver would
-// then acknowledge commits that this node does not have, so it stays halted, and the monitor stops the instance. In doubt it
-// stays halted, too, until a monitor knows more.
+// ResumeOnNewPrimary lets the WAL receiver connect to the new primary, if this node can follow that primary.
 func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up remote.Upstream) {
 	v := h.Divergence.OnNewPrimary(ctx, up)
 	if v.Outcome == diverge.Follows {
@@ -135,6 +154,10 @@ func (h *Holder) ResumeOnNewPrimary(ctx context.Context, m Marker, up remote.Ups
 		h.Log.Infof("there is a new primary: the WAL receiver goes on")
 		return
 	}
+
+	// The receiver of a diverged node stays halted, and the monitor stops the instance. Example: n3 has WAL up to
+	// LSN 300, and n2 is promoted at LSN 200. n3 would confirm commits of n2 up to LSN 300, which it does not have. In
+	// doubt the receiver stays halted, too, until a monitor knows more.
 	h.Log.Warnf("this node cannot follow the new primary, and does not connect to it")
 	if h.handle(ctx, m.state(), m, unsafeToResume).replayEnded && v.Outcome == diverge.Diverged {
 		_ = h.Divergence.Report(ctx, v.Divergence)

@@ -32,7 +32,8 @@ type Holder struct {
 }
 
 const (
-	// Timeout is how long a vote stands before the follower checks whether its promotion is still under way. Most take a second or two.
+	// Timeout is how long a vote stands before the follower checks whether its promotion is still under way. Most
+	// promotions take a second or two.
 	Timeout = 10 * time.Second
 
 	// FollowerTimeout bounds the follower: a hold, and the queries at its end, each of which may take as long.
@@ -41,18 +42,18 @@ const (
 	// FreshFor is how long a hold counts as recent: a promotion that begins by then need not renew it.
 	FreshFor = Timeout / 2
 
-	// withdrawalDelay is how long the hold outlasts its vote. A promotion that read the vote just before its withdrawal has
-	// begun by then.
+	// withdrawalDelay is how long the hold outlasts its vote. A promotion that read the vote just before its withdrawal
+	// has begun by then.
 	withdrawalDelay = Timeout / 5
 
-	// maxRenewals bounds the wait for a promotion of which Pacemaker shows no action. maxRenewalsWhileBusy bounds it otherwise: a
-	// promotion goes on as long as its replay makes progress.
+	// maxRenewals bounds the wait for a promotion of which Pacemaker shows no action: a minute in all.
+	// maxRenewalsWhileBusy bounds the wait otherwise: a promotion continues as long as its replay makes progress.
 	maxRenewals          = 5
 	maxRenewalsWhileBusy = int(24 * time.Hour / Timeout)
 )
 
-// HaltForVote makes this standby acknowledge no more WAL, and returns an error if it cannot. A primary has no receiver to halt,
-// nor has a standby that still replays its local WAL.
+// HaltForVote makes this standby confirm no more WAL, and returns an error if it cannot. A primary has no receiver to
+// halt, nor has a standby that still replays its local WAL.
 func (h *Holder) HaltForVote(ctx context.Context) error { return h.handleAlways(ctx, voted).err }
 
 // ReleaseUnneeded ends the hold of a vote that turns out to need none. before is the state before that vote.
@@ -60,48 +61,69 @@ func (h *Holder) ReleaseUnneeded(ctx context.Context, before State) {
 	h.handle(ctx, before, Marker{}, voteNeedsNoHold)
 }
 
-// Renew halts the candidate's receiver again, unless its hold is recent: a promotion may come long after its notification.
+// Renew halts the candidate's receiver again, unless its hold is recent. A promotion may come long after its
+// notification. Example: n2 halts its receiver in the notification, and the hold runs out before the promotion begins.
+// If n1 has outlived its fencing, n2 streams from it again, and would confirm commits after its own vote.
 func (h *Holder) Renew(ctx context.Context) error {
 	if h.Req.Transition().Kind == election.Switchover {
 		return nil // the old primary has published where its WAL ends
 	}
-	if m, held := h.Current(); held && system.Within(h.Host, m.Since, FreshFor) || h.CandidateWasLast() {
+	m, exists := h.Current()
+	isRecent := exists && system.Within(h.Host, m.Since, FreshFor)
+	if isRecent || h.CandidateWasLast() {
 		return nil
 	}
 	return h.HaltForVote(ctx)
 }
 
-// CandidateWasLast reports whether the candidate is the last primary, so that there is no other one to acknowledge WAL to. It
-// may even run as the primary: after a reload, Pacemaker takes a primary for a standby and promotes it again. Its commits
-// would hang if the standbys' receivers were halted.
+// CandidateWasLast reports whether the candidate is the last primary, so that there is no other primary to confirm WAL
+// to.
+//
+// The candidate may even run as the primary. Example: after a reload, Pacemaker takes n1 for a standby, and promotes it
+// again. If n2 and n3 halted their receivers, the commits of n1 would hang.
 func (h *Holder) CandidateWasLast() bool {
 	record, err := election.ParseRecord(h.Records.LastSeen().Record)
 	return err == nil && record.PromotedLast(h.Req.Transition().Candidate)
 }
 
-// MayVoteUnhalted reports whether a vote may need no hold. That of a cascading standby does: its upstream may go on sending WAL that
-// the candidate lacks.
+// MayVoteUnhalted reports whether a vote may need no hold. The vote of a cascading standby always needs a hold.
+// Example: n1 has crashed, and is promoted again. n3 streams from n2, which may continue to send it WAL that n1 lacks.
 func (h *Holder) MayVoteUnhalted(ctx context.Context) bool {
 	return h.CandidateWasLast() && !h.Upstream.Cascades(ctx)
 }
 
-// MayStreamOn reports whether a voter needs no hold: the candidate is the last primary, and the voter has not diverged from it.
-// A voter that is still on an earlier timeline needs one: it would stream from that timeline's primary, if that still runs.
+// MayStreamOn reports whether a voter needs no hold.
 func MayStreamOn(record *election.Record, candidate string, v election.Vote) bool {
 	facts := diverge.Facts{
 		Promoted: []string{candidate},
 		Local:    &diverge.Local{Known: true, History: v.History, End: v.Position, Record: record},
 	}
-	return record.PromotedLast(candidate) && diverge.Verdict(diverge.Voting, facts).Outcome != diverge.Diverged &&
-		!record.HasLeft(v.Position.Timeline)
+
+	// Any other candidate replaces a primary that may still run. Example: n2 is the candidate, and n1 has outlived its
+	// fencing. n3 would confirm commits to n1 that n2 lacks.
+	if !record.PromotedLast(candidate) {
+		return false
+	}
+
+	// A voter that has diverged from the candidate would confirm commits that it does not have.
+	if diverge.Verdict(diverge.Voting, facts).Outcome == diverge.Diverged {
+		return false
+	}
+
+	// A voter on an earlier timeline may reach the primary of that timeline. Example: n1 has replaced n2, which has
+	// outlived its fencing, and n3 is still on the timeline of n2. When n1 is promoted again, n3 would stream from n2.
+	return !record.HasLeft(v.Position.Timeline)
 }
 
 // Release ends the hold, whatever its state.
 func (h *Holder) Release() { h.handleAlways(context.Background(), safeToResume) }
 
-// ReleaseOnPromotion ends the hold of an instance that was just told to promote. PostgreSQL first waits for its WAL receiver to
-// exit, which a halted one never does. So the receiver is resumed as soon as PostgreSQL has noticed the order: from then on it
-// starts no other.
+// ReleaseOnPromotion ends the hold of an instance that was just told to promote. PostgreSQL first waits for its WAL
+// receiver to exit, which a halted receiver never does. So the receiver is resumed as soon as PostgreSQL has noticed
+// the order: from then on it starts no other receiver.
+//
+// Any earlier would be too early. Example: n2 resumes its receiver, which exits. PostgreSQL has not noticed the order
+// yet, and starts a new receiver. That receiver reaches n1, which has outlived its fencing, and confirms more WAL.
 func (h *Holder) ReleaseOnPromotion(ctx context.Context) {
 	e := promotionOrdered
 	if h.Req.Transition().Kind == election.Switchover {

@@ -8,7 +8,7 @@ const (
 	Streaming         State = iota // there is no hold
 	Halted                         // this node has voted, and waits for the new primary
 	Promoting                      // this node was told to promote, and PostgreSQL has yet to notice
-	Diverged                       // this node may be unable to follow the primary; the monitors compare their histories
+	Diverged                       // this node may be unable to follow the primary; the monitors compare histories
 	DivergedPromoting              // both: the follower treats it as Promoting, the monitors as Diverged
 )
 
@@ -42,13 +42,13 @@ const (
 	receiverNotHalted // the receiver has ended, or could not be halted
 
 	// These depend on the state.
-	voteNeedsNoHold    // the candidate was the last primary, or the receiver cannot be halted; the state is that before the vote
+	voteNeedsNoHold    // the candidate was the last primary, or the halt has failed; in the state before the vote
 	promotionOrdered   // pg_promote or its file, after an election
 	switchoverOrdered  // the same in a switchover, which has no votes
 	polled             // the follower has waited one more interval
 	haltUnverified     // the same, and it has not seen the receiver halted for a while
 	holdChanged        // another process has ended or replaced the follower's hold
-	unsafeToResume     // the receiver could acknowledge WAL that this node does not have, or to the wrong primary
+	unsafeToResume     // the receiver could confirm WAL that this node does not have, or to the wrong primary
 	promotionContinues // the hold has run out, but its promotion is still under way
 	expired            // the hold has run out, and the vote is withdrawn
 	foundOverdue       // a monitor finds a hold that its follower should have ended
@@ -67,10 +67,10 @@ const (
 	extend                  // update the marker, and start a new follower
 	resume                  // resume the receiver, remove the marker
 	removeMarker            // without touching the receiver
-	awaitSignal             // update the marker, and wait until PostgreSQL has noticed the order to promote: safeToResume
+	awaitSignal             // update the marker, wait until PostgreSQL notices the order to promote: safeToResume
 	checkSignal             // look once whether it has: safeToResume
-	checkCurrent            // look whether the hold is still the same one: safeToResume
-	checkRecord             // the same, and compare with the record and the old primary: safeToResume or unsafeToResume
+	checkCurrent            // look whether the hold is still current: safeToResume
+	checkRecord             // also compare with the record and the old primary: safeToResume or unsafeToResume
 	checkPrimary            // compare with the primary, and report a divergence: safeToResume
 )
 
@@ -94,7 +94,10 @@ func next(s State, e event) step {
 	case unsafeToResume:
 		return step{stateOf(s.promoting(), true), keepHalted}
 	case voteNeedsNoHold:
-		if !s.diverged() { // else the receiver stays halted until its history has been compared
+		// A vote does not end a hold that has another reason. Example: n3 stays halted because it may have diverged
+		// from n1. Then n1 is promoted again, for which n3 needs no hold. n3 would stream before the histories were
+		// compared.
+		if !s.diverged() {
 			return step{Streaming, resume}
 		}
 	case promotionOrdered, switchoverOrdered:
@@ -121,7 +124,9 @@ func nextWhileWaiting(s State, e event) step {
 			return step{s, haltAgain}
 		}
 	case holdChanged:
-		if s == Streaming { // the follower may have halted the receiver after the other process resumed it
+		// Example: the follower on n3 reads the marker. An action resumes the receiver and removes the marker, and then
+		// the follower halts the receiver again. No other process would resume it.
+		if s == Streaming {
 			return step{Streaming, resume}
 		}
 	case promotionContinues:

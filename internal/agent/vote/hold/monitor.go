@@ -7,11 +7,16 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// ReleaseOverdue ends a hold whose follower has failed to, if that is safe and no promotion is under way. Every monitor calls it, also
-// that of an instance which does not answer.
+// ReleaseOverdue ends a hold that its follower has failed to end, if that is safe and no promotion is under way. Every
+// monitor calls it, even if the instance does not answer.
+//
+// Example: n3 votes for n2, and its follower is killed. n3 would never stream from n2, whose commits wait for it.
 func (h *Holder) ReleaseOverdue(ctx context.Context) {
 	s, m := h.read()
-	if !m.overdue(h.Host) || s == Halted && h.extendForPromotion(ctx, m) {
+	if !m.overdue(h.Host) {
+		return
+	}
+	if s == Halted && h.extendForPromotion(ctx, m) {
 		return
 	}
 	if h.handle(ctx, s, m, foundOverdue).released {
@@ -19,14 +24,17 @@ func (h *Holder) ReleaseOverdue(ctx context.Context) {
 	}
 }
 
-// RefuseDiverged compares a standby whose receiver stays halted with the primary. It returns an error if the standby has
-// diverged, and ends the hold if it can follow.
+// RefuseDiverged compares a standby whose receiver stays halted with the primary. It returns an error if the standby
+// has diverged, and ends the hold if the standby can follow.
 func (h *Holder) RefuseDiverged(ctx context.Context) error {
 	return h.handleCurrent(ctx, monitored).err
 }
 
-// HaltOnLeftTimeline halts a WAL receiver that is sent WAL from beyond the point at which the cluster left its timeline, and
-// reports whether it found one. Such a receiver has reached the old primary after all; the monitors compare it with the new one.
+// HaltOnLeftTimeline halts a WAL receiver that is sent WAL from beyond the point at which the cluster left its
+// timeline, and reports whether it found such a receiver. The monitors then compare the standby with the new primary.
+//
+// Example: n2 was promoted at LSN 200 of timeline 5. n1 has outlived its fencing, and the receiver of n3 has reached it
+// after all. n1 sends WAL of timeline 5 up to LSN 300. n3 would continue to confirm commits that n2 lacks.
 func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record, status query.Status) bool {
 	if record == nil || status.Receiver.End == nil {
 		return false
@@ -39,8 +47,8 @@ func (h *Holder) HaltOnLeftTimeline(ctx context.Context, record *election.Record
 	if !r.stored {
 		return false
 	}
-	h.Log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: its WAL receiver is halted",
-		status.Receiver.Timeline, left)
+	h.Log.Warnf("this standby is sent WAL of timeline %d beyond %s, where the cluster has left it: "+
+		"its WAL receiver is halted", status.Receiver.Timeline, left)
 	if r.err != nil {
 		h.handleAlways(ctx, receiverNotHalted) // the next monitor tries again
 		h.Log.Infof("the WAL receiver goes on: %v", r.err)
