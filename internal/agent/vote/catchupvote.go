@@ -9,16 +9,23 @@ import (
 
 var errRecordChanged = errors.New("another promotion has begun meanwhile")
 
-// VoteAfter returns the candidate's new vote, or with an error the one before. A failed catch-up may have left the WAL receiver
-// running, and no vote wins like that.
+// VoteAfter returns the candidate's vote after a catch-up. With an error it returns the vote from before, because the
+// callers decide the election before they look at the error.
 func (r *CatchUpRunner) VoteAfter(ctx context.Context, before election.Vote, failed bool) (election.Vote, error) {
 	own, err := r.Ballots.OwnVote(ctx, before.Node)
+
+	// A failed catch-up may have left the WAL receiver running, so the vote could understate. The receiver is halted,
+	// and the node votes again. That does not apply while WAL is unreplayed: the replay has to continue, and Approve
+	// refuses the promotion.
 	if err == nil && failed && !own.Vote.Unreplayed {
 		if err = r.Receiver.Renew(ctx); err == nil {
 			own, err = r.Ballots.OwnVote(ctx, before.Node)
 		}
 	}
 	me := own.Vote
+
+	// Example: while n2 fetches WAL, the promotion of n3 begins and raises the serial. The other votes that n2 has read
+	// are from before that promotion, and say nothing of the commits of n3.
 	if err == nil && me.Serial != before.Serial {
 		err = errRecordChanged
 	}

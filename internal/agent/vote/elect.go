@@ -14,54 +14,74 @@ import (
 	"pgsqlms/metadata"
 )
 
-// elect counts the votes of the nodes that run an instance. The node with the most WAL of the cluster's own history wins. The
-// election waits if a vote is missing without which an acknowledged commit might be lost.
+// elect counts the votes of the nodes that run an instance. The node with the most WAL of the cluster's own history
+// wins. The election waits if a vote is missing without which an acknowledged commit might be lost.
 func (v *Voter) elect(
-	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
+	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, gathered evidence,
 ) (approval, error) {
-	if e.votesErr != nil {
-		return approval{}, reason.VotesUnavailable.Because(e.votesErr)
+	// An error of attrd must not pass for missing votes. Example: the guard is off, and n2 cannot read that n3 has more
+	// WAL. n2 would win as the only voter.
+	if gathered.votesErr != nil {
+		return approval{}, reason.VotesUnavailable.Because(gathered.votesErr)
 	}
-	if node, runs := v.silentPrimary(ctx, record, t, e.votes); runs {
+	if node, runs := v.silentPrimary(ctx, record, t, gathered.votes); runs {
 		return approval{}, reason.PrimaryRuns.Because(v.Scores.PreferWinner(ctx, node, me.Node), node)
 	}
-	q, err := v.question(ctx, me, record, t, e)
+	q, err := v.question(ctx, me, record, t, gathered)
 	if err != nil {
 		return approval{}, reason.VotesUnavailable.Because(err)
 	}
 	q, failure, err := v.catchUpFor(ctx, q)
 	if q.Candidate.Position != me.Position {
-		v.Log.Infof("after the fetch, this node is the candidate with WAL up to %s", action.FormatPosition(q.Candidate.Position))
+		v.Log.Infof("after the fetch, this node is the candidate with WAL up to %s",
+			action.FormatPosition(q.Candidate.Position))
 	}
-	o, me := election.Confirm(q), q.Candidate
-	if err != nil || o.Winner == "" && (failure != nil || q.CatchUp().Node != "") {
+	outcome, me := election.Confirm(q), q.Candidate
+
+	// A candidate that has not caught up gives up its score, so that Pacemaker tries the next node. The other running
+	// nodes keep their scores: one of them may succeed where this node has failed.
+	if err != nil || waitsForCatchUp(q, outcome, failure) {
 		if why := errors.Join(failure, err); why != nil {
 			v.Status.ShowText(ctx, election.CatchUpFailed(why.Error()))
 		}
-		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, v.Scores.SuspendSelfAndStopped(ctx, v.Req.CachedNodeName())))
+		unsuspended := v.Scores.SuspendSelfAndStopped(ctx, v.Req.CachedNodeName())
+		return approval{}, reason.CatchUpFailed.Because(errors.Join(failure, err, unsuspended))
 	}
-	v.Log.Infof("%s", o)
-	v.Journal.NoteOutcome(o)
+	v.Log.Infof("%s", outcome)
+	v.Journal.NoteOutcome(outcome)
 	switch {
-	case o.Winner == me.Node:
-		lost := election.Loss{Bytes: o.MayBeLost, Known: o.MayBeLost > 0, Settled: o.Settled && !o.Unproved}
+	case outcome.Winner == me.Node:
+		lost := election.Loss{
+			Bytes: outcome.MayBeLost, Known: outcome.MayBeLost > 0, Settled: outcome.Settled && !outcome.Unproved,
+		}
 		hasAllWAL := t.Kind == election.Handover && election.Compare(me.Position, q.End) == election.Complete
 		return approval{
-			me: me, votes: q.Others, term: o.Term, lost: lost, fetch: o.Fetch,
-			question: q, unnoticed: o.Unnoticed(), hasAllWAL: hasAllWAL,
+			me: me, votes: q.Others, term: outcome.Term, lost: lost, fetch: outcome.Fetch,
+			question: q, unnoticed: outcome.Unnoticed(), hasAllWAL: hasAllWAL,
 		}, nil
-	case o.Winner != "":
-		err := v.Scores.PreferWinner(ctx, o.Winner, me.Node)
-		if o.AlreadyPrimary {
-			return approval{}, reason.PrimaryRuns.Because(err, o.Winner)
+	case outcome.Winner != "":
+		// Pacemaker has chosen by scores that are as old as the last monitor. Example: it names n2 with LSN 100, and n3
+		// alone has confirmed a commit at LSN 200. This promotion fails, and the new scores lead to n3.
+		err := v.Scores.PreferWinner(ctx, outcome.Winner, me.Node)
+		if outcome.AlreadyPrimary {
+			return approval{}, reason.PrimaryRuns.Because(err, outcome.Winner)
 		}
-		theirs, ours := action.FormatPosition(o.Position), action.FormatPosition(me.Position)
-		return approval{}, reason.BetterCandidate.Because(err, o.Winner, theirs, ours)
+		theirs, ours := action.FormatPosition(outcome.Position), action.FormatPosition(me.Position)
+		return approval{}, reason.BetterCandidate.Because(err, outcome.Winner, theirs, ours)
 	}
-	return approval{}, v.suspendElection(ctx, o, record)
+	return approval{}, v.suspendElection(ctx, outcome, record)
 }
 
-// question returns the input of the election. An old primary that was shut down cleanly counts as a voter that cannot win.
+// waitsForCatchUp reports whether an election has no winner, and the candidate's catch-up has failed or is still due.
+func waitsForCatchUp(q election.Question, outcome election.Outcome, failure error) bool {
+	if outcome.Winner != "" {
+		return false
+	}
+	return failure != nil || q.CatchUp().Node != ""
+}
+
+// question returns the input of the election. An old primary that was shut down cleanly counts as a voter that cannot
+// win.
 func (v *Voter) question(
 	ctx context.Context, me election.Vote, record *election.Record, t election.Transition, e evidence,
 ) (q election.Question, err error) {
@@ -69,12 +89,19 @@ func (v *Voter) question(
 		v.Log.Infof("the end of the WAL of the old primary is not known: %v", e.endsErr)
 	}
 	q = election.Question{
-		Candidate: me, Others: slices.Concat(e.votes, e.offline), Record: v.List.RecordForElection(ctx, me.Node, record),
+		Candidate: me, Others: slices.Concat(e.votes, e.offline),
+		Record:     v.List.RecordForElection(ctx, me.Node, record),
 		OldPrimary: t.OldPrimary, End: e.ends[t.OldPrimary], Guard: v.Conf.SyncGuard, Waiting: v.Conf.ReplayWait(),
 		Begun: v.Req.Action == metadata.Promote,
 	}
+
+	// In a handover the shutdown LSN is the old primary's vote. Example: n3 is down, and n1 is put into standby mode.
+	// The vote of n2 alone does not settle the rule, but n1 has every commit. A shutdown LSN on another timeline may be
+	// left over from an earlier demotion, and does not count.
 	if t.Kind == election.Handover && q.End.Timeline == me.Position.Timeline {
-		if k := e.known[t.OldPrimary]; len(k.VotedFor) == 0 || k.AllowsHigherTerm(t.OldPrimary, me.Node, e.votesWith(me)) {
+		// If n1 has also stored a vote for n3, which is absent now, n3 may have been promoted by the same handover.
+		stored := e.known[t.OldPrimary]
+		if len(stored.VotedFor) == 0 || stored.AllowsHigherTerm(t.OldPrimary, me.Node, e.votesWith(me)) {
 			q.Others = append(q.Others, e.voteAtShutdown(t.OldPrimary, me))
 		}
 	} else if old, found := e.stoppedPrimary(me, record, t.Voters); found && t.OldPrimary == "" {
@@ -84,32 +111,45 @@ func (v *Voter) question(
 	return q, err
 }
 
-// Setup returns what an election must know of the cluster's configuration. It reads the CIB only if the record needs the
-// nodes.
+// Setup returns what an election must know of the cluster's configuration. It reads the CIB only if the record needs
+// the nodes.
 func (v *Voter) Setup(ctx context.Context, record *election.Record, votes []election.Vote) (election.Setup, error) {
-	s := election.Setup{SyncMode: election.SyncModeOf(v.Conf.Sync)}
+	setup := election.Setup{SyncMode: election.SyncModeOf(v.Conf.Sync)}
 	var err error
-	if s.Outsiders, err = v.Outsiders.Declared(ctx); err != nil || s.SyncMode == election.Fixed || !v.Conf.SyncGuard || !record.NeedsNodes(votes) {
-		return s, err
+	if setup.Outsiders, err = v.Outsiders.Declared(ctx); err != nil {
+		return setup, err
+	}
+
+	// A list that the agent manages may have named any node, so an election that doubts the record must know them all.
+	// An ordinary failover does not doubt the record, and saves the query.
+	guardsManagedList := setup.SyncMode != election.Fixed && v.Conf.SyncGuard
+	if !guardsManagedList || !record.NeedsNodes(votes) {
+		return setup, nil
 	}
 	cib, err := v.CRM.CIB(ctx)
 	if err != nil {
-		return s, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
+		return setup, fmt.Errorf("it is not known which nodes the cluster has: %w", err)
 	}
-	s.Nodes = cib.DatabaseNodes(v.Req.Instance)
-	s.WithoutData = len(cib.NodeNames) - len(s.Nodes)
-	return s, nil
+	setup.Nodes = cib.DatabaseNodes(v.Req.Instance)
+	setup.WithoutData = len(cib.NodeNames) - len(setup.Nodes)
+	return setup, nil
 }
 
 // outrankShare is the share of a refused promotion's remaining time that raising admin_epoch may take.
 const outrankShare = 0.5
 
-// suspendElection keeps Pacemaker from promoting anybody until the awaited nodes are back, and returns the refusal. It also raises
-// admin_epoch: Pacemaker first restarts this standby, so a lost primary may be back before a monitor has done that.
-func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record *election.Record) error {
-	v.Status.Show(ctx, nodestatus.OfElection("", o.String(), o.Awaits))
+// suspendElection suspends the scores of all nodes until the awaited nodes are back, and returns the refusal.
+//
+// Pacemaker would otherwise repeat the promotion until migration-threshold is reached. The one failed promotion shows
+// which node the cluster waits for. The standbys' monitors continue to count the votes, and nominate the winner.
+func (v *Voter) suspendElection(ctx context.Context, outcome election.Outcome, record *election.Record) error {
+	v.Status.Show(ctx, nodestatus.OfElection("", outcome.String(), outcome.Awaits))
 	self := v.Req.CachedNodeName()
 	err := v.Scores.SuspendAll(ctx, self)
+
+	// Raise admin_epoch now. Example: n1 is cut off and fenced, and n2 is refused because n3 has not voted. Pacemaker
+	// first restarts the instance on n2, so n1 may be back before a monitor has run there. The CIB of n1 could then
+	// replace the CIB of the majority.
 	ctx, cancel := timing.Part(ctx, outrankShare)
 	defer cancel()
 	members, unraised := v.CRM.Members(ctx)
@@ -119,14 +159,14 @@ func (v *Voter) suspendElection(ctx context.Context, o election.Outcome, record 
 	if unraised != nil {
 		v.Log.Infof("if admin_epoch has to be raised, a monitor does that: %v", unraised)
 	}
-	if len(o.ForeignFollowers) > 0 {
-		return reason.FollowsForeignPrimary.Because(err, o)
+	if len(outcome.ForeignFollowers) > 0 {
+		return reason.FollowsForeignPrimary.Because(err, outcome)
 	}
-	if len(o.Replaying) > 0 {
-		return reason.AwaitsReplay.Because(err, o)
+	if len(outcome.Replaying) > 0 {
+		return reason.AwaitsReplay.Because(err, outcome)
 	}
-	if len(o.Awaits) == 0 {
-		return reason.ForeignHistory.Because(err, o)
+	if len(outcome.Awaits) == 0 {
+		return reason.ForeignHistory.Because(err, outcome)
 	}
-	return reason.AwaitsVotes.Because(err, o)
+	return reason.AwaitsVotes.Because(err, outcome)
 }

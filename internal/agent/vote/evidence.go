@@ -19,15 +19,16 @@ type evidence struct {
 
 	offline []election.Vote // the answers of stopped standbys to this node's LSN request
 
-	known map[string]election.StoredSummary // what the nodes have stored, as read for this node's own vote; nil if that has failed
+	// The nodes' stored summaries, as read for this node's own vote; nil if that has failed.
+	known map[string]election.StoredSummary
 
 	// The shutdown LSNs that demoted primaries have published so far.
 	ends    map[string]wal.Position
 	endsErr error
 }
 
-// gather reads the evidence for a promotion, except for known. It does not depend on this node's WAL, so it can run beside
-// awaitOwnVote.
+// gather reads the evidence for a promotion, except for known. It does not depend on this node's WAL, so it can run
+// beside awaitOwnVote.
 func (v *Voter) gather(ctx context.Context, self string, t election.Transition) (e evidence) {
 	votes := v.Ballots.Votes
 	if t.Kind == election.Switchover { // where nobody has to vote
@@ -45,13 +46,15 @@ func (v *Voter) gather(ctx context.Context, self string, t election.Transition) 
 func (v *Voter) gatherFromStopped(ctx context.Context, self string, t election.Transition) (e evidence) {
 	var running sync.WaitGroup
 	running.Go(func() { e.ends, e.endsErr = v.Ballots.ShutdownLSNs(ctx) })
-	e.offline, _ = v.Ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...)) // without them the election waits
+
+	// An error is ignored: without the offline votes, the election waits if it needs them.
+	e.offline, _ = v.Ballots.OfflineVotes(ctx, self, append([]string{t.OldPrimary}, t.Voters...))
 	running.Wait()
 	return e
 }
 
-// attrdHangs reports whether reading the votes has timed out, because this node's attrd hangs. One that refuses connections is
-// only being restarted.
+// attrdHangs reports whether reading the votes has timed out, because this node's attrd hangs. An attrd that refuses
+// connections is only being restarted.
 func (e evidence) attrdHangs() bool { return query.IsTimeout(e.votesErr) }
 
 // votesWith returns the votes together with the candidate's.
@@ -71,17 +74,30 @@ func (e evidence) voteAtShutdown(node string, me election.Vote) election.Vote {
 // maxShutdownRecordSize exceeds the bytes of a shutdown checkpoint record, including a page header within it.
 const maxShutdownRecordSize = 256
 
-// stoppedPrimary returns the vote of the record's primary, and whether it counts. It is needed after a handover whose
-// transition was aborted, since Pacemaker names no old primary then. The vote counts until the record shows another promotion. It
-// does not if the candidate has WAL from after that shutdown, as when somebody has started the old primary by hand. Nor does
-// it while another candidate that the old primary voted for is silent: the old primary is asked for an offline vote then.
+// stoppedPrimary returns the vote of the record's primary by its shutdown LSN, and whether the vote counts.
+//
+// Example: n3 is down, and n1 is demoted and stopped for a handover to n2. The transition is aborted, and in the next
+// one Pacemaker names no old primary. Without the vote of n1, n2 would wait although it has all WAL.
 func (e evidence) stoppedPrimary(me election.Vote, record *election.Record, running []string) (election.Vote, bool) {
+	// The vote counts only until another promotion begins: it says nothing of the commits of that promotion. An old
+	// primary that runs again votes for itself.
 	if record == nil || len(record.Next) > 0 || slices.Contains(running, record.Node) {
 		return election.Vote{}, false
 	}
-	end, k := e.ends[record.Node], e.known[record.Node]
-	valid := k.AllowsHigherTerm(record.Node, me.Node, e.votesWith(me)) && k.Version.Serial == record.Serial &&
-		end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline &&
-		me.Position.LSN < end.LSN+maxShutdownRecordSize
+	end, stored := e.ends[record.Node], e.known[record.Node]
+
+	// One handover must not prove two promotions. Example: n1 hands over to n2 and n3. n3 is promoted and lost, and the
+	// CIB loses that write. The vote of n1 does not count for n2, and n1 is asked for an offline vote instead.
+	votedForCandidate := stored.AllowsHigherTerm(record.Node, me.Node, e.votesWith(me)) &&
+		stored.Version.Serial == record.Serial
+
+	// A shutdown LSN on another timeline is not from the end of this primary's time.
+	sameTimeline := end.Timeline == record.History.Timeline && end.Timeline == me.Position.Timeline
+
+	// Example: n1 is shut down at LSN 100, and then started by hand. n2 receives its WAL up to LSN 5000. That shows
+	// that the shutdown LSN is outdated: n3 may have confirmed even later commits.
+	nothingAfterShutdown := me.Position.LSN < end.LSN+maxShutdownRecordSize
+
+	valid := votedForCandidate && sameTimeline && nothingAfterShutdown
 	return e.voteAtShutdown(record.Node, me), valid
 }

@@ -21,7 +21,9 @@ import (
 
 // NominateOptions are the options of Nominate.
 type NominateOptions struct {
-	Patient      bool                             // wait for the last primary, and for the votes of all nodes that are up
+	// Patient means to wait for the last primary, and for the votes of all nodes that are up.
+	Patient bool
+
 	VerifyScores bool                             // if there are scores, check that the CIB has them
 	Abandoned    func(scores map[string]int) bool // reports that the scores prove no primary; nil if they do
 }
@@ -32,9 +34,11 @@ type Nomination struct {
 	Renewed bool              // this node has given itself its score again, to make Pacemaker compute a transition
 }
 
-// Nominate votes, and gives the best node a first score. It does so only if no node is promotable, or if o.Abandoned reports
-// that the scores prove no primary. A standby site has its primary elsewhere.
-func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nomination, err error) {
+// Nominate votes, and gives the best node a first score. It does so only if no node is promotable, or if
+// options.Abandoned reports that the scores prove no primary. Pacemaker promotes no node without a score, and only a
+// primary maintains the scores. So without a nomination, a cluster that was down would never get a primary.
+func (v *Voter) Nominate(ctx context.Context, options NominateOptions) (result Nomination, err error) {
+	// A standby site has its primary elsewhere, and holds no elections.
 	if v.Conf.RemotePrimary != "" {
 		return result, nil
 	}
@@ -52,8 +56,9 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 		return result, err
 	}
 	scored := v.Scores.AnyCandidate(ctx, scores)
-	if scored && (o.Abandoned == nil || !o.Abandoned(scores)) {
-		if o.VerifyScores {
+	abandoned := scored && options.Abandoned != nil && options.Abandoned(scores)
+	if scored && !abandoned {
+		if options.VerifyScores {
 			v.Scores.RewriteLost(ctx, scores)
 		}
 		return result, nil
@@ -63,6 +68,10 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	err = parallel.Both(
 		func() { promoted = !scored && v.Peers.IsOtherNodePromoted(ctx, self) },
 		func() (err error) { own, err = v.Ballots.OwnVote(ctx, self); return err })
+
+	// No node votes while Pacemaker shows a primary, even if the scores are missing. The serial does not change while a
+	// primary runs. Example: n3 votes LSN 100 beside n1, and then confirms a commit at LSN 200. When n1 is lost, the
+	// old vote could still count, and let n2 win without that commit.
 	if err != nil || promoted {
 		return result, err
 	}
@@ -71,8 +80,9 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 		return result, err
 	}
 	vacancy := election.Vacancy{
-		Members: members, Votes: []election.Vote{own.Vote}, Record: v.List.RecordForElection(ctx, self, own.Record),
-		Guard: v.Conf.SyncGuard, Patient: o.Patient, Waiting: v.Conf.ReplayWait(), Known: own.Known,
+		Members: members, Votes: []election.Vote{own.Vote},
+		Record: v.List.RecordForElection(ctx, self, own.Record),
+		Guard:  v.Conf.SyncGuard, Patient: options.Patient, Waiting: v.Conf.ReplayWait(), Known: own.Known,
 	}
 	if v.State.Get().WasPrimary {
 		vacancy.WerePrimary = []string{own.Vote.Node}
@@ -80,22 +90,26 @@ func (v *Voter) Nominate(ctx context.Context, o NominateOptions) (result Nominat
 	return v.nominateAmong(ctx, vacancy, scores)
 }
 
-// NominateAfterStart nominates a node if none has a promotion score: at a cluster's first start, after all of it was down, and
-// when an election waited for this node. This instance is consistent by then, since PostgreSQL accepts no connections before.
+// NominateAfterStart nominates a node if none has a promotion score: at a cluster's first start, after all of it was
+// down, and when an election waited for this node. This instance is consistent by then, since PostgreSQL accepts no
+// connections before.
 func (v *Voter) NominateAfterStart(ctx context.Context, wasPrimary bool) {
-	n := v.Req.Notify
-	if len(action.Without(n.Promoted, v.Req.Node())) > 0 && len(n.Demote) == 0 {
-		return // there is a primary, and it stays one
+	lists := v.Req.Notify
+	if len(action.Without(lists.Promoted, v.Req.Node())) > 0 && len(lists.Demote) == 0 {
+		return // another node is the primary, and remains it
 	}
-	if !wasPrimary && (!n.Present() || len(n.Promoted) > 0) {
-		return // there is a primary
+
+	// A former primary continues in any case: Pacemaker may list this very node as promoted, from before its failure.
+	mayHavePrimary := !lists.Present() || len(lists.Promoted) > 0
+	if mayHavePrimary && !wasPrimary {
+		return
 	}
 	ctx, cancel := timing.Part(ctx, timing.NotificationShare)
 	defer cancel()
 	if wasPrimary { // the monitors try again if this fails
 		v.State.Update(func(m *State) { m.WasPrimary = true })
 	}
-	if len(n.Promote) > 0 {
+	if len(lists.Promote) > 0 {
 		return // this transition promotes a node already
 	}
 	result, err := v.Nominate(ctx, NominateOptions{Patient: true})
@@ -132,6 +146,9 @@ func (v *Voter) nominateAmong(
 		v.Log.Infof("the nomination goes by what was read last: %v", unread)
 	}
 	vacancy.Votes = append(vacancy.Votes, votes...)
+
+	// A closed standby cannot send its WAL, so the nomination may leave its vote out. No set of votes is certain to
+	// count then, and Setup has to read which nodes the cluster has.
 	certain := vacancy.Votes
 	if slices.ContainsFunc(certain, func(o election.Vote) bool { return o.Closed }) {
 		certain = nil // the nomination may leave votes out, and must then know which nodes are absent
@@ -139,32 +156,42 @@ func (v *Voter) nominateAmong(
 	if vacancy.Setup, err = v.Setup(ctx, vacancy.Record, certain); err != nil {
 		return result, err
 	}
+
+	// A standby that lagged under the last primary loses its priority.
 	vacancy.Setup = peers.Ranked(vacancy.Setup, score.HealthyRanks(described, scores))
 	vacancy.Setup.Unfetchable = !v.Outsiders.Fetchable()
-	if n, forced := v.forcedNomination(permit, vacancy); forced {
-		return v.giveFirstScore(ctx, vacancy, n, scores)
+	if nomination, forced := v.forcedNomination(permit, vacancy); forced {
+		return v.giveFirstScore(ctx, vacancy, nomination, scores)
 	}
-	n := election.Nominate(vacancy)
-	if n.Node == "" && len(n.Awaits) > 0 {
+
+	// Each further source of votes costs queries or a probe, so it is used only if there is no winner without it:
+	// first the shutdown LSN of a primary that has handed over, and then the offline votes of stopped instances.
+	nomination := election.Nominate(vacancy)
+	if nomination.Node == "" && len(nomination.Awaits) > 0 {
 		vacancy.Votes = v.withStoppedPrimary(ctx, vacancy)
-		n = election.Nominate(vacancy)
+		nomination = election.Nominate(vacancy)
 	}
-	if n.Node == "" {
-		n, err = v.Ballots.NominateWithOfflineVotes(ctx, vacancy, n)
+	if nomination.Node == "" {
+		nomination, err = v.Ballots.NominateWithOfflineVotes(ctx, vacancy, nomination)
 	}
-	if n.Node == "" {
-		notice, untried := v.Outsiders.Try(ctx, vacancy.Votes[0], n.Outcome, ballot.WaitingNotice(ctx, v.CRM, vacancy, n))
+	if nomination.Node == "" {
+		// The election waits, unless an outsider's WAL can replace a vote. A lost primary may return meanwhile, and
+		// its CIB must not replace the CIB of this partition.
+		waiting := ballot.WaitingNotice(ctx, v.CRM, vacancy, nomination)
+		notice, untried := v.Outsiders.Try(ctx, vacancy.Votes[0], nomination.Outcome, waiting)
 		unraised := v.List.OutrankLostPrimary(ctx, vacancy.Votes[0].Node, vacancy.Members, vacancy.Record)
 		return Nomination{Waiting: notice}, errors.Join(err, untried, unraised)
 	}
-	return v.giveFirstScore(ctx, vacancy, n, scores)
+	return v.giveFirstScore(ctx, vacancy, nomination, scores)
 }
 
 // giveFirstScore carries out a nomination.
 func (v *Voter) giveFirstScore(
 	ctx context.Context, vacancy election.Vacancy, n election.Nomination, scores map[string]int,
 ) (result Nomination, err error) {
-	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Without, the best one will do.
+	// With maxlag set, a standby that lagged is nominated only if it is proved to lack nothing. Example: replication is
+	// asynchronous, n2 and n3 lag by more than maxlag, and n1 is lost. No node is promotable, as the administrator
+	// intended. A nomination would undo that, and lose more commits than maxlag allows.
 	lagged := v.Conf.MaxLag > 0 && score.Lagged(scores[n.Node]) && !v.State.Get().Permitted
 	if lagged && !n.Outcome.Settled && !v.Ballots.ReachesShutdownLSN(ctx, vacancy, n.Node) {
 		why := fmt.Sprintf(": %s could be promoted, but has a promotion score of %d from when there was a primary",
@@ -183,15 +210,15 @@ func (v *Voter) giveFirstScore(
 
 // withStoppedPrimary returns the votes, plus that of a primary which has handed over to this node.
 func (v *Voter) withStoppedPrimary(ctx context.Context, vacancy election.Vacancy) []election.Vote {
-	voters, r := election.NodesOf(vacancy.Votes), vacancy.Record
-	if r == nil || slices.Contains(voters, r.Node) || !slices.Contains(vacancy.Members, r.Node) {
+	voters, record := election.NodesOf(vacancy.Votes), vacancy.Record
+	if record == nil || slices.Contains(voters, record.Node) || !slices.Contains(vacancy.Members, record.Node) {
 		return vacancy.Votes
 	}
 	e := evidence{votes: vacancy.Votes}
-	_ = parallel.Both( // without an answer the election goes on waiting
+	_ = parallel.Both( // without an answer the election continues to wait
 		func() { e.known, _ = v.Records.Published(ctx) },
 		func() (err error) { e.ends, err = v.Ballots.ShutdownLSNs(ctx); return err })
-	if old, found := e.stoppedPrimary(vacancy.Votes[0], r, voters); found {
+	if old, found := e.stoppedPrimary(vacancy.Votes[0], record, voters); found {
 		return append(vacancy.Votes, old)
 	}
 	return vacancy.Votes
@@ -208,7 +235,9 @@ func (v *Voter) HasCandidacy() bool {
 	return v.State.Get().WasPrimary || v.Ballots.HasUnpromptedVote()
 }
 
-// EndCandidacy removes both for a standby that streams: from now on it receives more WAL than its vote says.
+// EndCandidacy removes the unprompted vote and the note of NoteWasPrimary, and forgets a permit. It is for a standby
+// that streams. Example: n3 votes LSN 100 while there is no primary, and then streams from n1 again and confirms
+// LSN 200. If the vote stayed, the next election could count it, and miss that commit.
 func (v *Voter) EndCandidacy(ctx context.Context) {
 	v.Ballots.EndCandidacy(ctx)
 	v.State.Update(func(m *State) { m.WasPrimary, m.Permitted = false, false })

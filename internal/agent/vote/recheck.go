@@ -16,9 +16,14 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender proves
-// that report wrong, and two primaries are worse than none.
-func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record) error {
+// checkNoNewWAL refuses the promotion if anybody has sent WAL since the vote. Fencing was reported by then, so a sender
+// proves that report wrong, and two primaries are worse than none.
+//
+// Example: n1 is wrongly reported as fenced, and n2 votes LSN 100. n1 continues to serve clients, and sends WAL up to
+// LSN 200. Either n2 has written that WAL, or it waits unread in the socket of the halted WAL receiver.
+func (v *Voter) checkNoNewWAL(
+	ctx context.Context, me election.Vote, votes []election.Vote, record *election.Record,
+) error {
 	if v.Req.Transition().Kind == election.Switchover {
 		return nil
 	}
@@ -27,10 +32,13 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 		return reason.OwnPositionUnknown.Because(err)
 	}
 	if s.End.Compare(me.Position) > 0 {
-		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(action.FormatPosition(me.Position), action.FormatPosition(s.End)))
+		voted, received := action.FormatPosition(me.Position), action.FormatPosition(s.End)
+		return v.abandonPromotion(ctx, reason.ReceivedAfterVote.With(voted, received))
 	}
 	if lastPrimaryVoted(record, me, votes) {
-		return nil // unread data are that server's refusal, or this node's own by way of the virtual IP
+		// The last primary is a standby now, so unread data proves no primary. It is that server's refusal of the
+		// connection, or comes from this node itself by way of the virtual IP.
+		return nil
 	}
 	from, err := v.DB.UnreadSender()
 	if err != nil {
@@ -42,12 +50,17 @@ func (v *Voter) checkNoNewWAL(ctx context.Context, me election.Vote, votes []ele
 	return nil
 }
 
-// refuseLivePrimary refuses the promotion if a primary answers at primary_conninfo. It asks only where the halted WAL receiver
-// cannot show that: the last primary is a standby again, there is no record, or the record lacks the winner's timeline.
+// refuseLivePrimary refuses the promotion if a primary answers at primary_conninfo. It asks only where the halted WAL
+// receiver cannot show that: the last primary is a standby again, there is no record, or the record lacks the winner's
+// timeline.
+//
+// Example: the other site has taken over, and n2 has streamed its timeline, which the record lacks. Pacemaker shows no
+// primary at this site, and chooses n2. Its promotion would give each site a primary.
 func (v *Voter) refuseLivePrimary(
 	ctx context.Context, me election.Vote, votes []election.Vote, last *election.Record, status query.Status,
 ) error {
-	t, back := v.Req.Transition(), lastPrimaryVoted(last, me, votes)
+	t, primaryIsStandby := v.Req.Transition(), lastPrimaryVoted(last, me, votes)
+	recordedPrimaryIsAbsent := last != nil && !primaryIsStandby
 	unrecorded := record.IsUnrecorded(last, me.Position.Timeline)
 	wait := timing.SilentPrimaryTimeout // usually nothing answers, and clients wait
 	switch {
@@ -55,17 +68,23 @@ func (v *Voter) refuseLivePrimary(
 		return nil
 	case unrecorded && t.OldPrimary == "": // another site may be slow to answer
 		wait = 2 * timing.AttrdTimeout
-	case unrecorded, back && status.Streams():
+	case unrecorded, primaryIsStandby && status.Streams():
 		wait = timing.StandbyQueryTimeout
-	case t.OldPrimary != "" || !back && last != nil:
+	case t.OldPrimary != "" || recordedPrimaryIsAbsent:
+		// An ordinary failover. checkNoNewWAL has looked for the old primary, and a query would only delay clients.
 		return nil
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, outside := v.Records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
-	if !outside {
+	server, foreign := v.Records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	if !foreign {
 		return nil
 	}
+
+	// A foreign primary is stored, and no node is promoted until the record is deleted: from here, the loss of that
+	// primary looks like the loss of the link to it. A node of the cluster must not be stored. Example: n1 is wrongly
+	// reported as fenced, and n2 is promoted. n2 is restarted, and finds n1 before its next promotion. If n2 stored n1
+	// as a foreign primary, no node would be promoted even after n1 is off.
 	if !isClusterNode(server, me, votes, last) {
 		if _, err := v.Records.Store(ctx, record.FollowingForeignPrimary); err != nil {
 			v.Log.Warnf("a node may be promoted when the primary at %s no longer answers: %v", server.Address, err)
@@ -74,10 +93,12 @@ func (v *Voter) refuseLivePrimary(
 	return v.abandonPromotion(ctx, reason.PrimaryAnswers.With(server.Address))
 }
 
-// refuseAfterTakeover refuses the promotion if this node has the history file of another site's takeover, which restore_command
-// delivers if the sites share an archive. Example: the site is lost on timeline 1, the other one begins 12, and this one boots again.
-// PostgreSQL would begin 13, and every restore would take that for the latest timeline. So would the other site's standbys, at their
-// next start.
+// refuseAfterTakeover refuses the promotion if this node has the history file of another site's takeover, which
+// restore_command delivers if the sites share an archive.
+//
+// Example: this site is lost on timeline 1, the other site begins timeline 12, and this site boots again. PostgreSQL
+// would begin timeline 13, and every restore would take that for the latest timeline. So would the other site's
+// standbys, at their next start.
 func (v *Voter) refuseAfterTakeover(ctx context.Context, last *election.Record) error {
 	newest, err := v.DB.NewestTimeline()
 	if err != nil || !record.IsUnrecorded(last, newest) { // the promotion itself reports an error
@@ -87,21 +108,36 @@ func (v *Voter) refuseAfterTakeover(ctx context.Context, last *election.Record) 
 		return nil //nolint:nilerr // PostgreSQL cannot follow a file that is unreadable
 	}
 	_, err = v.Records.Store(ctx, record.FollowingForeignPrimary)
-	return v.abandonPromotion(ctx, reason.FollowsForeignPrimary.Because(err, "another site has taken over, and is on timeline "+newest.String()))
+	why := "another site has taken over, and is on timeline " + newest.String()
+	return v.abandonPromotion(ctx, reason.FollowsForeignPrimary.Because(err, why))
 }
 
-// isClusterNode reports whether a server that answers may be on a node of the cluster: one that has voted as a primary, or a primary
-// that has outlived its fencing. The record names that one, or it is behind this node, which therefore cannot have followed it.
+// isClusterNode reports whether a server that answers may be on a node of the cluster: a node that has voted as a
+// primary, or a primary that has outlived its fencing.
 func isClusterNode(server remote.Server, me election.Vote, votes []election.Vote, last *election.Record) bool {
-	movedOn := last.HasLeft(server.Timeline) || last != nil && last.IsLeaving(last.History.Timeline, me.Node)
+	// The server is a former primary if the cluster has moved on and this node is ahead, so that it cannot have
+	// followed the server. This node's own unfinished promotion counts, too. Example: n3 begins timeline 6, the CIB
+	// loses that write, and n2 then begins timeline 9. The record still has timeline 5, and does not name n3.
+	ownPromotionBegun := last != nil && last.IsLeaving(last.History.Timeline, me.Node)
+	movedOn := last.HasLeft(server.Timeline) || ownPromotionBegun
 	former := server.Timeline < me.Position.Timeline && movedOn
+
+	// Or the record names a node that may still serve that timeline.
 	recorded := last.MayBeServedByNode(server.Timeline, append(election.NodesOf(votes), me.Node))
-	return server.Primary && (former || recorded) || slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
+	mayServe := former || recorded
+	outlivedFencing := server.Primary && mayServe
+	votedAsPrimary := slices.ContainsFunc(votes, func(o election.Vote) bool { return o.IsPrimary })
+	return outlivedFencing || votedAsPrimary
 }
 
-// silentPrimary returns the last primary if it has not voted, and still runs as the primary although Pacemaker takes it for a standby,
-// as after an aborted reload. It would not be demoted. Its server is asked, because the virtual IP may be stopped by now.
-func (v *Voter) silentPrimary(ctx context.Context, last *election.Record, t election.Transition, votes []election.Vote) (string, bool) {
+// silentPrimary returns the last primary if it has not voted, and still runs as the primary. Its server is asked
+// directly, because the virtual IP may be stopped by now.
+//
+// Example: after an aborted reload Pacemaker takes n1 for a standby, and chooses n2. The vote of n1 is missing, but n2
+// and n3 settle the rule. Pacemaker would not demote n1, so n2 would become a second primary.
+func (v *Voter) silentPrimary(
+	ctx context.Context, last *election.Record, t election.Transition, votes []election.Vote,
+) (string, bool) {
 	if last == nil {
 		return "", false
 	}
@@ -114,15 +150,20 @@ func (v *Voter) silentPrimary(ctx context.Context, last *election.Record, t elec
 
 var errVotesChanged = errors.New("another node has taken back the vote that it gave, or has given another one")
 
-// checkVotesUnchanged reads the votes again after the record shows that this promotion has begun. A node that withdrew its
-// vote before that may have acknowledged more WAL to the old primary. One that reads the record later extends its hold.
-// If the record is left to the first monitor, the old primary is down and sends nothing.
+// checkVotesUnchanged reads the votes a second time, after the record shows that this promotion has begun.
 //
-// A node without its vote counts as absent, so the promotion may go on if the other votes are enough. Each node that is lost takes its
-// vote with it.
+// Example: n1 is wrongly reported as fenced, and n2 is slow to write the record. The hold of n3 runs out. n3 withdraws
+// its vote, and confirms a commit to n1. By the first reading, n2 would be promoted without that commit.
+//
+// A node that reads the record after the write extends its hold instead. If the record is left to the first monitor,
+// the old primary is down and sends nothing.
 func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
-	// A node that replays its local WAL or is stopped receives no WAL.
-	votes := slices.DeleteFunc(slices.Clone(a.votes), func(o election.Vote) bool { return o.Replays && !o.Inconsistent || o.Offline })
+	// A node that replays its local WAL or is stopped receives no WAL. An inconsistent standby also votes as one that
+	// replays, but it may stream.
+	votes := slices.DeleteFunc(slices.Clone(a.votes), func(other election.Vote) bool {
+		replaysLocalWAL := other.Replays && !other.Inconsistent
+		return replaysLocalWAL || other.Offline
+	})
 	switch {
 	case v.Req.Transition().Kind == election.Switchover:
 		return nil
@@ -133,14 +174,23 @@ func (v *Voter) checkVotesUnchanged(ctx context.Context, a approval) error {
 	if err != nil {
 		return reason.VotesUnavailable.Because(err)
 	}
-	if len(replaced) > 0 || len(withdrawn) > 0 && !v.winsWithout(ctx, a, withdrawn) {
+	if len(replaced) > 0 { // the election has counted a position that is no longer the node's
+		return reason.VotesUnavailable.Because(errVotesChanged)
+	}
+
+	// A node without its vote counts as absent, so the promotion continues if the other votes are enough. Example: n1
+	// has crashed and votes as a standby, which settles the rule. n3 is lost now, and its vote disappears with it.
+	if len(withdrawn) > 0 && !v.winsWithout(ctx, a, withdrawn) {
 		return reason.VotesUnavailable.Because(errVotesChanged)
 	}
 	return nil
 }
 
-// refuseMinority refuses a candidate that has lost the quorum, where no vote can show that it is cut off: see keepsQuorum. No commit
-// depends on this, so the promotion goes on if Corosync or the CIB cannot be asked.
+// refuseMinority refuses a candidate that has lost the quorum, and has no other voter whose lost vote would show that.
+//
+// Example: n2 is the only voter, and is cut off during its promotion. The majority never learns of that promotion, so
+// n2 would diverge in a way that no repair can explain. No commit depends on this check, so the promotion continues if
+// Corosync or the CIB cannot be asked.
 func (v *Voter) refuseMinority(ctx context.Context) error {
 	if q, known := v.quorum(ctx); !known || q.Total >= q.Needed || q.Has(crm.FlagQuorate) {
 		return nil
@@ -160,31 +210,46 @@ func (v *Voter) quorum(ctx context.Context) (q crm.Quorum, known bool) {
 	return q, err == nil
 }
 
-// winsWithout reports whether the candidate also wins if some voters are absent, and by as good a proof as the record now claims.
-// The term and the timeline stay: those nodes have told what they had stored, like any that is lost after this check.
-func (v *Voter) winsWithout(ctx context.Context, a approval, absent []string) bool {
-	q := a.question
+// winsWithout reports whether the candidate wins even if some voters are absent, and by as good a proof as the record
+// now claims. The term and the timeline stay: those nodes have told what they had stored, like any node that is lost
+// after this check.
+func (v *Voter) winsWithout(ctx context.Context, approved approval, absent []string) bool {
+	q := approved.question
 	if !v.keepsQuorum(ctx, q.Guard && q.Record.Synchronous()) {
 		return false
 	}
-	q.Others = slices.DeleteFunc(slices.Clone(q.Others), func(o election.Vote) bool { return slices.Contains(absent, o.Node) })
+	isAbsent := func(other election.Vote) bool { return slices.Contains(absent, other.Node) }
+	q.Others = slices.DeleteFunc(slices.Clone(q.Others), isAbsent)
 	setup, err := v.Setup(ctx, q.Record, append([]election.Vote{q.Candidate}, q.Others...))
 	if err != nil {
 		v.Log.Infof("the election cannot be repeated: %v", err)
 		return false
 	}
 	q.Setup.Nodes, q.Setup.WithoutData = setup.Nodes, setup.WithoutData
-	o := election.Confirm(q)
-	v.Log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), o)
-	return o.Winner == a.me.Node && !o.Fetch.Needed() && (!a.lost.Settled || o.Settled && !o.Unproved)
+	outcome := election.Confirm(q)
+	v.Log.Infof("without the vote of %s, which is gone: %s", strings.Join(absent, ", "), outcome)
+
+	// The promotion is past the point at which it could fetch an outsider's WAL in place of the lost vote.
+	wins := outcome.Winner == approved.me.Node && !outcome.Fetch.Needed()
+
+	// The record may already say that no acknowledged commit is lost, and an automatic repair relies on that.
+	proved := outcome.Settled && !outcome.Unproved
+	recordStaysTrue := proved || !approved.lost.Settled
+	return wins && recordStaysTrue
 }
 
-// keepsQuorum reports whether Corosync still gives this partition a quorum; the CIB learns of a loss too late. A minority's promotion is in
-// no later record, so no repair could explain its timeline. Without the guard it takes more than half of the votes: the other of two nodes
-// has a quorum, too, has stored no vote, and would begin the same timeline at the same place.
+// keepsQuorum reports whether Corosync still gives this partition a quorum. The CIB learns of a loss too late.
+//
+// Example: n2 is cut off while it writes the record, so the vote of n3 disappears. The promotion of n2 would be in no
+// later record of the majority, and no repair could explain its timeline.
 func (v *Voter) keepsQuorum(ctx context.Context, guarded bool) bool {
 	q, known := v.quorum(ctx)
-	return known && q.Has(crm.FlagQuorate) && (guarded || q.Expected > 0 && 2*q.Total > q.Expected)
+
+	// Without the guard it takes more than half of the votes. Example: of two nodes, each keeps a quorum when they are
+	// separated. n1 has stored no vote for n2, and could begin the same timeline at the same place.
+	hasMajority := q.Expected > 0 && 2*q.Total > q.Expected
+	noRivalTimeline := guarded || hasMajority
+	return known && q.Has(crm.FlagQuorate) && noRivalTimeline
 }
 
 // lastPrimaryVoted reports whether the last primary is a standby again, be it this node or another.
@@ -192,7 +257,8 @@ func lastPrimaryVoted(record *election.Record, me election.Vote, votes []electio
 	return record.PrimaryHasVoted(append(slices.Clone(votes), me))
 }
 
-// sentByStandby reports whether the server to which this standby is connected is a standby itself, which only passes on WAL.
+// sentByStandby reports whether the server to which this standby is connected is a standby itself, which only passes on
+// WAL.
 func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
@@ -203,8 +269,8 @@ func (v *Voter) sentByStandby(ctx context.Context, address string) bool {
 	return err == nil && standby
 }
 
-// abandonPromotion leaves the role to the old primary, which is alive, and returns why. It resumes this node's WAL receiver.
-// Nobody is promoted until the standbys find that there is no primary.
+// abandonPromotion leaves the role to the old primary, which is alive, and returns why. It resumes this node's WAL
+// receiver. No node is promoted until the standbys find that there is no primary.
 func (v *Voter) abandonPromotion(ctx context.Context, why error) error {
 	v.abandoned = true
 	v.Status.ShowText(ctx, why.Error())

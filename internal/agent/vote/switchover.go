@@ -16,8 +16,13 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// switchoverProver proves that the candidate of a switchover has all WAL of the old primary. No other node can have more then, so
-// there is no election.
+// switchoverProver proves that the candidate of a switchover has all WAL of the old primary. No other node can have
+// more then, so there is no election.
+//
+// The promote action needs the proof itself. Pacemaker ignores a failed notification, so the lack of a warning from
+// there could mean "complete" or "never checked". Clients cannot write meanwhile, and each process that the agent
+// starts costs some 20 ms of CPU time. So all other work of a switchover is done before the shutdown or after the
+// promotion.
 type switchoverProver struct {
 	action.Env
 	Dir     *state.Dir
@@ -33,16 +38,32 @@ type demotedPrimary struct {
 }
 
 // Check returns an error, and bans the candidate, unless it has all WAL of the old primary.
-func (p *switchoverProver) Check(ctx context.Context, me election.Vote, record *election.Record, old demotedPrimary) error {
+//
+// The ban is a score of -INFINITY, which lasts until the candidate streams. With any other score, the location rule of
+// crm_resource --move, which stays, would demote a healthy primary again and again.
+func (p *switchoverProver) Check(
+	ctx context.Context, me election.Vote, record *election.Record, old demotedPrimary,
+) error {
 	at := action.FormatPosition(me.Position)
+
+	// Example: n2 was promoted by hand at LSN 100, and written to up to LSN 900. n1 is shut down at LSN 200. n2 is past
+	// the shutdown LSN, and yet lacks the commits after LSN 100.
 	if !record.Follows(me) {
-		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With("this node has left the cluster's timelines, it is at "+at))
+		why := "this node has left the cluster's timelines, it is at " + at
+		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
+
+	// Example: n1 published a shutdown LSN on timeline 4, and was promoted again, to timeline 5. n2 has not streamed
+	// since. It has reached the old shutdown LSN, and lacks all of timeline 5.
 	if began := record.TimelineBegunBy(old.Node); me.Position.Timeline < began {
 		why := fmt.Sprintf("this node has nothing of what %s wrote on timeline %d, it is at %s", old.Node, began, at)
 		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
-	if record.PrecedesPromotionOf(old.Node, me) { // a shutdown LSN or checkpoint of its timeline is from an earlier shutdown
+
+	// The same holds if the record does not show the end of the old primary's promotion yet, because Pacemaker demotes
+	// it before its first monitor. A shutdown LSN or checkpoint on the candidate's timeline is then from an earlier
+	// shutdown.
+	if record.PrecedesPromotionOf(old.Node, me) {
 		why := fmt.Sprintf("this node has nothing of what %s wrote after its promotion, it is at %s", old.Node, at)
 		return p.Scores.BanSelf(ctx, me.Node, reason.ForeignHistory.With(why))
 	}
@@ -51,12 +72,15 @@ func (p *switchoverProver) Check(ctx context.Context, me election.Vote, record *
 	case election.Complete:
 		return nil
 	case election.Incomplete:
-		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(end)))
+		// Example: n2 lags at LSN 100 when n1 is shut down at LSN 200. n3 has confirmed the commits in between.
+		cancelled := reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(end))
+		return p.Scores.BanSelf(ctx, me.Node, cancelled)
 	}
 	return p.checkShutdownCheckpoint(ctx, me, old, err)
 }
 
-// awaitShutdownLSN compares the candidate's position with the old primary's shutdown LSN, and waits for that if it has not been read.
+// awaitShutdownLSN compares the candidate's position with the old primary's shutdown LSN, and waits for the shutdown
+// LSN if it has not been read.
 func (p *switchoverProver) awaitShutdownLSN(
 	ctx context.Context, me election.Vote, old demotedPrimary,
 ) (end wal.Position, verdict election.Verdict, err error) {
@@ -77,28 +101,42 @@ func (p *switchoverProver) awaitShutdownLSN(
 
 // checkShutdownCheckpoint is the proof for an old primary that has published no shutdown LSN; PAF never does. The old
 // primary's last record was its shutdown checkpoint, so the candidate's last record must be one.
-func (p *switchoverProver) checkShutdownCheckpoint(ctx context.Context, me election.Vote, old demotedPrimary, noLSN error) error {
-	if old.MayBeFenced { // a fenced primary is silent, too, and may have acknowledged commits after that checkpoint
+func (p *switchoverProver) checkShutdownCheckpoint(
+	ctx context.Context, me election.Vote, old demotedPrimary, noLSN error,
+) error {
+	// A fenced primary publishes no shutdown LSN either. Example: the WAL of n2 ends with the checkpoint of an earlier
+	// shutdown. n1 has since acknowledged commits that n3 confirmed, and is fenced. n2 would pass for complete.
+	if old.MayBeFenced {
 		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverOrFenced.Because(noLSN, old.Node, p.Dir.Name()))
 	}
 	at := action.FormatPosition(me.Position)
+	refuseUnproved := func(err error) error {
+		why := reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at)
+		return p.Scores.BanSelf(ctx, me.Node, why)
+	}
 	if err := p.expectPAF(ctx, old.Node); err != nil {
-		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
+		return refuseUnproved(err)
 	}
 	complete, err := p.DB.EndsWithShutdown(ctx, me.Position)
-	if vote, ok, _ := p.Ballots.VotePosition(ctx, old.Node); ok && election.Compare(me.Position, vote) == election.Incomplete {
-		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote)))
+
+	// PAF's old primary may have voted after its shutdown. Example: n1 votes LSN 200, and the WAL of n2 ends with a
+	// shutdown checkpoint at LSN 100. That checkpoint is from an earlier shutdown.
+	vote, voted, _ := p.Ballots.VotePosition(ctx, old.Node)
+	if voted && election.Compare(me.Position, vote) == election.Incomplete {
+		cancelled := reason.SwitchoverCancelled.With(at, old.Node, action.FormatPosition(vote))
+		return p.Scores.BanSelf(ctx, me.Node, cancelled)
 	}
 	if err != nil || !complete {
-		return p.Scores.BanSelf(ctx, me.Node, reason.SwitchoverUnproved.Because(errors.Join(noLSN, err), old.Node, timing.AttrdTimeout, at))
+		return refuseUnproved(err)
 	}
 	p.Log.Warnf("the old primary %s did not say where its WAL ends (is it run by PAF?); "+
 		"the last WAL record here, before %s, is a shutdown checkpoint", old.Node, at)
 	return nil
 }
 
-// expectPAF returns an error if a node may run this agent, whose shutdown LSN is then late. The candidate's last record may be the
-// checkpoint of an earlier shutdown, even its own.
+// expectPAF returns an error if a node may run this agent. Its shutdown LSN is then only late, and a checkpoint must
+// not replace it: the candidate's last record may be the checkpoint of an earlier shutdown, even of the candidate's
+// own.
 func (p *switchoverProver) expectPAF(ctx context.Context, node string) error {
 	attribute := crm.VersionAttribute(p.Req.Instance)
 	_, found, err := p.CRM.Private(ctx, node, attribute)
