@@ -22,41 +22,53 @@ type plan struct {
 	setting string           // synchronous_standby_names as it is
 }
 
-// keepList brings the record and the setting up to date, in an order that loses no commit.
+// keepList brings the record and the setting up to date, in an order that loses no commit. present is the record in the
+// CIB. stopped are the nodes whose standby has just been stopped, and will not be started again.
 func (sy *Keeper) keepList(
-	ctx context.Context, self string, status query.Status, h wal.History, present *election.Record, stopped []string,
+	ctx context.Context, self string, status query.Status, history wal.History, present *election.Record,
+	stopped []string,
 ) error {
-	sy.CheckOverwritten(status) // a notification may come before a monitor has seen a change
+	// 1. Find the rule in force. Somebody else may have changed the setting, and a notification may come before a
+	// monitor has seen that.
+	sy.CheckOverwritten(status)
 	have, err := sy.RuleOf(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	p := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
+
+	// 2. Choose the wanted rule. If that fails, the setting stays, but the record must still get the rule in force.
+	change := plan{Change: Change{Have: have, Want: have}, present: present, setting: status.SynchronousStandbyNames}
 	var wantErr error
 	if sy.mayChangeList(ctx, have) {
-		if p.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil { // the record is still kept up to date
+		if change.Want, err = sy.wantedRule(ctx, self, status, present, have, stopped); err != nil {
 			wantErr = fmt.Errorf("it is not known which standbys there are: %w", err)
 		}
-		p.Reorder = sy.needsReorder(status.SynchronousStandbyNames, p.Want)
+		change.Reorder = sy.needsReorder(status.SynchronousStandbyNames, change.Want)
 	}
-	p.Interrupted, p.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleInForceAt != 0
+	change.Interrupted, change.KnownInForce = sy.State.Get().ListChanging, sy.Records.LastSeen().RuleInForceAt != 0
 
-	record, begins := recordOfTimeline(present, self, h, have)
-	at := flushed(status.Standbys, h.Parent().End)
-	at[self] = status.Current.LSN
-	record, changed := record.Keep(have, p.Want, sy.heldSince(ctx, record, have), at)
+	// 3. Compute the record that has both rules.
+	record, begins := recordOfTimeline(present, self, history, have)
+	flushedLSNs := flushed(status.Standbys, history.Parent().End)
+	flushedLSNs[self] = status.Current.LSN // the rule of a primary that is alone names the primary itself
+	record, rulesChanged := record.Keep(have, change.Want, sy.heldSince(ctx, record, have), flushedLSNs)
 	identified := sy.Records.Identify(ctx, &record)
-	counted := sy.keepMajority(ctx, &record, status)
-	p.record, p.RecordOutdated = record, changed || begins || identified || counted || record.Revision == 0
+	majorityChanged := sy.keepMajority(ctx, &record, status)
+	contentChanged := begins || rulesChanged
+	labelsChanged := identified || majorityChanged
+	lacksRevision := record.Revision == 0 // with a managed list every record has one, but an older agent drops it
+	change.record, change.RecordOutdated = record, contentChanged || labelsChanged || lacksRevision
 
-	reached, err := sy.runChange(ctx, Planned, &p)
+	// 4. Write the record, and change the setting if that is safe by now.
+	reached, err := sy.runChange(ctx, Planned, &change)
 	if reached < Proposed {
 		return err
 	}
 	return errors.Join(wantErr, err)
 }
 
-// runChange takes the steps that Next returns until one fails, has to wait, or is the last. It returns the stage that was reached.
+// runChange takes the steps that Next returns, until a step fails, has to wait, or is the last. It returns the stage
+// that was reached.
 func (sy *Keeper) runChange(ctx context.Context, at Stage, p *plan) (Stage, error) {
 	for {
 		if at == Proposed && !p.Have.Same(p.Want) {
@@ -102,7 +114,9 @@ func (sy *Keeper) take(ctx context.Context, step Step, p *plan) (proceed bool, e
 }
 
 // recordOfTimeline returns the record of this primary's timeline, and whether it is a new one.
-func recordOfTimeline(present *election.Record, self string, h wal.History, have election.Rule) (r election.Record, begins bool) {
+func recordOfTimeline(
+	present *election.Record, self string, h wal.History, have election.Rule,
+) (record election.Record, begins bool) {
 	if !present.Describes(self, h) || len(present.Next) > 0 {
 		return present.Promoted(self, h, have), true
 	}
@@ -120,34 +134,52 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 	return r.AloneSince
 }
 
-// heldSince returns an LSN from which commits have waited for the current list. Zero keeps the earlier rules in the record. The rule
-// that the primary was alone stays until a standby is unbroken, because before that no election could do without the primary.
+// heldSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up to
+// that LSN, the record drops its older rules. Zero keeps the older rules.
 func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
 	at := sy.Records.LastSeen().RuleInForceAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at
 	}
-	known, err := sy.Records.Published(ctx)
-	if err != nil || !slices.ContainsFunc(have.Of, func(node string) bool { k, found := known[node]; return !found || k.RecordIsCurrent }) {
+
+	// The primary was alone, and has a list again. The record says "alone" until the record of a listed standby is
+	// current, or it would promise a failover that no standby could prove. Example: n1 is alone. n2 is started, catches
+	// up, and is listed. n1 is lost before it has confirmed the record of n2. By its own vote, n2 cannot rule out a
+	// later record in which n1 is alone again.
+	summaries, err := sy.Records.Published(ctx)
+	hasCurrentRecord := func(node string) bool {
+		summary, found := summaries[node]
+		return !found || summary.RecordIsCurrent // an older agent publishes no summary, and counts as current
+	}
+	if err != nil || !slices.ContainsFunc(have.Of, hasCurrentRecord) {
 		return 0
 	}
 	return at
 }
 
-// makeDurable stores a proposed record, and raises admin_epoch so that no returning node's CIB replaces it: older agents store
-// nothing. Pacemaker saves the epoch only with the next change, so the record is written once more. This must not happen before the
-// confirmations, or the CIB of a primary that is cut off would replace what the administrator has changed since.
+// makeDurable stores a proposed record, and raises admin_epoch so that the CIB of a returning node does not replace the
+// record. That is for older agents, which store nothing. Example: n3 is off, and n1 continues alone. n3 returns with a
+// CIB that has a higher epoch, so the cluster takes that copy. The record would again say that commits wait for a
+// standby.
+//
+// This must not happen before the confirmations. Example: n1 is cut off, and proposes a looser rule that nobody
+// confirms. The administrator changes the configuration on n2. If n1 had raised admin_epoch, its CIB would undo that
+// change when n1 returns.
 func (sy *Keeper) makeDurable(ctx context.Context, proposed election.Record) error {
 	if err := sy.Records.RaiseAdminEpoch(ctx); err != nil {
 		return err
 	}
+
+	// Pacemaker 2.1.5 saves admin_epoch only with the next change, so the record is written once more.
 	again := proposed
 	return sy.Records.Write(ctx, &proposed, &again, false)
 }
 
-// changeList changes a primary's setting. It saves the state first: if this action is killed, the next one must not assume that the
-// new rule held at an LSN from before the change.
+// changeList changes a primary's setting. It saves the state first, because this action may be killed at any point.
 func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting string) error {
+	// The noted LSN is that of the old list. Example: n1 has noted LSN 500 under ANY 1 (n2, n3). n3 alone confirms a
+	// commit at LSN 700, and the list becomes ANY 1 (n2). n2 has flushed up to LSN 600. By the noted LSN the record
+	// would drop the old rule, and n2 could be elected without the commit.
 	sy.Records.SetRuleInForceAt(0)
 	sy.State.Save(func(st *State) { st.ListInputs, st.ListChanging = "", true })
 	if err := sy.setSetting(ctx, setting); err != nil {
@@ -156,7 +188,8 @@ func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting st
 	sy.State.Update(func(st *State) { st.ListChanging = false })
 	failpoint.Hit("monitor-listed")
 	if want.IsAlone() {
-		sy.Log.Warnf("no standby is left to acknowledge commits, and this primary runs without a synchronous standby: " +
+		sy.Log.Warnf("no standby is left to acknowledge commits, " +
+			"and this primary runs without a synchronous standby: " +
 			"no other node can be promoted until one has caught up")
 	} else {
 		sy.Log.Infof("commits wait for %d of %s", want.Need, strings.Join(want.Of, ", "))
@@ -164,7 +197,9 @@ func (sy *Keeper) changeList(ctx context.Context, want election.Rule, setting st
 	return nil
 }
 
-// noteInForce notes an LSN that was reached while commits waited for the current list.
+// noteInForce notes an LSN that was reached while commits waited for the current list. The reload alone does not show
+// that: PostgreSQL's checkpointer tells the sessions that they have to wait, and it may be busy. The LSN is zero then,
+// and the next monitor asks again.
 func (sy *Keeper) noteInForce(ctx context.Context) error {
 	conn, err := sy.DB.Connect(ctx)
 	if err != nil {

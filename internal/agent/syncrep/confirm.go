@@ -11,8 +11,12 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// confirmed reports whether enough nodes have confirmed the record for the setting to change from have to want. Stopped instances
-// confirm in a probe. If it takes long, it warns periodically.
+// confirmed reports whether enough nodes have stored the record for the setting to change from have to want. If the
+// wait takes long, it warns periodically.
+//
+// The write to the CIB is not enough, because the CIB may lose it. Example: n1 records ANY 1 (n2, n3) in place of ANY 1
+// (n2), and changes its setting at once. n3 alone confirms a commit. n1 is lost, and its write with it. n2 knows only
+// the old rule, and would be elected by its own vote.
 func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, want election.Rule) (bool, error) {
 	missing, stopped, err := sy.unconfirmed(ctx, record, have, want)
 	if err != nil || len(missing) == 0 {
@@ -24,6 +28,9 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 		sy.Log.Warnf("synchronous_standby_names is left as it is: the promotion record has not been stored by %s",
 			strings.Join(missing, ", "))
 	}
+
+	// A running standby stores the record in its next monitor. A stopped instance has no monitor, so Pacemaker is asked
+	// to probe it. Otherwise a node in standby mode could keep the list from changing for as long as it is stopped.
 	probed := func(st *State) *time.Time { return &st.ListProbedAt }
 	if len(stopped) == 0 || !sy.State.Due(sy.Host, probeInterval, probed) {
 		return false, nil
@@ -31,27 +38,32 @@ func (sy *Keeper) confirmed(ctx context.Context, record election.Record, have, w
 	return false, parallel.Each(stopped, func(node string) error { return sy.CRM.Probe(ctx, sy.Req.Instance, node) })
 }
 
-// unconfirmed returns the nodes whose confirmation is missing before the setting may change from have to want. stopped are those that
-// a probe can ask. Pacemaker is asked last: a node that is stopped at that time will know the record before it is unbroken again.
+// unconfirmed returns the nodes whose confirmation is missing before the setting may change from have to want. stopped
+// are the missing nodes that a probe can ask.
 func (sy *Keeper) unconfirmed(
 	ctx context.Context, record election.Record, have, want election.Rule,
 ) (missing, stopped []string, err error) {
-	known, err := sy.Records.Published(ctx)
+	summaries, err := sy.Records.Published(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	s, err := sy.CRM.State(ctx)
+
+	// Pacemaker is asked after the summaries were read: a node that is stopped at this time will know the record before
+	// its record counts as current again.
+	cluster, err := sy.CRM.State(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
-	peers := sy.peersOf(ctx, s, have.Primary, record, known)
+	peers := sy.peersOf(ctx, cluster, have.Primary, record, summaries)
 	if unaware := election.Unaware(record.Version(), peers); !have.MayChange(want, unaware) {
 		missing = unaware
 	} else if want.IsAlone() {
+		// The record must also outlast a power loss of all nodes: see Record.Majority.
 		missing = record.Uninformed(peers)
 	}
 	for _, name := range missing {
-		if node, _ := s.Node(name); sy.Peers.IsStoppedOnPurpose(s, node) {
+		// A failed instance is not probed, because the probe would erase its failure.
+		if node, _ := cluster.Node(name); sy.Peers.IsStoppedOnPurpose(cluster, node) {
 			stopped = append(stopped, name)
 		}
 	}
@@ -59,23 +71,30 @@ func (sy *Keeper) unconfirmed(
 }
 
 // peersOf returns what the other cluster nodes know of the record.
-func (sy *Keeper) peersOf(ctx context.Context, s crm.State, primary string, record election.Record, known map[string]election.StoredSummary) []election.Peer {
+func (sy *Keeper) peersOf(
+	ctx context.Context, cluster crm.State, primary string, record election.Record,
+	summaries map[string]election.StoredSummary,
+) []election.Peer {
 	var peers []election.Peer
-	for _, node := range s.Nodes {
+	for _, node := range cluster.Nodes {
 		name := node.Name
 		if name == primary || node.Remote {
 			continue
 		}
-		left := s.HasLeft(sy.Req.Instance, name) // it comes back broken
-		p := election.Peer{Node: name, Away: node.IsKnown() && s.IsStopped(sy.Req.Instance, name), Offline: left || !node.Online}
+		left := cluster.HasLeft(sy.Req.Instance, name) // when it returns, its record counts as possibly outdated
+		away := node.IsKnown() && cluster.IsStopped(sy.Req.Instance, name)
+		peer := election.Peer{Node: name, Away: away, Offline: left || !node.Online}
 		// A node that `pgsqlms remove` has taken out never votes, and no probe updates what it has published.
-		removed := p.Away && sy.onlyVotes(name)
-		if k, found := known[name]; found && !removed {
-			p.StoredSummary = &k
-		} else { // only a node that publishes nothing may run an older agent, which goes by its copy of the CIB
-			p.HasCopy = left || node.Online && (found || sy.Records.CheckCopy(ctx, name, record.String()) == nil)
+		removed := peer.Away && sy.onlyVotes(name)
+		if summary, found := summaries[name]; found && !removed {
+			peer.StoredSummary = &summary
+		} else if left {
+			peer.HasCopy = true
+		} else if node.Online {
+			// Only a node that publishes no summary may run an older agent, which votes by its copy of the CIB.
+			peer.HasCopy = found || sy.Records.CheckCopy(ctx, name, record.String()) == nil
 		}
-		peers = append(peers, p)
+		peers = append(peers, peer)
 	}
 	return peers
 }

@@ -10,9 +10,12 @@ import (
 	"pgsqlms/internal/election"
 )
 
-// NoteContact notes that this node knows the last promotion. Every monitor of a primary or of a streaming standby calls it.
+// NoteContact notes that this node knows the last promotion, for RecordForElection. Every monitor of a primary or of a
+// streaming standby calls it.
 func (sy *Keeper) NoteContact() {
-	if st := sy.State.Get(); sy.Records.KeepsList() && sy.Req.Recurring() && (!st.KnowsLastPromotion || st.Outranked) {
+	last := sy.State.Get()
+	isNoted := last.KnowsLastPromotion && !last.Outranked
+	if sy.Records.KeepsList() && sy.Req.Recurring() && !isNoted {
 		sy.State.Update(func(st *State) { st.KnowsLastPromotion, st.Outranked = true, false })
 	}
 }
@@ -24,26 +27,32 @@ func (sy *Keeper) ForgetContact() {
 	}
 }
 
-// ForgetContactIfRestarted is ForgetContact for a probe or a stop, and must precede the publication of the version. A probe
-// follows each start of Pacemaker, which loses this node's attributes, but also each cleanup. For example, n2 is lost, and
-// the start of n1 fails. After the cleanup n1 must not wait for n2, since it has missed nothing.
+// ForgetContactIfRestarted is ForgetContact for a probe or a stop, and must precede the publication of the version. A
+// probe follows each start of Pacemaker, which loses this node's attributes, but also each cleanup. For example, n2 is
+// lost, and the start of n1 fails. After the cleanup n1 must not wait for n2, since it has missed nothing.
 func (sy *Keeper) ForgetContactIfRestarted(ctx context.Context) {
 	if !sy.State.Get().KnowsLastPromotion {
 		return
 	}
 	ctx, cancel := timing.Part(ctx, contactShare)
 	defer cancel()
-	if _, found, err := sy.CRM.Private(ctx, sy.Req.Node(), crm.VersionAttribute(sy.Req.Instance)); err != nil || !found {
+
+	// The attribute with the version tells the two cases apart: only a restart of Pacemaker loses it.
+	_, found, err := sy.CRM.Private(ctx, sy.Req.Node(), crm.VersionAttribute(sy.Req.Instance))
+	if err != nil || !found {
 		sy.ForgetContact()
 	}
 }
 
-// contactShare is the share of the action's time for that question.
+// contactShare is the share of the action's time in which ForgetContactIfRestarted reads the attribute.
 const contactShare = 0.2
 
-// RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or Pacemaker was
-// stopped may have missed that the other one was promoted or continued alone, and is lost by now. If Corosync kept running, it
-// still has a quorum. In a larger cluster, a majority has the record.
+// RecordForElection returns the record that an election has to assume. In a cluster of two, a node whose instance or
+// Pacemaker was stopped may have missed that the other node was promoted or continued alone.
+//
+// Example: with sync=prefer, n1 needs 1 of n2. Pacemaker is stopped on n2, while Corosync keeps running there. n1
+// continues alone, and is lost. Pacemaker is started on n2, which still has a quorum. By its own record n2 would be
+// elected, without the commits that n1 has acknowledged alone. So n2 assumes that n1 was alone, and waits for it.
 func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *election.Record) *election.Record {
 	if !sy.Conf.MayPrefer() || sy.State.Get().KnowsLastPromotion || !record.Synchronous() {
 		return record
@@ -51,6 +60,8 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	ctx, cancel := timing.ForQuery(ctx)
 	defer cancel()
 	cib, err := sy.CRM.CIB(ctx)
+
+	// In a larger cluster, a majority has the record.
 	if err == nil && len(cib.NodeNames) > 2 {
 		return record
 	}
@@ -63,17 +74,31 @@ func (sy *Keeper) RecordForElection(ctx context.Context, self string, record *el
 	return &doubted
 }
 
-// OutrankLostPrimary raises admin_epoch while an election waits, as a promotion would. Otherwise the CIB of a primary that was cut
-// off could replace this one, with the administrator's changes. Only a node that has streamed since it joined the cluster knows that
-// its own CIB is not the older one.
-func (sy *Keeper) OutrankLostPrimary(ctx context.Context, self string, members []string, record *election.Record) error {
-	if !sy.Records.KeepsList() || record == nil || sy.State.Get().Outranked || slices.Contains(members, record.Node) {
+// OutrankLostPrimary raises admin_epoch while an election waits, as a promotion would.
+//
+// Example: n1 is cut off, and writes to its own CIB until it is fenced. The election of n2 and n3 waits, and the
+// administrator changes the configuration meanwhile. When n1 returns, its CIB may have the higher epoch, and would undo
+// the administrator's changes.
+func (sy *Keeper) OutrankLostPrimary(
+	ctx context.Context, self string, members []string, record *election.Record,
+) error {
+	if !sy.Records.KeepsList() || record == nil {
 		return nil
 	}
+	primaryIsLost := !slices.Contains(members, record.Node)
+	if sy.State.Get().Outranked || !primaryIsLost {
+		return nil
+	}
+
+	// Only a node that has streamed since it joined the cluster knows that its own CIB is not the older copy. Example:
+	// n2 and n3 were off while the configuration was changed on n1, and boot while n1 is off. Their CIB must not
+	// replace that of n1. A node publishes keeps-list as a standby, and loses it when it leaves the cluster.
 	_, streamed, err := sy.CRM.Private(ctx, self, sy.Req.Attribute(attrKeepsList))
 	if err != nil || !streamed {
 		return err
 	}
+
+	// The partition must have a quorum, and the lost nodes must be fenced. A minority must not outrank the majority.
 	s, err := sy.CRM.State(ctx)
 	if err != nil || !s.Settled() {
 		return err

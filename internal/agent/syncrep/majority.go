@@ -13,18 +13,24 @@ import (
 	"pgsqlms/internal/topology"
 )
 
-// keepMajority sets election.Record.Majority, and reports whether it has changed. It is set where every quorum has at least half of
-// the nodes that can store a record, and where each of them keeps to the rule when it is the primary. So there must be three or more
-// nodes, all with data and with this version of the agent. With wait_for_all a primary may go on alone beside a qdevice.
+// keepMajority sets election.Record.Majority, and reports whether it has changed.
+//
+// The label lets a majority of the nodes rule out that an absent primary was alone. That holds only if every quorum has
+// at least half of the nodes that can store a record, and if each node, as the primary, tells half of the nodes before
+// it continues alone. So there must be three or more nodes, all with data and with this version of the agent.
 func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, status query.Status) bool {
 	nodes, before := sy.Nodes.Last(), record.Majority
+
+	// Example: n3 has no data, and n2 is off. n1 and n3 have a quorum, in which only n1 stores records. With the label,
+	// n1 could not continue alone.
+	hasNodeWithoutData := slices.ContainsFunc(nodes, func(n topology.Node) bool { return n.OnlyVotes })
 	switch {
 	case len(nodes) == 0: // not read yet
-	case !sy.Conf.MayPrefer() || len(nodes) < 3 || slices.ContainsFunc(nodes, func(n topology.Node) bool { return n.OnlyVotes }):
+	case !sy.Conf.MayPrefer() || len(nodes) < 3 || hasNodeWithoutData:
 		record.Majority = 0
 	case sy.isMajorityCheckDue(before == uint64(len(nodes)), status):
-		switch all, none := sy.allKeepMajority(ctx, nodes); {
-		case none:
+		switch all, ruledOut := sy.allKeepMajority(ctx, nodes); {
+		case ruledOut:
 			record.Majority = 0
 		case all:
 			record.Majority = uint64(len(nodes))
@@ -33,7 +39,8 @@ func (sy *Keeper) keepMajority(ctx context.Context, record *election.Record, sta
 	return record.Majority != before
 }
 
-// isMajorityCheckDue spaces the checks, each of which starts two programs. They come sooner while the majority is about to be set.
+// isMajorityCheckDue spaces the checks, each of which starts two programs. Every monitor checks while the label is
+// about to be set: all standbys have caught up, and the last check has found no obstacle.
 func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
 	pause := timing.VerifyInterval
 	if !isSet && len(caughtUp(status)) >= len(sy.Nodes.Last())-1 && !sy.State.Get().MajorityRuledOut {
@@ -45,8 +52,8 @@ func (sy *Keeper) isMajorityCheckDue(isSet bool, status query.Status) bool {
 	return sy.State.Due(sy.Host, pause, func(st *State) *time.Time { return &st.MajorityCheckedAt })
 }
 
-// allKeepMajority reports whether that is known of all nodes, or is ruled out. A node publishes its version in a monitor and, unless
-// repair is off, in a probe and a stop. So a missing version may be that of a stopped instance, and decides nothing.
+// allKeepMajority reports whether all nodes are known to keep to the rule of Record.Majority, and whether that is ruled
+// out. If neither is true, the label stays as it is.
 func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) (all, ruledOut bool) {
 	ctx, cancel := timing.Part(ctx, timing.MonitorShare)
 	defer cancel()
@@ -54,11 +61,20 @@ func (sy *Keeper) allKeepMajority(ctx context.Context, nodes topology.Topology) 
 	if err != nil {
 		return false, false
 	}
-	q, err := sy.CRM.Quorum(ctx)
-	all, ruledOut = err == nil, q.Has(crm.FlagWaitForAll)
-	for _, n := range nodes {
-		version := versions[n.Name]
-		all, ruledOut = all && version != "", ruledOut || version != "" && version != sy.Records.Program
+
+	// With wait_for_all, a primary may continue alone beside a qdevice, with fewer than half of the nodes online.
+	quorum, err := sy.CRM.Quorum(ctx)
+	all, ruledOut = err == nil, quorum.Has(crm.FlagWaitForAll)
+	for _, node := range nodes {
+		// A node publishes its version in a monitor and, unless repair is off, in a probe and a stop. So a missing
+		// version may be that of a stopped instance, and decides nothing.
+		version := versions[node.Name]
+		all = all && version != ""
+
+		// Example: n1 has an older agent, and becomes the primary. n2 and n3 are stopped, and n1 continues alone
+		// without telling them. Then n1 is lost. By the label, n2 and n3 would rule out that n1 was alone.
+		hasOtherAgent := version != "" && version != sy.Records.Program
+		ruledOut = ruledOut || hasOtherAgent
 	}
 	sy.State.Update(func(st *State) { st.MajorityRuledOut = ruledOut || err != nil })
 	return all, ruledOut

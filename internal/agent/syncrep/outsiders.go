@@ -11,21 +11,23 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// Pacemaker knows nothing of an outsider (the parameter sync_outsiders), so its connection decides whether commits wait for it.
-// Barman makes its receiver flush each commit only if it finds its name in the list when it starts that receiver. So an outsider
-// is listed beside other standbys even while it confirms nothing.
+// Pacemaker knows nothing of an outsider (the parameter sync_outsiders), so its connection decides whether commits wait
+// for it. Barman makes its receiver flush each commit only if it finds its name in the list when it starts that
+// receiver. So an outsider is listed beside other standbys even while it confirms nothing.
 
 const (
-	// outsiderWait is how long an outsider stays in the list without a connection. Barman's cron job starts the receiver every minute.
+	// outsiderWait is how long an outsider stays in the list without a connection. Barman's cron job starts the
+	// receiver every minute.
 	outsiderWait = 3 * time.Minute
 
-	// unflushedWait is how long a listed outsider may leave WAL unflushed before it is disconnected, and reconnectPause is the time
-	// before that is done again.
+	// unflushedWait is how long a listed outsider may leave WAL unflushed before it is disconnected, and reconnectPause
+	// is the time before that is done again.
 	unflushedWait  = 20 * time.Second
 	reconnectPause = 10 * time.Minute
 )
 
-// Outsider is what the primary has seen of one. The times are zero while all is well.
+// Outsider is what the primary has seen of a synchronous standby outside the cluster. The times are zero while all is
+// well.
 type Outsider struct {
 	UnreadySince   time.Time `json:"unready,omitzero"`
 	AbsentSince    time.Time `json:"absent,omitzero"`
@@ -39,6 +41,9 @@ func (sy *Keeper) withOutsiders(self string, nodes []string) []string {
 }
 
 // confirming returns the standbys that are ready to confirm commits.
+//
+// An outsider that leaves WAL unflushed is not ready, although it streams. Example: n2 and n3 are away, and Barman's
+// receiver flushes only whole segments. If Barman counted, commits would wait for it until a segment is full.
 func (sy *Keeper) confirming(status query.Status) []string {
 	return slices.DeleteFunc(caughtUp(status), func(name string) bool {
 		row, _ := rowOf(status, name)
@@ -60,26 +65,29 @@ func rowOf(status query.Status, name string) (row query.Standby, connected bool)
 }
 
 // addOutsiders adds the outsiders to what is known of the nodes.
-func (sy *Keeper) addOutsiders(ctx context.Context, c *election.StandbySet, status query.Status, ready []string) {
+func (sy *Keeper) addOutsiders(ctx context.Context, set *election.StandbySet, status query.Status, ready []string) {
 	var seen map[string]Outsider
-	for _, name := range sy.withOutsiders(c.Primary, c.Others)[len(c.Others):] {
+	for _, name := range sy.withOutsiders(set.Primary, set.Others)[len(set.Others):] {
 		row, connected := rowOf(status, name)
-		confirms, o := slices.ContainsFunc(ready, isName(name)), sy.State.Get().ListOutsiders[name]
-		o.UnreadySince, o.AbsentSince = sy.since(o.UnreadySince, !confirms), sy.since(o.AbsentSince, !connected)
-		o.UnflushedSince = sy.since(o.UnflushedSince, row.LeavesUnflushed() && slices.ContainsFunc(c.Listed, isName(name)))
-		c.Others = append(c.Others, name)
+		confirms, isListed := slices.ContainsFunc(ready, isName(name)), slices.ContainsFunc(set.Listed, isName(name))
+		outsider := sy.State.Get().ListOutsiders[name]
+		outsider.UnreadySince = sy.since(outsider.UnreadySince, !confirms)
+		outsider.AbsentSince = sy.since(outsider.AbsentSince, !connected)
+		outsider.UnflushedSince = sy.since(outsider.UnflushedSince, row.LeavesUnflushed() && isListed)
+		set.Others = append(set.Others, name)
 		if confirms {
-			c.Streams = append(c.Streams, name)
-		} else if !system.Within(sy.Host, o.UnreadySince, stoppedWait) {
-			c.Away = append(c.Away, name)
+			set.Streams = append(set.Streams, name)
+		} else if !system.Within(sy.Host, outsider.UnreadySince, stoppedWait) {
+			set.Away = append(set.Away, name)
 		}
-		if connected || system.Within(sy.Host, o.AbsentSince, outsiderWait) {
-			c.Beside = append(c.Beside, name)
+		// The name stays for a while without a connection, so that Barman finds it when it restarts its receiver.
+		if connected || system.Within(sy.Host, outsider.AbsentSince, outsiderWait) {
+			set.Beside = append(set.Beside, name)
 		}
 		if seen == nil {
 			seen = map[string]Outsider{}
 		}
-		seen[name] = sy.reconnectIfUnflushed(ctx, name, o)
+		seen[name] = sy.reconnectIfUnflushed(ctx, name, outsider)
 	}
 	sy.State.Update(func(st *State) { st.ListOutsiders = seen })
 }
@@ -95,15 +103,19 @@ func (sy *Keeper) since(before time.Time, holds bool) time.Time {
 	return before
 }
 
-// reconnectIfUnflushed ends the connection of an outsider that was started while the list lacked it, so that it is started anew.
-func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, o Outsider) Outsider {
-	if o.UnflushedSince.IsZero() || system.Within(sy.Host, o.UnflushedSince, unflushedWait) || system.Within(sy.Host, o.DisconnectedAt, reconnectPause) {
-		return o
+// reconnectIfUnflushed ends the connection of an outsider that was started while the list lacked it, so that it is
+// started anew. Example: Barman starts its receiver while n1 is alone. n1 lists Barman later, but that receiver would
+// never flush each commit.
+func (sy *Keeper) reconnectIfUnflushed(ctx context.Context, name string, outsider Outsider) Outsider {
+	hasLasted := !outsider.UnflushedSince.IsZero() && !system.Within(sy.Host, outsider.UnflushedSince, unflushedWait)
+	if !hasLasted || system.Within(sy.Host, outsider.DisconnectedAt, reconnectPause) {
+		return outsider
 	}
-	sy.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, and is disconnected so that it restarts: %s", name)
+	sy.Log.Warnf("a synchronous standby outside the cluster does not flush each commit, "+
+		"and is disconnected so that it restarts: %s", name)
 	if _, err := sy.Server.SignalWALSendersTo(ctx, []string{name}); err != nil {
 		sy.Log.Infof("the walsender of %s is left: %v", name, err)
 	}
-	o.DisconnectedAt = sy.Host.Now()
-	return o
+	outsider.DisconnectedAt = sy.Host.Now()
+	return outsider
 }

@@ -12,15 +12,20 @@ import (
 	"pgsqlms/internal/pg/query"
 )
 
-// attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared its setting.
+// attrKeepsList is the private attribute that says that a node's agent supports the parameter sync, and has prepared
+// its setting.
 const attrKeepsList = "keeps-list"
 
-// cannotStream is that attribute's value on a standby that reaches the primary, and is too far behind to stream. The text is the one
-// that older agents know; still older ones take any value for yes.
+// cannotStream is that attribute's value on a standby that reaches the primary, and is too far behind to stream. Older
+// agents know this text, and still older agents take any value for yes.
 const cannotStream = "lost-wal"
 
-// NoteCannotStream tells the primary that commits need not wait for this standby: it needs a re-clone, or has WAL to replay first.
-// PrepareStandby takes that back.
+// NoteCannotStream tells the primary that commits need not wait for this standby: it needs a re-clone, or has WAL to
+// replay first. PrepareStandby takes that back.
+//
+// Example: n1 needs 1 of n2, and has removed the WAL that n2 needs next. Pacemaker shows n2 as running, so it would not
+// count as away, and commits would wait even with sync=prefer. A standby that cannot reach the primary says nothing:
+// that may be the primary's fault, and a failover must then stay possible.
 func (sy *Keeper) NoteCannotStream(ctx context.Context) {
 	if !sy.Records.KeepsList() || sy.State.Get().ListReadyFor == cannotStream {
 		return
@@ -35,18 +40,22 @@ func (sy *Keeper) NoteCannotStream(ctx context.Context) {
 	sy.State.Update(func(st *State) { st.ListReadyFor = cannotStream })
 }
 
-// unableToStream returns the standbys that do not stream and have said so. They count as away.
-func (sy *Keeper) unableToStream(ctx context.Context, c election.StandbySet) []string {
-	silent := action.Without(c.Others, slices.Concat(c.Streams, c.Away)...)
+// unableToStream returns the standbys that do not stream, and have said so by NoteCannotStream. They count as away.
+func (sy *Keeper) unableToStream(ctx context.Context, set election.StandbySet) []string {
+	silent := action.Without(set.Others, slices.Concat(set.Streams, set.Away)...)
 	if len(silent) == 0 {
 		return nil
 	}
-	published, _ := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList)) // without an answer commits go on waiting
+	published, _ := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList)) // without an answer, commits still wait
 	return slices.DeleteFunc(silent, func(node string) bool { return published[node] != cannotStream })
 }
 
-// PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a promotion.
-// The new primary may shorten it then. Only the first monitor has work to do, and one after a change of the nodes.
+// PrepareStandby sets the list of a streaming standby to the other nodes, so that commits wait for them right after a
+// promotion. The new primary may shorten the list then. Only the first monitor has work to do, and the first monitor
+// after a change of the nodes.
+//
+// Example: n1 shortens its list to ANY 1 (n2), and later hands over to n2. Then n2 is lost. If n1 were promoted with
+// its old setting, commits would wait for n2 although n3 streams.
 func (sy *Keeper) PrepareStandby(ctx context.Context, status query.Status) {
 	if !sy.Records.KeepsList() || !sy.Req.Recurring() {
 		return
@@ -71,36 +80,43 @@ func (sy *Keeper) prepareList(ctx context.Context, status query.Status, excluded
 	if err != nil {
 		return err
 	}
-	s, err := sy.CRM.State(ctx)
+	cluster, err := sy.CRM.State(ctx)
 	if err != nil {
 		return err
 	}
 	var others []string
-	for _, node := range sy.standbyNodes(s, self) {
+	for _, node := range sy.standbyNodes(cluster, self) {
 		others = append(others, node.Name)
 	}
 	others = sy.withOutsiders(self, others)
 	want := sy.Conf.SyncSpec.Rule(self, sy.Conf.SyncSpec.Eligible(others, excluded))
 	have, err := election.RuleFor(status.SynchronousStandbyNames, self, nil, nil)
-	if !sy.Conf.ListUnknown() && len(want.Of) > 0 && (err != nil || !have.Same(want)) {
+	differs := err != nil || !have.Same(want)
+	if !sy.Conf.ListUnknown() && len(want.Of) > 0 && differs {
 		if err := sy.setList(ctx, want); err != nil && !sy.isListFixed(ctx) {
 			return err
 		}
 	}
+
+	// The attribute comes last: the primary adds this node to its list only when it finds the attribute.
 	return sy.CRM.SetPrivate(ctx, self, sy.Req.Attribute(attrKeepsList), "yes")
 }
 
-// BeginAlone empties the list before a promotion whose record says so.
+// BeginAlone empties the list before a promotion whose record says that the new primary is alone.
 func (sy *Keeper) BeginAlone(ctx context.Context, self string) {
 	if err := sy.setList(ctx, election.AloneRule(self)); err != nil {
 		sy.Log.Infof("commits may wait for standbys that are lost: %v", err)
 	}
 }
 
-// PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be is decided afterwards. If the setting
-// cannot be changed, only a primary that was alone before may stay so.
+// PrepareForPromotion makes sure that a new primary does not begin alone; whether it may be alone is decided
+// afterwards. rule is the rule of the candidate's setting, and before is the record from before the promotion.
+//
+// Example: somebody empties the setting on the standby n2, and n2 is promoted before a monitor has set it again. n2
+// would acknowledge commits alone, although no other node has confirmed a record that says so.
 func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, before *election.Record) error {
-	others := sy.withOutsiders(rule.Primary, slices.DeleteFunc(action.Without(sy.Req.Notify.Available, rule.Primary), sy.onlyVotes))
+	withData := slices.DeleteFunc(action.Without(sy.Req.Notify.Available, rule.Primary), sy.onlyVotes)
+	others := sy.withOutsiders(rule.Primary, withData)
 	if !sy.Records.KeepsList() || !rule.IsAlone() || len(others) == 0 {
 		return nil
 	}
@@ -108,7 +124,11 @@ func (sy *Keeper) PrepareForPromotion(ctx context.Context, rule election.Rule, b
 	if err == nil {
 		return nil
 	}
-	if sy.Conf.SyncGuard && before.Synchronous() && (!before.Alone() || !before.PromotedLast(rule.Primary)) {
+
+	// The setting cannot be changed. With the guard, only a primary that was alone before may stay alone.
+	guarded := sy.Conf.SyncGuard && before.Synchronous()
+	wasAloneItself := before.Alone() && before.PromotedLast(rule.Primary)
+	if guarded && !wasAloneItself {
 		return fmt.Errorf("its synchronous_standby_names is empty, expected the other nodes: %w", err)
 	}
 	sy.Log.Warnf("this primary starts without a synchronous standby: %v", err)

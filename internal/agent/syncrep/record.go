@@ -15,29 +15,36 @@ import (
 	"pgsqlms/metadata"
 )
 
-// KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes the setting.
-func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Status, h wal.History) error {
+// KeepRecord brings the record up to date in the monitor of the promoted instance. With a managed list it also changes
+// the setting.
+func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Status, history wal.History) error {
+	// Only the primary that Pacemaker has promoted writes the record. Example: n2 is promoted by hand beside n1. If its
+	// monitor wrote the record, the timeline of n2 would become the cluster's, and n1 would count as replaced.
 	if !sy.Req.RolePromoted() {
 		return nil
 	}
-	present, err := sy.ownRecord(ctx, self, h)
+	present, err := sy.ownRecord(ctx, self, history)
 	if err != nil {
 		return err
 	}
 	if sy.Records.KeepsList() && !sy.staysAsynchronous(ctx, status, present) {
-		return sy.keepList(ctx, self, status, h, present, nil)
+		return sy.keepList(ctx, self, status, history, present, nil)
 	}
+
+	// The administrator sets the list, so the record can only follow it. Until this monitor has run, an election would
+	// not know the new rule, and may miss commits.
 	rule, err := election.RuleFor(status.SynchronousStandbyNames, self, sy.Scores.Last().Nodes, status.Synchronous())
 	if err != nil {
 		return fmt.Errorf("synchronous_standby_names: %w", err)
 	}
-	st := sy.Records.LastSeen()
-	wanted, changed := present.Promoted(self, h, rule), true
-	if present.Describes(self, h) && len(present.Next) == 0 {
-		wanted, changed = present.Update(rule, st.RuleInForceAt, flushed(status.Standbys, h.Parent().End))
+	lastSeen := sy.Records.LastSeen()
+	wanted, changed := present.Promoted(self, history, rule), true
+	if present.Describes(self, history) && len(present.Next) == 0 {
+		wanted, changed = present.Update(rule, lastSeen.RuleInForceAt, flushed(status.Standbys, history.Parent().End))
 	}
 	if identified := sy.Records.Identify(ctx, &wanted); !changed && !identified {
-		if st.RuleInForceAt == 0 {
+		// An earlier monitor has recorded the rule. The older rules go once the standbys have flushed this far.
+		if lastSeen.RuleInForceAt == 0 {
 			sy.Records.SetRuleInForceAt(status.Current.LSN)
 		}
 	} else if err := sy.Records.Write(ctx, present, &wanted, false); err != nil {
@@ -46,7 +53,9 @@ func (sy *Keeper) KeepRecord(ctx context.Context, self string, status query.Stat
 	return sy.Records.PublishAsPrimary(ctx, wanted)
 }
 
-// ownRecord reads the record, and returns an error if that shows a successor of this primary.
+// ownRecord reads the record, and returns an error if the record shows a successor of this primary. Example: n1 is
+// wrongly reported as fenced, and n2 is promoted. n1 joins the cluster again, still as a primary. It must not write its
+// own record over that of n2.
 func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*election.Record, error) {
 	present, err := sy.Records.ReconcileIfChanged(ctx)
 	if err == nil && present.Replaces(self, h) {
@@ -55,10 +64,14 @@ func (sy *Keeper) ownRecord(ctx context.Context, self string, h wal.History) (*e
 	return present, err
 }
 
-// AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was stopped or lost.
+// AfterStop handles the post-stop notification on the primary: commits need no longer wait for a standby that was
+// stopped or lost. A monitor would remove that standby only after stoppedWait, because it cannot know whether a start
+// follows.
 func (sy *Keeper) AfterStop(ctx context.Context) error {
-	n, self := sy.Req.Notify, sy.Req.Node()
-	if !sy.Records.KeepsList() || !slices.Contains(n.Promoted, self) || slices.Contains(n.Demote, self) || slices.Contains(n.Stop, self) {
+	notify, self := sy.Req.Notify, sy.Req.Node()
+	losesRole := slices.Contains(notify.Demote, self) || slices.Contains(notify.Stop, self)
+	staysPrimary := slices.Contains(notify.Promoted, self) && !losesRole
+	if !sy.Records.KeepsList() || !staysPrimary {
 		return nil
 	}
 	if len(sy.stoppedNodes()) == 0 {
@@ -72,18 +85,27 @@ func (sy *Keeper) stoppedNodes() []string {
 	return action.Without(sy.Req.Notify.Stop, sy.Req.Notify.Start...)
 }
 
-// PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other one runs an instance.
+// PromotesWithoutStandby reports whether the list is managed, and a transition promotes this node while no other node
+// runs an instance.
 func PromotesWithoutStandby(r ocf.Request) bool {
 	mode, _ := r.Param(metadata.Sync)
-	t := election.Classify(action.Lists(r.Notify))
-	return mode != "" && t.Candidate != "" && t.Candidate == r.Node() && len(action.Without(t.Voters, t.Candidate)) == 0
+	transition := election.Classify(action.Lists(r.Notify))
+	promotesSelf := transition.Candidate != "" && transition.Candidate == r.Node()
+	return mode != "" && promotesSelf && len(action.Without(transition.Voters, transition.Candidate)) == 0
 }
 
-// AfterPromote empties the list of such a primary, if sync=prefer allows that. Its monitors would, too, but on a slow machine they have
-// too little time for all steps. The virtual IP waits for this notification, and is of no use to a commit before.
+// AfterPromote empties the list of a primary that was promoted without a standby, if sync=prefer allows that. Example:
+// in a cluster of two, n1 is lost and n2 is promoted. The commits of n2 wait for n1 until the list is emptied.
+//
+// The monitors would empty it, too, but on a slow machine they have too little time for all steps. The virtual IP waits
+// for this notification, and is of no use to a commit before.
 func (sy *Keeper) AfterPromote(ctx context.Context) error {
 	failed := sy.Server.PromotedAt().IsZero() // Pacemaker notifies all the same
-	if failed || !sy.Records.KeepsList() || !sy.Conf.MayPrefer() || !sy.Records.Stored().Record.Synchronous() {
+	if failed || !sy.Records.KeepsList() {
+		return nil
+	}
+	mayContinueAlone := sy.Conf.MayPrefer() && sy.Records.Stored().Record.Synchronous()
+	if !mayContinueAlone {
 		return nil
 	}
 	return sy.shortenList(ctx, timing.AnswerShare)
@@ -109,14 +131,17 @@ func (sy *Keeper) shortenList(ctx context.Context, share float64) error {
 	return sy.keepList(ctx, self, status, history, present, sy.stoppedNodes())
 }
 
-// staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does not support
-// it yet. Otherwise the record would show this primary as alone, and no other node could be promoted.
+// staysAsynchronous reports whether replication stays asynchronous although sync is set, because a standby's agent does
+// not support the parameter yet.
+//
+// Example: the administrator sets sync while n2 still has an older agent. The list of n1 stays empty until n2 is
+// upgraded. An empty managed list would be recorded as "n1 is alone", and no other node could be promoted meanwhile.
 func (sy *Keeper) staysAsynchronous(ctx context.Context, status query.Status, record *election.Record) bool {
 	if status.SynchronousStandbyNames != "" || record.Synchronous() {
 		return false
 	}
-	known, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.Conf.SyncOutsiders...))
-	return err != nil || !known
+	allSupport, err := sy.allSupportSync(ctx, action.Without(caughtUp(status), sy.Conf.SyncOutsiders...))
+	return err != nil || !allSupport
 }
 
 // RuleOf returns the rule that a primary's synchronous_standby_names expresses.
@@ -127,8 +152,13 @@ func (sy *Keeper) RuleOf(setting, primary string, nodes, connected []string) (el
 	return election.RuleFor(setting, primary, nodes, connected)
 }
 
-// flushed returns how much of this primary's WAL each standby has flushed. It leaves out a standby that has been sent nothing past
-// begin, the start of the primary's timeline, because its position may be in WAL of its own.
+// flushed returns how much of this primary's WAL each standby has flushed. begin is the start of the primary's
+// timeline.
+//
+// A standby that has been sent nothing past begin is left out, because its position may be in WAL of its own. Example:
+// the timeline of n1 begins at LSN 500, and n1 changes ANY 1 (n2) to ANY 1 (n3) at LSN 600. n3 has diverged, and
+// reports LSN 700 of the old timeline. If that counted, the record would drop the old rule, although n3 lacks the
+// commits that n2 has confirmed.
 func flushed(standbys []query.Standby, begin wal.LSN) map[string]wal.LSN {
 	at := map[string]wal.LSN{}
 	for _, s := range standbys {

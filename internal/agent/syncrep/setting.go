@@ -26,6 +26,8 @@ func (sy *Keeper) setList(ctx context.Context, want election.Rule) error {
 // setSetting changes the setting of this node's instance to a value.
 func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 	conn, err := sy.DB.Connect(ctx)
+
+	// A closed standby accepts no connection, so its setting is changed in postgresql.auto.conf, with a reload.
 	if query.IsStartingUp(err) && sy.Server.Replay.HasEnded(ctx) {
 		return sy.managedList().Change(ctx, sy.DB, value)
 	}
@@ -36,38 +38,59 @@ func (sy *Keeper) setSetting(ctx context.Context, value string) error {
 	return sy.managedList().Change(ctx, conn, value)
 }
 
-// CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so anyway.
+// CheckOverwritten warns if somebody else has changed the setting. A standby then sets it again; a primary does so
+// anyway.
 func (sy *Keeper) CheckOverwritten(status query.Status) {
 	if !sy.Records.KeepsList() {
 		sy.State.Update(func(st *State) { st.ListManaged = server.ManagedValue{} })
 		return
 	}
 	if last := sy.State.Get().ListManaged; !last.Known || last.Value != status.SynchronousStandbyNames {
-		sy.Records.SetRuleInForceAt(0) // commits may have waited for another list since that LSN
+		// Commits may have waited for another list since the noted LSN. Example: n1 has noted LSN 500 under ANY 1 (n2,
+		// n3). n3 alone confirms a commit at LSN 700, and the administrator narrows the list to n2. n2 has flushed up
+		// to LSN 600. By the noted LSN the record would drop the old rule, and n2 could be elected without the commit.
+		sy.Records.SetRuleInForceAt(0)
 	}
 	if sy.managedList().CheckOverwritten(status.SynchronousStandbyNames) {
 		sy.State.Update(func(st *State) { st.ListReady = false })
 	}
 }
 
-// mayChangeList reports whether the agent may change the setting. It may not if start_opts sets it, or if the parameters are invalid.
-// But any standby is better than none: a primary that is alone with invalid parameters manages the list by the defaults from then on.
+// mayChangeList reports whether the agent may change the setting. It may not if start_opts sets it, or if the
+// parameters are invalid. Example: sync_standbys asks for two standbys, and the administrator mistypes a new value. By
+// the defaults, commits would wait for only one.
 func (sy *Keeper) mayChangeList(ctx context.Context, have election.Rule) bool {
-	sy.State.Update(func(st *State) { st.ListByDefault = sy.Conf.ListUnknown() && (st.ListByDefault || have.IsAlone()) })
-	return (!sy.Conf.ListUnknown() || sy.State.Get().ListByDefault) && !sy.stillFixed(ctx)
+	// Any standby is better than none, so a primary that is alone with invalid parameters manages the list by the
+	// defaults from then on. Otherwise n1 would stay alone when n2 returns.
+	sy.State.Update(func(st *State) {
+		isOrWasAlone := st.ListByDefault || have.IsAlone()
+		st.ListByDefault = sy.Conf.ListUnknown() && isOrWasAlone
+	})
+	knowsWhatToSet := !sy.Conf.ListUnknown() || sy.State.Get().ListByDefault
+	return knowsWhatToSet && !sy.stillFixed(ctx)
 }
 
-// needsReorder reports whether a setting with the right standbys has another method or order than sync_standbys asks for.
+// needsReorder reports whether a setting with the right standbys has another method or order than sync_standbys asks
+// for.
 func (sy *Keeper) needsReorder(setting string, want election.Rule) bool {
 	found, _ := election.ParseSyncSpec(setting) // the caller has parsed it already
-	matters := sy.Conf.SyncSpec.IsSet() || found.Priority && len(want.Of) > 1
-	return matters && sy.State.Get().ListOlderAgentSince.IsZero() && len(want.Of) > 0 && setting != sy.Conf.SyncSpec.Setting(want)
+	ranksStandbys := found.Priority && len(want.Of) > 1
+	orderMatters := sy.Conf.SyncSpec.IsSet() || ranksStandbys
+	if !orderMatters || len(want.Of) == 0 {
+		return false
+	}
+	noOlderAgent := sy.State.Get().ListOlderAgentSince.IsZero() // see allSupportSync
+	return noOlderAgent && setting != sy.Conf.SyncSpec.Setting(want)
 }
 
 // stillFixed reports whether start_opts overrides the setting. PostgreSQL is asked only after a change has failed.
 func (sy *Keeper) stillFixed(ctx context.Context) bool {
 	st := sy.State.Get()
-	return system.Within(sy.Host, st.ListFixedAt, fixedPause) || (st.ListChanging || !st.ListFixedAt.IsZero()) && sy.isListFixed(ctx)
+	if system.Within(sy.Host, st.ListFixedAt, fixedPause) {
+		return true
+	}
+	mayBeFixed := st.ListChanging || !st.ListFixedAt.IsZero()
+	return mayBeFixed && sy.isListFixed(ctx)
 }
 
 // isListFixed asks PostgreSQL whether the setting is on its command line, which overrides whatever the agent sets.
@@ -80,7 +103,9 @@ func (sy *Keeper) isListFixed(ctx context.Context) bool {
 		sy.State.Update(func(st *State) { st.ListFixedAt = time.Time{} })
 		return false
 	}
-	// The value that had no effect would come into force at a start without the option, and the record would not have its rule.
+	// The value that had no effect is replaced by the value in force. Example: start_opts sets ANY 1 (n2), and the
+	// agent has written ANY 1 (n2, n3) in vain. That value would come into force at a start without the option, and the
+	// record would not have its rule.
 	if sy.setSetting(ctx, found.Settings[ListSetting]) != nil {
 		return false
 	}

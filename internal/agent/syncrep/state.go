@@ -11,10 +11,10 @@ import (
 type State struct {
 	// On a standby: its own setting is ready for a promotion, and it has published keeps-list.
 	ListReady    bool   `json:"listReady,omitempty"`
-	ListReadyFor string `json:"listWish,omitempty"` // action.Config.WantedList and the excluded nodes at that time
+	ListReadyFor string `json:"listWish,omitempty"` // action.Config.WantedList and the excluded nodes then
 
-	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when each
-	// standby has been stopped or far behind.
+	// On a primary: when it last asked Pacemaker for the nodes, the standbys and the list at that time, and since when
+	// each standby has been stopped or far behind.
 	ListCheckedAt time.Time            `json:"listLooked,omitzero"`
 	ListInputs    string               `json:"listSeen,omitempty"`
 	ListAwaySince map[string]time.Time `json:"listStopped,omitempty"`
@@ -38,8 +38,9 @@ type State struct {
 	ListOlderAgentSince  time.Time `json:"listUntold,omitzero"`
 	ListOlderAgentLogged bool      `json:"listUntoldSaid,omitempty"`
 
-	ListAwaitedSince time.Time `json:"listAwaited,omitzero"` // when the wait for confirmations began, or was last warned about
-	ListProbedAt     time.Time `json:"listProbed,omitzero"`  // when stopped instances were last probed for that
+	// When the wait for confirmations began or was last warned about, and when stopped instances were last probed.
+	ListAwaitedSince time.Time `json:"listAwaited,omitzero"`
+	ListProbedAt     time.Time `json:"listProbed,omitzero"`
 
 	// When keepMajority has last asked the cluster, and whether it has found an obstacle.
 	MajorityCheckedAt time.Time `json:"majorityChecked,omitzero"`
@@ -47,14 +48,15 @@ type State struct {
 
 	Outranked bool `json:"outranked,omitempty"` // see OutrankLostPrimary
 
-	// KnowsLastPromotion means that no node can have been promoted without this one knowing; see RecordForElection.
+	// KnowsLastPromotion means that no node can have been promoted without this node knowing; see RecordForElection.
 	KnowsLastPromotion bool `json:"inTouch,omitempty"`
 }
 
 // KeptByStart returns the part of the state that is still valid after a start, a stop or a promotion.
 func (s State) KeptByStart() State { return State{KnowsLastPromotion: s.KnowsLastPromotion} }
 
-// KeptByStop returns what is still valid after the instance was down. noOtherPrimary means that no other node was promoted then.
+// KeptByStop returns what is still valid after the instance was down. noOtherPrimary means that no other node was
+// promoted then.
 func (s State) KeptByStop(noOtherPrimary bool) State {
 	return State{KnowsLastPromotion: s.KnowsLastPromotion && noOtherPrimary}
 }

@@ -18,29 +18,33 @@ const (
 	// maxJoinLag is how many bytes a standby may still have to flush when commits begin to wait for it.
 	maxJoinLag = 16 << 20
 
-	// stoppedWait is how long a standby must be stopped before a monitor removes it from the list, because most are started again.
-	// The notification after a stop knows whether that will happen.
+	// stoppedWait is how long a standby must be stopped before a monitor removes it from the list, because most are
+	// started again. The notification after a stop knows whether that will happen.
 	stoppedWait = 3 * time.Second
 
-	// behindWait is how long a standby must be far behind before sync=prefer lets commits go on without it. Most catch up sooner, and
-	// a primary without a synchronous standby cannot be replaced.
+	// behindWait is how long a standby must be far behind before sync=prefer lets commits continue without it. Most
+	// catch up sooner, and a primary without a synchronous standby cannot be replaced.
 	behindWait = 15 * time.Second
 
-	// steadyInterval is the time between two queries to Pacemaker while the standbys that stream match the list, because one that
-	// has lost power may still look connected. changedInterval is the same while they do not match.
+	// steadyInterval is the time between two queries to Pacemaker while the standbys that stream match the list,
+	// because a standby that has lost power may still look connected. changedInterval is the same while they do not
+	// match.
 	steadyInterval  = 15 * time.Second
 	changedInterval = 2 * time.Second
 
 	// fixedPause is how long the setting is left alone after it was found in start_opts. Only a restart changes that.
 	fixedPause = 10 * time.Minute
 
-	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about it.
+	// olderAgentWait is how long a standby may stream without the attribute keeps-list before the primary warns about
+	// it.
 	olderAgentWait = 30 * time.Second
 
-	// probeInterval is the time between two probes of a stopped instance whose confirmation is missing. Each costs a transition.
+	// probeInterval is the time between two probes of a stopped instance whose confirmation is missing. Each costs a
+	// transition.
 	probeInterval = 10 * time.Second
 
-	// confirmationWait is how long the primary waits for confirmations before it warns, and the time between two warnings.
+	// confirmationWait is how long the primary waits for confirmations before it warns, and the time between two
+	// warnings.
 	confirmationWait = 30 * time.Second
 )
 

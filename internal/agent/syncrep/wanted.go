@@ -14,41 +14,56 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby has just been
-// stopped and will not be started again.
+// wantedRule returns the rule that commits should wait by, given the rule in force. stopped are the nodes whose standby
+// has just been stopped and will not be started again.
 func (sy *Keeper) wantedRule(
-	ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule, stopped []string,
+	ctx context.Context, self string, status query.Status, record *election.Record, have election.Rule,
+	stopped []string,
 ) (election.Rule, error) {
 	st := sy.State.Get()
 	ready, excluded := sy.confirming(status), sy.excluded(ctx)
-	seen := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") + sy.Conf.SyncStandbys + strings.Join(excluded, " ")
+
+	// 1. A question to Pacemaker starts a process. So the rule in force stays for a while if nothing has changed.
+	inputs := strings.Join(ready, " ") + " / " + strings.Join(have.Of, " ") +
+		sy.Conf.SyncStandbys + strings.Join(excluded, " ")
 	listed, pause := have.Listed(), changedInterval
 	specified := sy.Conf.SyncSpec.Rule(self, action.Without(ready, excluded...)).Of
-	if len(specified) == len(listed) && !slices.ContainsFunc(specified, func(n string) bool { return !slices.Contains(listed, n) }) {
+	isUnlisted := func(node string) bool { return !slices.Contains(listed, node) }
+	if len(specified) == len(listed) && !slices.ContainsFunc(specified, isUnlisted) {
 		pause = steadyInterval
 	}
-	if len(stopped) == 0 && st.ListInputs == seen && system.Within(sy.Host, st.ListCheckedAt, pause) {
+	if len(stopped) == 0 && st.ListInputs == inputs && system.Within(sy.Host, st.ListCheckedAt, pause) {
 		return have, nil
 	}
-	c, err := sy.standbySet(ctx, self, status, have, stopped)
+
+	// 2. Find out which standbys stream, and which are away.
+	set, err := sy.standbySet(ctx, self, status, have, stopped)
 	if err != nil {
 		return have, err
 	}
-	sy.State.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = seen, sy.Host.Now() })
-	known, err := sy.allSupportSync(ctx, c.Streams)
-	if err != nil || !known {
+	sy.State.Update(func(st *State) { st.ListInputs, st.ListCheckedAt = inputs, sy.Host.Now() })
+	allSupport, err := sy.allSupportSync(ctx, set.Streams)
+	if err != nil || !allSupport {
 		return have, err
 	}
-	sy.addOutsiders(ctx, &c, status, ready)
-	c.IsAlone, c.Excluded = have.IsAlone() && record.Alone(), excluded
-	want := c.Rule()
-	if !have.Same(want) { // if this action is interrupted, the next one must not revert the record
+	sy.addOutsiders(ctx, &set, status, ready)
+	set.IsAlone, set.Excluded = have.IsAlone() && record.Alone(), excluded
+
+	// 3. Let package election choose.
+	want := set.Rule()
+	if !have.Same(want) {
+		// The next action must choose again. Example: n1 records a looser rule, and waits for confirmations. If the
+		// next monitor found the same inputs, it would take the rule in force for the wanted rule, and revert the
+		// record.
 		sy.State.Update(func(st *State) { st.ListInputs, st.ListChosenAt = "", status.Current.LSN })
 	}
 	return want, nil
 }
 
 // caughtUp returns the standbys that stream and have flushed nearly everything.
+//
+// Only these standbys may join the list. Example: n1 is alone, and n2 returns gigabytes behind. If n2 were listed at
+// once, every commit would wait until n2 has caught up.
 func caughtUp(status query.Status) (names []string) {
 	for _, s := range status.Standbys {
 		if streamsNear(s, status.Current.LSN) && !slices.Contains(names, s.ApplicationName) {
@@ -58,24 +73,27 @@ func caughtUp(status query.Status) (names []string) {
 	return names
 }
 
-// streamsNear reports whether a standby streams, and has flushed nearly all WAL up to an LSN. In state catchup it acknowledges no
-// commit, whatever it has flushed (SyncRepReleaseWaiters in PostgreSQL's syncrep.c).
+// streamsNear reports whether a standby streams, and has flushed nearly all WAL up to an LSN. In state catchup it
+// acknowledges no commit, whatever it has flushed (SyncRepReleaseWaiters in PostgreSQL's syncrep.c).
 func streamsNear(s query.Standby, at wal.LSN) bool {
 	return s.State == "streaming" && s.Flush != nil && *s.Flush+maxJoinLag >= at
 }
 
-// isFarBehind reports whether a node's standby is connected, and has yet to catch up. For a listed one only the WAL from before the
-// list counts. Later commits have waited for that list, so a burst of writes slows the clients down, and changes nothing.
+// isFarBehind reports whether a node's standby is connected, and has yet to catch up.
 func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node string) (behind bool) {
 	goal := status.Current.LSN
+
+	// For a listed standby, only the WAL from before the choice of the list counts. Example: n1 needs 1 of n2, and a
+	// bulk load leaves n2 far behind. If n2 counted as away, n1 would continue alone, and nothing would slow the
+	// writers down any more. A standby joins within maxJoinLag of that LSN, so it does not join and leave in turn.
 	if have.WaitsFor(node) {
 		goal = sy.State.Get().ListChosenAt
 	}
-	for _, s := range status.Standbys {
-		if s.ApplicationName != node || !s.Receives() {
+	for _, standby := range status.Standbys {
+		if standby.ApplicationName != node || !standby.Receives() {
 			continue
 		}
-		if streamsNear(s, goal) {
+		if streamsNear(standby, goal) {
 			return false
 		}
 		behind = true
@@ -83,46 +101,53 @@ func (sy *Keeper) isFarBehind(status query.Status, have election.Rule, node stri
 	return behind
 }
 
-// standbySet asks Pacemaker for the state of the other nodes.
+// standbySet asks Pacemaker for the state of the other nodes. A node that neither streams nor is away keeps its place,
+// in the list or outside of it.
 func (sy *Keeper) standbySet(
 	ctx context.Context, self string, status query.Status, have election.Rule, stopped []string,
-) (c election.StandbySet, err error) {
-	s, err := sy.CRM.State(ctx)
+) (set election.StandbySet, err error) {
+	cluster, err := sy.CRM.State(ctx)
 	if err != nil {
-		return c, err
+		return set, err
 	}
-	c = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: sy.Conf.MayPrefer()}
+	set = election.StandbySet{Primary: self, Listed: have.Listed(), Spec: sy.Conf.SyncSpec, Prefer: sy.Conf.MayPrefer()}
 	ready, before, since := sy.confirming(status), sy.State.Get().ListAwaySince, map[string]time.Time{}
 	hasLasted := func(node string, wait time.Duration) bool {
 		since[node] = sy.since(before[node], true)
 		return !system.Within(sy.Host, since[node], wait)
 	}
-	for _, node := range sy.standbyNodes(s, self, c.Listed...) {
-		c.Others = append(c.Others, node.Name)
+	for _, node := range sy.standbyNodes(cluster, self, set.Listed...) {
+		set.Others = append(set.Others, node.Name)
 		away := false
 		switch {
 		case !node.IsKnown():
-			left := s.HasLeft(sy.Req.Instance, node.Name) && !slices.Contains(ready, node.Name)
+			// A node that awaits its fencing may still run, and is not away. A node on which only Corosync runs is
+			// shown as pending, too, and is away unless its standby streams.
+			left := cluster.HasLeft(sy.Req.Instance, node.Name) && !slices.Contains(ready, node.Name)
 			away = left && hasLasted(node.Name, stoppedWait)
-		case !node.Online, sy.awaitsClone(s, node.Name):
+		case !node.Online, sy.awaitsClone(cluster, node.Name):
 			away = true
-		case s.IsStopped(sy.Req.Instance, node.Name):
+		case cluster.IsStopped(sy.Req.Instance, node.Name):
+			// Example: with sync=prefer, n1 needs 1 of n2, and n2 is restarted. If n2 left the list at once, n1 would
+			// be alone, and no failover would be possible until n2 has caught up.
 			away = hasLasted(node.Name, stoppedWait) || slices.Contains(stopped, node.Name)
 		case slices.Contains(ready, node.Name):
-			c.Streams = append(c.Streams, node.Name)
-		case c.Prefer && sy.isFarBehind(status, have, node.Name):
+			set.Streams = append(set.Streams, node.Name)
+		case set.Prefer && sy.isFarBehind(status, have, node.Name):
 			away = hasLasted(node.Name, behindWait)
 		}
 		if away {
-			c.Away = append(c.Away, node.Name)
+			set.Away = append(set.Away, node.Name)
 		}
 	}
 	sy.State.Update(func(st *State) { st.ListAwaySince = since })
-	c.Away = append(c.Away, sy.cascading(ctx, have, c.Streams)...)
-	c.Away = append(c.Away, sy.unableToStream(ctx, c)...)
-	// Only a valid value of sync lets commits wait for fewer standbys.
-	c.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, s)
-	return c, nil
+	set.Away = append(set.Away, sy.cascading(ctx, have, set.Streams)...)
+	set.Away = append(set.Away, sy.unableToStream(ctx, set)...)
+
+	// Only a valid value of sync lets commits wait for fewer standbys. Example: the administrator mistypes sync=strict,
+	// and n2 and n3 are stopped. An invalid value may stand for prefer, but n1 must not continue alone.
+	set.AwayNodesWillKnow = !sy.Conf.SyncUnknown() && sy.awayNodesWillKnow(ctx, cluster)
+	return set, nil
 }
 
 // awaitsClone reports whether adopt keeps a node's instance stopped, so that no commit needs to wait for its restart.
@@ -130,13 +155,15 @@ func (sy *Keeper) awaitsClone(s crm.State, node string) bool {
 	return s.HasOldData(node) && sy.Peers.IsBanned(s, node) && s.IsStopped(sy.Req.Instance, node)
 }
 
-// standbyNodes returns the other nodes that may run an instance, without those that exist only for the quorum. A listed node counts
-// even while a constraint bans PostgreSQL from it, as during a rejoin.
-func (sy *Keeper) standbyNodes(s crm.State, self string, listed ...string) []crm.Node {
-	others := slices.DeleteFunc(slices.Clone(s.Nodes), func(n crm.Node) bool { return n.Name == self || n.Remote || sy.onlyVotes(n.Name) })
+// standbyNodes returns the other nodes that may run an instance, without the nodes that exist only for the quorum. A
+// listed node counts even while a constraint bans PostgreSQL from it, as during a rejoin.
+func (sy *Keeper) standbyNodes(cluster crm.State, self string, listed ...string) []crm.Node {
+	others := slices.DeleteFunc(slices.Clone(cluster.Nodes), func(n crm.Node) bool {
+		return n.Name == self || n.Remote || sy.onlyVotes(n.Name)
+	})
 	allowed := slices.DeleteFunc(slices.Clone(others), func(n crm.Node) bool {
-		_, runs := s.On(sy.Req.Instance, n.Name)
-		return sy.Peers.IsBanned(s, n.Name) && !runs && !slices.Contains(listed, n.Name)
+		_, runs := cluster.On(sy.Req.Instance, n.Name)
+		return sy.Peers.IsBanned(cluster, n.Name) && !runs && !slices.Contains(listed, n.Name)
 	})
 	if len(allowed) < sy.Conf.SyncSpec.Need { // a ban does not lower the number in sync_standbys
 		return others
@@ -144,36 +171,48 @@ func (sy *Keeper) standbyNodes(s crm.State, self string, listed ...string) []crm
 	return allowed
 }
 
-// awayNodesWillKnow reports whether an absent node can neither keep running, nor get a quorum without a node that is online now.
-// Otherwise it could act on its own, older copy of the record.
-func (sy *Keeper) awayNodesWillKnow(ctx context.Context, s crm.State) bool {
-	if !s.Fencing || !s.Settled() {
+// awayNodesWillKnow reports whether an absent node can neither keep running, nor get a quorum without a node that is
+// online now. Otherwise the absent node could act on its own, older copy of the record.
+func (sy *Keeper) awayNodesWillKnow(ctx context.Context, cluster crm.State) bool {
+	// Example: n1 is cut off from n2 and n3, which are not fenced. If n1 continued alone, it would acknowledge commits
+	// while n2 and n3 elect a primary by the old rule.
+	if !cluster.Fencing || !cluster.Settled() {
 		return false
 	}
 	online, staying, onlyCorosync := 0, 0, false
-	for _, n := range s.Nodes {
-		if !n.Online || n.Remote {
+	for _, node := range cluster.Nodes {
+		if !node.Online || node.Remote {
 			continue
 		}
 		online++
-		if s.HasLeft(sy.Req.Instance, n.Name) {
+		if cluster.HasLeft(sy.Req.Instance, node.Name) {
 			onlyCorosync = true
-		} else if !n.Shutdown {
+		} else if !node.Shutdown {
 			staying++
 		}
 	}
-	if onlyCorosync { // such a node keeps its quorum, so wait_for_all does not hold it back
-		return staying*2 > s.Members()
+
+	// A node on which only Corosync runs keeps its quorum, so wait_for_all does not hold it back. The nodes that keep
+	// running Pacemaker must be a majority. Example: Pacemaker is stopped on n2 and n3. n1 could record that it is
+	// alone, but could not act on that: see CheckAllCopies. If n1 were then lost, the election might wait for n1 in
+	// vain.
+	if onlyCorosync {
+		return staying*2 > cluster.Members()
 	}
-	if online*2 > s.Members() {
+
+	// Every later quorum includes a node of this majority.
+	if online*2 > cluster.Members() {
 		return true
 	}
-	q, err := sy.CRM.Quorum(ctx)
-	return err == nil && q.Has(crm.FlagWaitForAll)
+
+	// Example: in a cluster of two, n2 is off, and n1 continues alone and is lost. Only wait_for_all keeps n2 from
+	// getting a quorum by itself when it boots.
+	quorum, err := sy.CRM.Quorum(ctx)
+	return err == nil && quorum.Has(crm.FlagWaitForAll)
 }
 
-// allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until they do: an
-// older agent that is promoted would leave the setting to the administrator.
+// allSupportSync reports whether the agents on these nodes support the parameter sync. The list stays as it is until
+// they do: an older agent that is promoted would leave the setting to the administrator.
 func (sy *Keeper) allSupportSync(ctx context.Context, nodes []string) (bool, error) {
 	published, err := sy.CRM.PrivateOfAll(ctx, sy.Req.Attribute(attrKeepsList))
 	if err != nil {
