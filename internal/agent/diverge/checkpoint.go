@@ -15,18 +15,27 @@ import (
 	"pgsqlms/metadata"
 )
 
-// pg_rewind needs a source that has completed a checkpoint on its timeline. PostgreSQL spreads that one over minutes, and the role in
-// primary_conninfo may lack the right to hasten it. So a rejoin asks the primary's agent, by a private attribute. The agent does not
-// hasten it unasked: a checkpoint costs I/O while the clients return, and removes WAL that an absent standby may need.
+// pg_rewind needs a source that has completed a checkpoint on its timeline. PostgreSQL spreads the checkpoint after a
+// promotion over minutes. The role in primary_conninfo may lack the right to hasten it: before PostgreSQL 15 only a
+// superuser may, and later only a role with pg_checkpoint. So a rejoin asks the primary's agent, by the private
+// attribute "checkpoint". The attribute names one timeline, so a request that is left over does no harm.
+//
+// The agent does not hasten the checkpoint after every promotion. It would compete for I/O with the returning clients,
+// and remove WAL that an absent standby may need.
 
-// checkpointDelay is the time from a promotion, or a look that has failed, to the next look for such a request. Otherwise each
-// monitor looks.
+// checkpointDelay is the time from a promotion, or from a check that has failed, to the next check for a request.
+// Otherwise each monitor checks, until the first checkpoint is complete.
 const checkpointDelay = 2 * time.Second
 
-// askForCheckpoint makes the request for a repair that has just been started, so that the primary answers it while the repair is
-// planned. That plan may be to wait for an absent standby, so without slots to keep its WAL the request is left to the repair.
+// askForCheckpoint makes the request for a repair that has just been started, so that the primary answers it while the
+// repair is planned.
+//
+// Without slots the request is left to the repair, whose plan may be to wait for an absent standby. Example: n2 is the
+// new primary, n1 has diverged, and n3 is off. The checkpoint could remove WAL that n3 needs, and n3 would need a
+// repair, too.
 func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
-	if j.Conf.Repair == metadata.RepairOff || !j.Conf.Slots || j.Req.Node() == "" || record == nil {
+	repairs := j.Conf.Repair != metadata.RepairOff && j.Req.Node() != "" // an action that is run by hand has no node
+	if !repairs || !j.Conf.Slots || record == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
@@ -35,13 +44,14 @@ func (j *Judge) askForCheckpoint(ctx context.Context, record *election.Record) {
 	if found, err := j.DB.Settings(ctx, limit); err != nil || !query.SlotsBounded(found[limit]) {
 		return
 	}
-	if err := j.CRM.SetPrivate(ctx, j.Req.Node(), crm.CheckpointAttribute(j.Req.Instance), record.History.Timeline.String()); err != nil {
+	attribute := crm.CheckpointAttribute(j.Req.Instance)
+	if err := j.CRM.SetPrivate(ctx, j.Req.Node(), attribute, record.History.Timeline.String()); err != nil {
 		j.Log.Debugf("the request for the primary's checkpoint is left to the repair: %v", err)
 	}
 }
 
-// HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does not wait for
-// the checkpoint, and costs nothing after it.
+// HastenCheckpoint has a primary complete its first checkpoint on timeline t at once, if a rejoin waits for it. It does
+// not wait for the checkpoint, and costs nothing after it.
 func (j *Judge) HastenCheckpoint(ctx context.Context, t wal.Timeline) {
 	st := j.State.Get()
 	if st.CheckpointedOn == t || system.Within(j.Host, st.CheckpointFailedAt, checkpointDelay) ||

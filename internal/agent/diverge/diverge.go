@@ -29,9 +29,10 @@ type Judge struct {
 
 // State is the time of the last repair, and what is known of a primary's first checkpoint.
 type State struct {
-	RepairBegun time.Time `json:"repairBegun,omitzero"` // when a process was last started to repair a lost standby
+	RepairBegun time.Time `json:"repairBegun,omitzero"` // when RepairLost last started a repair
 
-	// The timeline on which a checkpoint is complete or requested, and when a look for it last failed; see HastenCheckpoint.
+	// The timeline on which a checkpoint is complete or requested, and when the check for it last failed; see
+	// HastenCheckpoint.
 	CheckpointedOn     wal.Timeline `json:"checkpointedOn,omitempty"`
 	CheckpointFailedAt time.Time    `json:"checkpointLooked,omitzero"`
 }

@@ -12,67 +12,74 @@ import (
 )
 
 const (
-	// recordTimeoutAtStart bounds reading the record before a start. It exceeds a monitor's timeout, because a node that has
-	// just booted is busy.
+	// recordTimeoutAtStart bounds reading the record before a start. It exceeds a monitor's timeout, because a node
+	// that has just booted is busy.
 	recordTimeoutAtStart = 4500 * time.Millisecond
 
 	// forkTimeout bounds reading the WAL at a switch point.
 	forkTimeout = 750 * time.Millisecond
 )
 
-// decide adds to f the facts that Verdict asks for, one at a time, and returns the final verdict.
-func (j *Judge) decide(ctx context.Context, o Occasion, f *Facts) Result {
+// decide adds to facts what Verdict asks for, one fact at a time, and returns the final verdict. Each fact costs a
+// call, so a healthy standby pays only for the first check that decides.
+func (j *Judge) decide(ctx context.Context, occasion Occasion, facts *Facts) Result {
 	var deadline time.Time // of the question to the primary, if the record has to be read within it, too
 	for {
-		switch v := Verdict(o, *f); v.Need {
+		switch result := Verdict(occasion, *facts); result.Need {
 		case NeedNothing:
-			return v
+			return result
 		case NeedLocal:
-			local := j.readLocal(ctx, o)
-			f.Local = &local
+			local := j.readLocal(ctx, occasion)
+			facts.Local = &local
 		case NeedAnswer:
-			if o != BeforeStart && o != Halted {
+			if occasion != BeforeStart && occasion != Halted {
 				deadline = time.Now().Add(timing.StandbyQueryTimeout)
 			}
-			answer := j.askPrimary(ctx, o, f.Local)
-			f.Answer = &answer
+			answer := j.askPrimary(ctx, occasion, facts.Local)
+			facts.Answer = &answer
 		case NeedRecord:
 			record := j.readRecord(ctx, deadline)
-			f.Record = &record
+			facts.Record = &record
 		case NeedStored:
 			stored := j.Records.StoredIfComplete()
-			f.Stored = &stored
+			facts.Stored = &stored
 		}
 	}
 }
 
 // askPrimary asks the server in primary_conninfo. Before a start it presents the WAL on the disk, which local has.
-func (j *Judge) askPrimary(ctx context.Context, o Occasion, local *Local) (a Answer) {
-	if o == Halted {
+func (j *Judge) askPrimary(ctx context.Context, occasion Occasion, local *Local) (answer Answer) {
+	if occasion == Halted {
 		return AskPatiently(ctx, timing.StandbyQueryTimeout, j.DB.AskPrimaryOrUseFiles)
 	}
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	if o == BeforeStart {
-		a.Upstream, a.Err = j.DB.AskPrimaryOffline(ctx, local.LocalWAL)
-	} else if a.Upstream, a.Err = j.Server.AskPrimary(ctx); a.Err != nil {
-		j.Log.Infof("the primary cannot be asked whether this standby may follow: %v", a.Err)
+	if occasion == BeforeStart {
+		answer.Upstream, answer.Err = j.DB.AskPrimaryOffline(ctx, local.LocalWAL)
+	} else if answer.Upstream, answer.Err = j.Server.AskPrimary(ctx); answer.Err != nil {
+		j.Log.Infof("the primary cannot be asked whether this standby may follow: %v", answer.Err)
 	}
-	return a
+	return answer
 }
 
-// AskPatiently asks the primary for a standby that may not stream until there is an answer. If either server is too slow for the timeout,
-// it asks again with a share of the monitor's time. An absent primary gets no more time, because a failover waits for this monitor.
-func AskPatiently(ctx context.Context, timeout time.Duration, ask func(context.Context) (remote.Upstream, error)) (a Answer) {
+// AskPatiently asks the primary on behalf of a standby that may not stream until there is an answer. If either server
+// is too slow for the timeout, it asks again with a share of the monitor's time. Otherwise a standby on a slow machine
+// would never get the answer, and never stream.
+//
+// If no server has accepted the connection, there is no second attempt. Example: n1 has lost power while the monitor of
+// n2 asks it. Pacemaker waits for that monitor before it begins the failover.
+func AskPatiently(
+	ctx context.Context, timeout time.Duration, ask func(context.Context) (remote.Upstream, error),
+) (answer Answer) {
 	short, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if a.Upstream, a.Err = ask(short); !remote.WasTooSlow(short, a.Upstream, a.Err) {
-		return a
+	if answer.Upstream, answer.Err = ask(short); !remote.WasTooSlow(short, answer.Upstream, answer.Err) {
+		return answer
 	}
 	long, cancel := timing.ForSlowStep(ctx, timing.MonitorShare)
 	defer cancel()
-	a.Upstream, a.Err = ask(long)
-	return a
+	answer.Upstream, answer.Err = ask(long)
+	return answer
 }
 
 // readRecord reads the record that is to confirm the primary's answer. The deadline may be zero.
@@ -84,7 +91,8 @@ func (j *Judge) readRecord(ctx context.Context, deadline time.Time) RecordRead {
 	}
 	record, err := j.Records.ReconcileBriefly(ctx)
 	if err != nil {
-		j.Log.Warnf("it is not known whether this standby can follow the primary, as the promotion record cannot be read: %v", err)
+		j.Log.Warnf("it is not known whether this standby can follow the primary, "+
+			"as the promotion record cannot be read: %v", err)
 	}
 	return RecordRead{Record: record, Err: err}
 }
@@ -102,18 +110,20 @@ func (j *Judge) readLocal(ctx context.Context, o Occasion) Local {
 }
 
 // readFilesAtStart reads the WAL on the disk even if there is no record, because the primary can be asked instead.
-func (j *Judge) readFilesAtStart(ctx context.Context, o Occasion) Local {
-	held, h, err := j.Server.WALPositionOnDisk(ctx)
+func (j *Judge) readFilesAtStart(ctx context.Context, occasion Occasion) Local {
+	onDisk, history, err := j.Server.WALPositionOnDisk(ctx)
 	if err != nil {
 		return Local{}
 	}
 	wait, cancel := context.WithTimeout(ctx, recordTimeoutAtStart)
 	defer cancel()
 	record, err := j.Records.Reconcile(wait)
-	if err != nil && o == BeforeStart {
-		j.Log.Warnf("the primary is asked whether this node can follow it, as the promotion record cannot be read: %v", err)
+	if err != nil && occasion == BeforeStart {
+		j.Log.Warnf("the primary is asked whether this node can follow it, "+
+			"as the promotion record cannot be read: %v", err)
 	}
-	return Local{Known: true, LocalWAL: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+	end := j.endPastFork(ctx, record, history, onDisk)
+	return Local{Known: true, LocalWAL: onDisk, History: history, End: end, Record: record}
 }
 
 // readFiles reads the WAL on the disk, if there is a record to compare it with.
@@ -124,11 +134,12 @@ func (j *Judge) readFiles(ctx context.Context) Local {
 	}
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
-	held, h, err := j.Server.WALPositionOnDisk(wait)
+	onDisk, history, err := j.Server.WALPositionOnDisk(wait)
 	if err != nil {
 		return Local{}
 	}
-	return Local{Known: true, LocalWAL: held, History: h, End: j.endPastFork(ctx, record, h, held), Record: record}
+	end := j.endPastFork(ctx, record, history, onDisk)
+	return Local{Known: true, LocalWAL: onDisk, History: history, End: end, Record: record}
 }
 
 // readReplayed asks the standby for its replay position, if there is a record to compare it with.
@@ -139,36 +150,48 @@ func (j *Judge) readReplayed(ctx context.Context) Local {
 	if err != nil || record == nil {
 		return Local{}
 	}
-	var h wal.History
-	held, err := j.Server.WALPosition(ctx)
+	var history wal.History
+	position, err := j.Server.WALPosition(ctx)
 	if err == nil {
-		h, err = j.Server.History(held.Replayed.Timeline)
+		history, err = j.Server.History(position.Replayed.Timeline)
 	}
 	if err != nil {
 		j.Log.Infof("this standby cannot tell whether it is on the cluster's timelines: %v", err)
 		return Local{}
 	}
-	return Local{Known: true, LocalWAL: held, History: h, End: held.Replayed, Record: record}
+	return Local{Known: true, LocalWAL: position, History: history, End: position.Replayed, Record: record}
 }
 
-// endPastFork returns the end of the local WAL, as far as it matters. It reads once more at the point where the record's history, or the
-// promotion that has begun, leaves the local timeline. The WAL may have been too long to be read in time. It may also continue after
-// damage: streaming would repair that, and PostgreSQL would then replay the rest.
-func (j *Judge) endPastFork(ctx context.Context, record *election.Record, h wal.History, held datadir.WALPosition) wal.Position {
+// endPastFork returns the end of the local WAL, as far as it matters. It reads once more at the point where the
+// record's history, or the promotion that has begun, leaves the local timeline.
+//
+// Example: n2 has left the timeline of n1 at LSN 200, and the WAL of n1 continues up to LSN 300. The first reading
+// stops at LSN 100, because the WAL is too long to be read in time, or is damaged there. So n1 seems able to follow n2.
+// Streaming would repair the damage, and PostgreSQL would then replay the diverged rest.
+func (j *Judge) endPastFork(
+	ctx context.Context, record *election.Record, history wal.History, onDisk datadir.WALPosition,
+) wal.Position {
 	if record == nil {
-		return held.End
+		return onDisk.End
 	}
-	theirs := record.LatestHistory()
-	fork, found := wal.Fork(theirs, h)
-	if !found || fork.Timeline == theirs.Timeline || fork.LSN < held.End.LSN || held.Read && fork.LSN == held.End.LSN {
-		return held.End
+	clusterHistory := record.LatestHistory()
+	fork, found := wal.Fork(clusterHistory, history)
+	hasSwitchPoint := found && fork.Timeline != clusterHistory.Timeline
+	endsPastFork := fork.LSN < onDisk.End.LSN
+	endsAtFork := onDisk.Read && fork.LSN == onDisk.End.LSN
+	if !hasSwitchPoint || endsPastFork || endsAtFork {
+		return onDisk.End
 	}
 	ctx, cancel := context.WithTimeout(ctx, forkTimeout)
 	defer cancel()
-	end := j.DB.EndAfter(ctx, fork, theirs)
-	begun := len(record.Next) > 0 && fork.Timeline == theirs.Parent().Timeline && end.Timeline != fork.Timeline // its number is unknown
-	if end == fork || begun {
-		return held.End
+	end := j.DB.EndAfter(ctx, fork, clusterHistory)
+
+	// The record does not know which timeline an unfinished promotion has begun. Example: n2 is promoted at LSN 200,
+	// and n3 streams the new timeline up to LSN 300 before the record shows its number. That WAL is no divergence.
+	leftByAttempt := len(record.Next) > 0 && fork.Timeline == clusterHistory.Parent().Timeline
+	mayFollowAttempt := leftByAttempt && end.Timeline != fork.Timeline
+	if end == fork || mayFollowAttempt {
+		return onDisk.End
 	}
 	return end
 }

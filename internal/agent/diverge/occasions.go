@@ -8,45 +8,59 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// RefuseBeforeStart returns an error if the cluster has a primary, and the WAL on this node's disk has diverged from it.
+// RefuseBeforeStart returns an error if the cluster has a primary, and the WAL on this node's disk has diverged from
+// it. The WAL on the disk includes what a crashed server has yet to replay.
 //
-// This cannot wait until PostgreSQL runs. A WAL receiver first reports how far the standby has replayed, on whatever timeline,
-// and the primary takes that for an acknowledgement. The WAL on the disk includes what a crashed server has yet to replay.
+// This cannot wait until PostgreSQL runs. A WAL receiver first reports how far the standby has replayed, on whatever
+// timeline, and the primary takes that for a confirmation. Example: n2 has left the timeline of n1 at LSN 200, and a
+// commit at LSN 250 waits. n1 is started with its own WAL up to LSN 300. n2 would acknowledge the commit at once,
+// although no standby has it.
+//
+// A diverged instance can never follow, and its readers would see rows that are not in the database.
 func (j *Judge) RefuseBeforeStart(ctx context.Context) error {
-	f := Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}
-	if !j.hasPrimary(f) {
+	// Without a primary the start is allowed, because an election may need this node's vote. The primary of a
+	// switchover counts, although it is about to be demoted: its successor gets all of its WAL, and no election would
+	// keep a diverged node from that successor.
+	facts := Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}
+	if !j.hasPrimary(facts) {
 		return nil
 	}
-	v := j.decide(ctx, BeforeStart, &f)
-	if v.Outcome == Unknown && f.Answer != nil && f.Answer.Err != nil {
-		j.Log.Warnf("it is not known before the start whether this node can follow the primary: %v", f.Answer.Err)
+	result := j.decide(ctx, BeforeStart, &facts)
+	if result.Outcome == Unknown && facts.Answer != nil && facts.Answer.Err != nil {
+		j.Log.Warnf("it is not known before the start whether this node can follow the primary: %v", facts.Answer.Err)
 	}
-	if v.Outcome == Unknown && f.servesOtherTimelineOfSameNumber() {
-		return j.refuseBeside(ctx, f.Answer.Upstream.Address, f.Answer.Upstream.Timeline)
+
+	// This server does not have the record's history, so its answer is no reason for a repair. But the standby must not
+	// connect to it.
+	if result.Outcome == Unknown && facts.servesOtherTimelineOfSameNumber() {
+		return j.refuseBeside(ctx, facts.Answer.Upstream.Address, facts.Answer.Upstream.Timeline)
 	}
-	err := j.refuse(ctx, v)
-	if err != nil && f.Local != nil {
-		j.askForCheckpoint(ctx, f.Local.Record)
+	err := j.refuse(ctx, result)
+	if err != nil && facts.Local != nil {
+		j.askForCheckpoint(ctx, facts.Local.Record)
 	}
 	return err
 }
 
-// RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it.
+// RefuseAfterStart returns an error if the cluster has a primary, and the running standby has diverged from it. It
+// finds what RefuseBeforeStart could not, as when neither the primary nor the record has answered in time.
 func (j *Judge) RefuseAfterStart(ctx context.Context) error {
-	f := Facts{Promoted: j.Req.StayingPrimaries()}
-	if !j.hasPrimary(f) {
+	facts := Facts{Promoted: j.Req.StayingPrimaries()}
+	if !j.hasPrimary(facts) {
 		return nil
 	}
 	j.awaitLocalWAL(ctx)
-	return j.refuse(ctx, j.decide(ctx, AfterStart, &f))
+	return j.refuse(ctx, j.decide(ctx, AfterStart, &facts))
 }
 
-// hasPrimary reports whether there is a primary to compare with, in the cluster or at the site that it follows.
+// hasPrimary reports whether there is a primary to compare with, in the cluster or at the site that it follows. A
+// standby site has no promoted node, and its standbys may confirm the commits of the other site all the same.
 func (j *Judge) hasPrimary(f Facts) bool { return len(f.Promoted) > 0 || j.Conf.RemotePrimary != "" }
 
-// awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not show
-// before. An instance that died before the first checkpoint after its promotion accepts connections much earlier, because
-// it still takes itself for a standby. A divergence that is missed here costs one more start, which PostgreSQL then refuses.
+// awaitLocalWAL waits briefly until the standby has replayed the WAL that it was started with: a divergence does not
+// show before. An instance that died before the first checkpoint after its promotion accepts connections much earlier,
+// because it still takes itself for a standby. A divergence that is missed here costs one more start, which PostgreSQL
+// then refuses.
 func (j *Judge) awaitLocalWAL(ctx context.Context) {
 	wait, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
 	defer cancel()
@@ -61,14 +75,18 @@ func (j *Judge) RefuseNotStreaming(ctx context.Context, a Answer) error {
 	return j.refuse(ctx, j.decide(ctx, NotStreaming, &Facts{Answer: &a}))
 }
 
-// RefuseStillNotStreaming returns an error if the primary's answer has no history, and the record shows that this standby
-// has diverged. If there is no primary, the standby keeps running: an election may need its vote, and Pacemaker would only start it again.
-func (j *Judge) RefuseStillNotStreaming(ctx context.Context, a Answer) error {
-	v := j.decide(ctx, StillNotStreaming, &Facts{Answer: &a})
-	if v.Outcome == Diverged && j.lacksPrimary(ctx) {
+// RefuseStillNotStreaming returns an error if the primary's answer has no history, and the record shows that this
+// standby has diverged.
+func (j *Judge) RefuseStillNotStreaming(ctx context.Context, answer Answer) error {
+	result := j.decide(ctx, StillNotStreaming, &Facts{Answer: &answer})
+
+	// The record stops no instance while Pacemaker says that it has promoted no node. Example: n3 has diverged, the
+	// primary is lost, and the election needs the vote of n3. The start of n3 would succeed, so Pacemaker would restart
+	// n3 again and again, each time before it has begun an election.
+	if result.Outcome == Diverged && j.lacksPrimary(ctx) {
 		return nil
 	}
-	return j.refuse(ctx, v)
+	return j.refuse(ctx, result)
 }
 
 // lacksPrimary reports whether Pacemaker says that there is no primary to compare with.
@@ -83,14 +101,14 @@ func (j *Judge) OnNewPrimary(ctx context.Context, up remote.Upstream) Result {
 	return j.decide(ctx, NewPrimary, &Facts{Promoted: j.Req.Notify.Promote, Answer: &Answer{Upstream: up}})
 }
 
-// OnHoldExpired returns the verdict for a WAL receiver that was halted for a vote, when no new primary has answered. It goes by
-// all WAL on the disk, replayed or not, and needs no SQL. The outcome is Diverged or Unknown.
+// OnHoldExpired returns the verdict for a WAL receiver that was halted for a vote, when no new primary has answered. It
+// compares all WAL on the disk, replayed or not, and needs no SQL. The outcome is Diverged or Unknown.
 func (j *Judge) OnHoldExpired(ctx context.Context) Result {
 	return j.decide(ctx, HoldExpired, &Facts{})
 }
 
-// WhileHalted asks the primary, and returns the verdict for a WAL receiver that stays halted because it may have diverged.
-// The caller passes a divergence to Report.
+// WhileHalted asks the primary, and returns the verdict for a WAL receiver that stays halted because it may have
+// diverged. The caller passes a divergence to Report.
 func (j *Judge) WhileHalted(ctx context.Context) Result {
 	return j.decide(ctx, Halted, &Facts{})
 }

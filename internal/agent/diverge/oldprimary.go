@@ -17,6 +17,10 @@ import (
 	"pgsqlms/internal/wal"
 )
 
+// A primary that was wrongly reported as fenced keeps running beside its successor. It acknowledges no commit as long
+// as no standby confirms one. But PostgreSQL streams from any primary in primary_conninfo that is not behind the
+// standby. So the agent neither starts a standby nor resumes its WAL receiver while it would reach the old primary.
+
 // firstServer asks the server that a WAL receiver would connect to for its role and timeline.
 func (j *Judge) firstServer(ctx context.Context) (remote.Server, error) {
 	ctx, cancel := context.WithTimeout(ctx, timing.StandbyQueryTimeout)
@@ -32,8 +36,11 @@ func (j *Judge) OldPrimaryAnswers(ctx context.Context, record *election.Record, 
 	return nil
 }
 
-// recordOrStored returns the record or, if that cannot be read, what this node has stored, with its votes. It is not complete if
-// nothing is stored, or the last write has failed.
+// recordOrStored returns the record or, if the record cannot be read, what this node has stored, with its votes. The
+// result is not complete if nothing is stored, or the last write has failed.
+//
+// A CIB that does not answer must not pass for a cluster without a record. Example: n3 has voted for n2, and its hold
+// runs out while the CIB hangs. Only the stored vote shows that n1, which still answers, may have been replaced.
 func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, complete bool) {
 	if record, err := j.Records.ReconcileBriefly(ctx); err == nil {
 		return election.Stored{Record: record}, true
@@ -41,62 +48,82 @@ func (j *Judge) recordOrStored(ctx context.Context) (known election.Stored, comp
 	return j.Records.Stored(), j.Records.StoredIfComplete().Record != nil
 }
 
-// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary. A standby whose replay
-// reaches the cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
+// RefuseOldPrimary returns an error if a standby that is about to start would connect to a replaced primary.
+//
+// Example: n1 is wrongly reported as fenced, and n2 is promoted. n3 is started on the timeline of n1, and its
+// primary_conninfo leads to n1. n3 would confirm commits that n2 never gets. A standby whose replay reaches the
+// cluster's timeline is safe, because PostgreSQL does not stream from a primary that is behind.
 func (j *Judge) RefuseOldPrimary(ctx context.Context, control datadir.ControlData) error {
 	if j.Req.Node() == "" {
 		return nil
 	}
 	known, _ := j.recordOrStored(ctx)
 	record, promoted := known.Record, action.Without(j.Req.Notify.Promoted, j.Req.Node())
-	// A refused start lasts until a cleanup, so a stored vote counts only if its candidate has been promoted.
+
+	// If the CIB does not answer, the stored record may still name n1. The stored vote of n3 for n2 then shows the
+	// successor. A refused start lasts until a cleanup, so the vote counts only if Pacemaker has promoted n2.
 	votes := known.StoredSummary(false)
 	elected := record != nil && slices.ContainsFunc(action.Without(promoted, record.Node), votes.HasVotedFor)
-	promoted = append(promoted, record.Successors()...) // a successor may be down by now
+
+	// A successor counts even if it is down by now. n2 may have acknowledged commits before it was lost, and n3 must
+	// not confirm other commits of n1 at the same LSNs.
+	promoted = append(promoted, record.Successors()...)
 	left := func(t wal.Timeline) bool {
-		return record.HasLeft(t, promoted...) || elected && t <= record.History.Timeline
+		leftByVote := elected && t <= record.History.Timeline
+		return record.HasLeft(t, promoted...) || leftByVote
 	}
 	if !j.mayAskFor(ctx, control, left) {
 		return nil
 	}
-	s, err := j.firstServer(ctx)
-	if err != nil || !s.Primary {
-		return nil //nolint:nilerr // a server that does not answer gets no acknowledgement
+	server, err := j.firstServer(ctx)
+	if err != nil || !server.Primary {
+		return nil //nolint:nilerr // a server that does not answer gets no confirmation
 	}
-	if !left(s.Timeline) {
+	if !left(server.Timeline) {
 		return j.refuseBesideUnlistedPrimary(ctx, record)
 	}
-	return j.refuseBeside(ctx, s.Address, s.Timeline)
+	return j.refuseBeside(ctx, server.Address, server.Timeline)
 }
 
-// refuseBeside refuses a start beside a primary that is not the cluster's, and shows that.
+// refuseBeside refuses a start beside a primary that is not the cluster's, and shows the refusal in the node's status.
 func (j *Judge) refuseBeside(ctx context.Context, address string, t wal.Timeline) error {
 	refusal := reason.OldPrimaryAnswers.With(address, t)
 	j.Status.ShowText(ctx, ocf.Explain(refusal))
 	return refusal
 }
 
-// servesOtherTimelineOfSameNumber reports whether the server has begun the number of this node's timeline elsewhere, as after a wrong
-// report of fencing. PostgreSQL compares only the numbers: the standby would confirm that server's commits, and overwrite its own WAL.
+// servesOtherTimelineOfSameNumber reports whether the server has begun the number of this node's timeline at another
+// LSN, as after a wrong report of fencing.
+//
+// Example: n1 has begun timeline 6 at LSN 200, and n2 has begun its own timeline 6 at LSN 220. n1 is started as a
+// standby of n2. PostgreSQL compares only the numbers, so n1 would confirm the commits of n2, and overwrite its own
+// WAL.
 func (f Facts) servesOtherTimelineOfSameNumber() bool {
 	if f.Answer == nil || f.Local == nil || !f.Local.Known {
 		return false
 	}
-	up := f.Answer.Upstream
-	return up.Divergence != nil && up.History.Timeline == f.Local.History.Timeline && !up.History.Same(f.Local.History)
+	upstream := f.Answer.Upstream
+	sameNumber := upstream.History.Timeline == f.Local.History.Timeline
+	return upstream.Divergence != nil && sameNumber && !upstream.History.Same(f.Local.History)
 }
 
-// refuseBesideUnlistedPrimary is RefuseBeforeStart for the record's last primary, which answers although Pacemaker lists none, as
-// after a wrong report of its fencing.
+// refuseBesideUnlistedPrimary is RefuseBeforeStart for the record's last primary, which answers although Pacemaker
+// lists no primary.
+//
+// Example: n2 has replaced n1, and is then wrongly reported as fenced. Pacemaker starts n1. If n1 has WAL past the
+// switch point, it reports that LSN to n2, and so confirms commits that neither n1 nor n3 has.
 func (j *Judge) refuseBesideUnlistedPrimary(ctx context.Context, record *election.Record) error {
 	if j.hasPrimary(Facts{Promoted: j.Peers.CurrentPrimaries(ctx)}) {
-		return nil // it has been compared
+		return nil // RefuseBeforeStart has compared the WAL
 	}
 	return j.refuse(ctx, j.decide(ctx, BeforeStart, &Facts{Promoted: []string{record.LastToldToPromote()}}))
 }
 
-// MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left this standby's
-// timeline. A halted WAL receiver must not be resumed then. Without the record or a complete copy of it, only a later timeline is safe.
+// MayMeetOldPrimary reports whether the old primary answers, and whether it may answer, if the cluster may have left
+// this standby's timeline. A halted WAL receiver must not be resumed then.
+//
+// Example: n1 is wrongly reported as fenced. n3 halts its WAL receiver and votes, and n2 is told to promote. The hold
+// of n3 runs out before n2 answers. If the receiver were resumed, n3 would confirm commits of n1 that n2 never gets.
 func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	known, complete := j.recordOrStored(ctx)
 	if complete && known.Record == nil {
@@ -104,17 +131,25 @@ func (j *Judge) MayMeetOldPrimary(ctx context.Context) (answers, may bool) {
 	}
 	control, _ := j.DB.Control(ctx) // without it, any timeline may be this node's
 	own := control.LatestTimeline()
-	left := func(t wal.Timeline) bool { return known.MayHaveLeft(t) || !complete && t <= own }
+	left := func(t wal.Timeline) bool {
+		// Without the record or a complete copy of it, only a later timeline than this node's is safe.
+		cannotTell := !complete && t <= own
+		return known.MayHaveLeft(t) || cannotTell
+	}
 	if !j.mayAskFor(ctx, control, left) {
 		return false, false
 	}
-	s, err := j.firstServer(ctx)
-	answers = err == nil && s.Primary && left(s.Timeline)
+	server, err := j.firstServer(ctx)
+	answers = err == nil && server.Primary && left(server.Timeline)
 	return answers, answers || isSilent(err)
 }
 
-// mayAskFor reports whether the WAL receiver may ask for a timeline for which left is true. A replay begins at the last checkpoint, and
-// damaged WAL can end it before the timeline of the minimum recovery point. WAL that is not read in time counts as damaged.
+// mayAskFor reports whether the WAL receiver may ask for a timeline for which left is true.
+//
+// A replay begins at the last checkpoint, and damaged WAL can end it before the timeline of the minimum recovery point.
+// Example: n3 has followed n2 to timeline 6, and its last checkpoint is on timeline 5. After a restart its replay ends
+// at a damaged page of timeline 5, and n3 would stream the rest from the old primary n1. WAL that is not read in time
+// counts as damaged.
 func (j *Judge) mayAskFor(ctx context.Context, control datadir.ControlData, left func(wal.Timeline) bool) bool {
 	if latest := left(control.LatestTimeline()); latest || !left(control.Timeline) {
 		return latest
@@ -125,5 +160,6 @@ func (j *Judge) mayAskFor(ctx context.Context, control datadir.ControlData, left
 	return left(end.Timeline)
 }
 
-// isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment later.
+// isSilent reports whether an error of firstServer means that no server was reached, so that one may answer a moment
+// later.
 func isSilent(err error) bool { return query.IsTransient(err) && !errors.Is(err, pg.ErrConninfo) }

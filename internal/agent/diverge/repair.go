@@ -10,9 +10,9 @@ import (
 	"pgsqlms/metadata"
 )
 
-// A standby that has diverged, or needs WAL that the primary has removed, can never follow again. If the parameter repair allows it,
-// the action that finds this starts a background process that does what `pgsqlms rejoin` does. Pacemaker stops the instance in the
-// meantime, so no later action could start it.
+// A standby that has diverged, or needs WAL that the primary has removed, can never follow again. If the parameter
+// repair allows it, a background process then runs the code of `pgsqlms rejoin`, so that both have the same checks. The
+// action that finds the problem must start that process, because Pacemaker runs no later action on a stopped instance.
 
 // repairInterval is the time between two repairs of a standby that lacks WAL. The previous process may have given up.
 const repairInterval = time.Hour
@@ -22,7 +22,7 @@ const cibShare = 1.0 / 3
 
 // startRepair starts the repair process, unless it is running.
 func (j *Judge) startRepair(ctx context.Context) {
-	if j.Conf.Repair == metadata.RepairOff || j.Req.Node() == "" { // the action is run by hand
+	if j.Conf.Repair == metadata.RepairOff || j.Req.Node() == "" { // an action that is run by hand has no node
 		return
 	}
 	if err := j.Launcher.Start(ctx, background.RepairStandby); err != nil {
@@ -30,7 +30,12 @@ func (j *Judge) startRepair(ctx context.Context) {
 	}
 }
 
-// AfterFailedStart starts the repair process, which has the start repeated if the data need no repair. One failed start bans the node.
+// AfterFailedStart starts the repair process, which has the start repeated if the data need no repair. One failed start
+// bans the node, and Pacemaker runs no action on a banned node. So the process clears the failures when a start may
+// succeed.
+//
+// Pacemaker's failure-timeout is no alternative. It would need a change of existing clusters, would not lift the
+// constraint of a rejoin, and would start a diverged node again and again.
 func (j *Judge) AfterFailedStart(ctx context.Context) {
 	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
@@ -40,9 +45,9 @@ func (j *Judge) AfterFailedStart(ctx context.Context) {
 // AfterStop starts the repair process if failures ban this node, and no primary is left. For example, n2 is off, and
 // the start of n1 is killed. No agent runs anywhere then that could have the start repeated.
 func (j *Judge) AfterStop(ctx context.Context) {
-	n, self := j.Req.Notify, j.Req.Node()
-	goesOn := len(j.Req.PrimariesAfterwards()) > 0 || slices.Contains(n.Start, self)
-	if j.Conf.Repair == metadata.RepairOff || !n.Present() || goesOn {
+	notify, self := j.Req.Notify, j.Req.Node()
+	continues := len(j.Req.PrimariesAfterwards()) > 0 || slices.Contains(notify.Start, self)
+	if j.Conf.Repair == metadata.RepairOff || !notify.Present() || continues {
 		return
 	}
 	if s, err := j.CRM.State(ctx); err == nil && s.IsBannedByFailures(j.Req.Instance, self) {
@@ -50,7 +55,8 @@ func (j *Judge) AfterStop(ctx context.Context) {
 	}
 }
 
-// RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in repairInterval.
+// RepairLost starts a repair of a standby whose next WAL is neither on the primary nor in an archive, at most once in
+// repairInterval.
 func (j *Judge) RepairLost(ctx context.Context) {
 	begun := func(st *State) *time.Time { return &st.RepairBegun }
 	if j.Conf.Repair != metadata.RepairOff && j.State.Due(j.Host, repairInterval, begun) {
@@ -58,14 +64,19 @@ func (j *Judge) RepairLost(ctx context.Context) {
 	}
 }
 
-// ResumeRepair restarts a repair that was interrupted, by a power loss for example. That leaves a constraint, or a directory that
-// prevents a start, or a copy of the data that only the repair process removes.
-// It acts only in a probe, the only action on a node that the constraint bans.
+// ResumeRepair restarts a repair that was interrupted, by a power loss for example. That leaves a constraint, or a
+// directory that prevents a start, or a copy of the data that only the repair process removes. It acts only in a probe,
+// the only action on a node that the constraint bans.
+//
+// Example: n3 loses power during its repair. After the boot, the repair's constraint still bans n3, and no process is
+// left that would remove the constraint.
 func (j *Judge) ResumeRepair(ctx context.Context) {
 	if j.Conf.Repair == metadata.RepairOff || !j.Req.Probe() {
 		return
 	}
-	if found, err := j.DB.UnfinishedRejoin(); err == nil && found != "" || j.DB.HasSafetyCopy() {
+	found, err := j.DB.UnfinishedRejoin()
+	isUnfinished := err == nil && found != ""
+	if isUnfinished || j.DB.HasSafetyCopy() {
 		j.startRepair(ctx)
 		return
 	}
@@ -73,7 +84,8 @@ func (j *Judge) ResumeRepair(ctx context.Context) {
 	defer cancel()
 	cib, err := j.CRM.CIB(bounded)
 	if err != nil {
-		j.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err) // the other nodes ask for another probe
+		// The other nodes ask for another probe.
+		j.Log.Infof("it is not known whether a repair of this node was interrupted: %v", err)
 		return
 	}
 	if r, found := cib.Resource(j.Req.Instance); found && cib.AwaitsRepair(r.Clone, j.Req.Node()) {

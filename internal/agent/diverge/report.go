@@ -10,36 +10,41 @@ import (
 	"pgsqlms/internal/pg/remote"
 )
 
-// Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance. The node cannot be promoted
-// either: an election finds it off the record's lineage, and the score that a new primary leaves to a voter is withdrawn first.
-func (j *Judge) Report(ctx context.Context, d remote.Divergence) error {
+// Report shows and publishes a divergence, starts a repair, and returns the reason to stop the instance.
+func (j *Judge) Report(ctx context.Context, divergence remote.Divergence) error {
+	// The score is withdrawn first. Example: n3 votes, the new primary n2 leaves it a score, and n3 then finds that it
+	// has diverged. If n2 were lost now, Pacemaker could choose n3 by that score. An election would still find that n3
+	// is outside the record's lineage.
 	j.Scores.DisqualifySelf(ctx)
-	e := reason.Diverged.With(d.Left.Timeline, d.Left.LSN, d.Bytes, j.Conf.DataDir)
-	j.Status.ShowText(ctx, e.Text)
-	j.publish(ctx, d)
+	refusal := reason.Diverged.With(divergence.Left.Timeline, divergence.Left.LSN, divergence.Bytes, j.Conf.DataDir)
+	j.Status.ShowText(ctx, refusal.Text)
+	j.publish(ctx, divergence)
 	j.startRepair(ctx)
-	return e
+	return refusal
 }
 
 // publish sets the attributes that say how much WAL only this node holds, and whether it ran without a standby.
 func (j *Judge) publish(ctx context.Context, found remote.Divergence) {
-	d := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
-	j.Journal.NoteDivergence(d)
+	divergence := past.Divergence{Left: found.Left, Bytes: found.Bytes, Alone: j.ranAlone(ctx)}
+	j.Journal.NoteDivergence(divergence)
 	ctx, cancel := j.Req.FinalContext(ctx)
 	defer cancel()
 	self, err := j.Req.NodeName(ctx)
-	if err == nil && j.Records.KeepsList() { // first, or the divergence would look harmless
-		err = j.CRM.SetPrivate(ctx, self, crm.AloneAttribute(j.Req.Instance), d.AloneText())
+	if err == nil && j.Records.KeepsList() {
+		// This attribute comes first. If n1 has acknowledged commits alone, its diverged WAL may have the only copy of
+		// them. Without the attribute, the divergence would look harmless.
+		err = j.CRM.SetPrivate(ctx, self, crm.AloneAttribute(j.Req.Instance), divergence.AloneText())
 	}
 	if err == nil {
-		err = j.CRM.SetPrivate(ctx, self, crm.DivergedAttribute(j.Req.Instance), d.String())
+		err = j.CRM.SetPrivate(ctx, self, crm.DivergedAttribute(j.Req.Instance), divergence.String())
 	}
 	if err != nil {
 		j.Log.Debugf("the other nodes are not told what was lost: %v", err)
 	}
 }
 
-// ranAlone returns whether this node acknowledged commits without a standby. It reads the files, because the instance may be down.
+// ranAlone returns whether this node acknowledged commits without a standby. It reads the files, because the instance
+// may be down.
 func (j *Judge) ranAlone(ctx context.Context) past.Alone {
 	if !j.Records.KeepsList() {
 		return past.NotAlone

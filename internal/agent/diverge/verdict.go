@@ -16,10 +16,10 @@ const (
 	BeforeStart       Occasion = iota // a start, before PostgreSQL runs
 	AfterStart                        // a start, when the standby accepts connections
 	NotStreaming                      // the monitor of a standby that does not stream
-	StillNotStreaming                 // later in the same monitor, if that has lasted for timing.Settled
+	StillNotStreaming                 // later in the same monitor, if it has not streamed for timing.Settled
 	NewPrimary                        // the WAL receiver is halted for a vote, and a new primary answers
 	HoldExpired                       // the WAL receiver is halted for a vote, and no new primary has answered
-	Halted                            // the monitor of a standby whose WAL receiver stays halted, because it may have diverged
+	Halted                            // a monitor, while a possible divergence keeps the WAL receiver halted
 	Voting                            // the standby votes, and the candidate is the last primary
 	RefusedTimeline                   // a start, when PostgreSQL would refuse the timeline of its newest history file
 )
@@ -28,7 +28,7 @@ const (
 type Outcome int
 
 const (
-	Unknown  Outcome = iota // neither of the others is shown; a start or a monitor goes on, and a halted WAL receiver stays halted
+	Unknown  Outcome = iota // nothing is shown; a start or a monitor continues, and a halted receiver stays halted
 	Follows                 // the WAL receiver may connect
 	Diverged                // this node can never follow the primary
 )
@@ -53,8 +53,8 @@ type Result struct {
 
 // Facts are what a verdict is based on. Each costs a call, so it is nil until Verdict has asked for it.
 type Facts struct {
-	// Promoted are the nodes that Pacemaker considers promoted, if it says so. The record may show only the beginning of their
-	// promotion.
+	// Promoted are the nodes that Pacemaker considers promoted, if it says so. The record may show only the beginning
+	// of their promotion.
 	Promoted []string
 
 	Local  *Local
@@ -63,7 +63,7 @@ type Facts struct {
 	Stored *election.Stored // this node's own copy of the record, and its votes
 }
 
-// Local is the WAL that this node holds, and the record to compare it with. It is zero if the WAL could not be read.
+// Local is the WAL that this node has, and the record to compare it with. It is zero if the WAL could not be read.
 type Local struct {
 	Known    bool
 	LocalWAL datadir.WALPosition
@@ -86,29 +86,34 @@ type RecordRead struct {
 
 // rule is how the verdict is reached on one occasion.
 type rule struct {
-	checks []check // the first one that decides gives the verdict
+	checks []check // the first check that decides gives the verdict
 
 	// Which of the divergences that the primary's answer shows are ignored; see remote.Divergence.
 	ignorePending, ignoreUnread bool
 
 	pendingIsUnknown bool // a pending divergence gives Unknown instead of Diverged
-	unusableIsAbsent bool // a record that cannot be read or is outdated counts as none, instead of confirming nothing
+	unusableIsAbsent bool // an unreadable or outdated record counts as none, so the server's answer alone decides
 }
 
-// check is one step of a rule. If it does not decide, the next one is tried.
+// check is one step of a rule. If it does not decide, the next check is tried.
 type check func(rule, Facts) (result Result, decided bool)
 
 var rules = map[Occasion]rule{
-	// The primary's answer outranks the record, which may date from before a restore of the cluster.
+	// The primary's answer outranks the record, which may date from before a restore of the cluster. A start trusts
+	// that answer even without a usable record, because the standby would confirm commits as soon as it runs.
 	BeforeStart: {
 		checks:        []check{followsByRecord, divergedByPrimary, followsByPrimary, divergedFromRecordedPrimary},
 		ignorePending: true, unusableIsAbsent: true,
 	},
+
+	// A running standby is not stopped by the primary's answer while the record cannot be read. A pending divergence is
+	// left to a later monitor, which finds it when the standby has replayed that WAL.
 	AfterStart:        {checks: []check{withoutHistory(divergedByRecord), divergedByPrimary}, ignorePending: true},
 	NotStreaming:      {checks: []check{divergedByPrimary}, ignorePending: true},
 	StillNotStreaming: {checks: []check{withoutHistory(divergedByRecord)}},
 
-	// A receiver with pending WAL would confirm commits that this node does not hold, so it stays halted.
+	// A receiver with pending WAL stays halted. Example: n3 has received WAL up to LSN 300 and replayed up to LSN 100,
+	// and n2 begins its timeline at LSN 200. n3 would confirm commits of n2 that it does not have.
 	NewPrimary:  {checks: []check{divergedByPrimary, followsUnlessInDoubt}, pendingIsUnknown: true},
 	HoldExpired: {checks: []check{divergedByRecord}},
 
@@ -135,18 +140,24 @@ func divergedByPrimary(r rule, f Facts) (Result, bool) {
 	if f.Answer == nil {
 		return Result{Need: NeedAnswer}, true
 	}
-	d := f.Answer.Upstream.Divergence
+	divergence := f.Answer.Upstream.Divergence
+	if divergence == nil {
+		return Result{}, false
+	}
+	ignoredAsPending, ignoredAsUnread := divergence.Pending && r.ignorePending, divergence.Unread && r.ignoreUnread
 	switch {
-	case d == nil, d.Pending && r.ignorePending, d.Unread && r.ignoreUnread:
+	case ignoredAsPending || ignoredAsUnread:
 		return Result{}, false
 	case f.Record == nil:
 		return Result{Need: NeedRecord}, true
 	case !r.trustsServer(f):
+		// Example: n1 has outlived its fencing, and n3 has followed the successor n2. Compared with n1, n3 has
+		// diverged. If that counted, the repair would rewind the cluster's own WAL on n3.
 		return Result{}, false
-	case d.Pending && r.pendingIsUnknown:
+	case divergence.Pending && r.pendingIsUnknown:
 		return Result{Outcome: Unknown}, true
 	}
-	return Result{Outcome: Diverged, Divergence: *d}, true
+	return Result{Outcome: Diverged, Divergence: *divergence}, true
 }
 
 // trustsServer reports whether the answer counts as that of the cluster's primary.
@@ -155,18 +166,23 @@ func (r rule) trustsServer(f Facts) bool {
 	if r.unusableIsAbsent && isOutdated(record, up, f.Promoted) {
 		record = nil
 	}
-	return (f.Record.Err == nil || r.unusableIsAbsent) && hasClusterHistory(up, record, f.Promoted)
+	canTell := f.Record.Err == nil || r.unusableIsAbsent
+	return canTell && hasClusterHistory(up, record, f.Promoted)
 }
 
-// isOutdated reports whether the record lacks the promotion of the promoted nodes, and the server's timeline. A node that joins
-// may bring such a record with its CIB, and start before the primary has written its own back.
+// isOutdated reports whether the record lacks the promotion of the promoted nodes, and the server's timeline.
+//
+// Example: n2 has replaced n1. n1 joins with diverged WAL, and its CIB brings back the record that names n1. n1 is
+// started before n2 has written its own record back. By the old record n2 does not have the cluster's history, so n1
+// would ignore the answer of n2, and start.
 func isOutdated(record *election.Record, up remote.Upstream, promoted []string) bool {
-	return record != nil && up.Timeline > record.History.Timeline && !slices.Contains(promoted, record.LastToldToPromote())
+	lacksTimeline := record != nil && up.Timeline > record.History.Timeline
+	return lacksTimeline && !slices.Contains(promoted, record.LastToldToPromote())
 }
 
-// hasClusterHistory reports whether a server is on the record's timeline, or on that of a promotion which the record shows as
-// begun. Without a record it is enough that the server is not behind. Compared with an old primary that still runs, or with one
-// that was promoted by hand, every healthy standby has diverged.
+// hasClusterHistory reports whether a server is on the record's timeline, or on the timeline of a promotion which the
+// record shows as begun. Without a record it is enough that the server is not behind. Compared with an old primary that
+// still runs, or with a primary that was promoted by hand, every healthy standby has diverged.
 func hasClusterHistory(up remote.Upstream, record *election.Record, promoted []string) bool {
 	if record == nil {
 		return !up.Behind
@@ -175,8 +191,10 @@ func hasClusterHistory(up remote.Upstream, record *election.Record, promoted []s
 		slices.ContainsFunc(promoted, func(node string) bool { return record.KnowsAsPrimary(node, up.History) })
 }
 
-// followsByPrimary accepts an answer that shows no divergence, unless the promoted node has yet to begin its timeline. That node is
-// still a standby, which takes a node with more WAL for one that is ahead.
+// followsByPrimary accepts an answer that shows no divergence, unless the promoted node has yet to begin its timeline.
+//
+// Example: n2 is told to promote at LSN 200, and still replays on the old timeline. n1 asks with WAL up to LSN 300.
+// Both are on the same timeline, so n1 only seems to be ahead. It has diverged as soon as n2 begins the new timeline.
 func followsByPrimary(_ rule, f Facts) (Result, bool) {
 	if f.Answer == nil {
 		return Result{Need: NeedAnswer}, true
@@ -185,8 +203,12 @@ func followsByPrimary(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, f.Answer.hasHistory() && f.Answer.showsNoDivergence() && !early
 }
 
-// followsCurrentPrimary accepts an answer that shows no divergence, unless that primary may have a successor. The record is read only
-// if what this node has stored leaves that open, so that a slow CIB does not keep it from a new primary.
+// followsCurrentPrimary accepts an answer that shows no divergence, unless that primary may have a successor. Example:
+// n3 has voted for n2, and the old primary n1 still answers. n3 has not diverged from n1, but must not confirm its
+// commits.
+//
+// The record is read only if what this node has stored leaves the question open, so that a slow CIB does not keep the
+// node from a new primary.
 func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
 	switch {
 	case f.Answer == nil:
@@ -204,13 +226,15 @@ func followsCurrentPrimary(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, f.Record.Err == nil && !current.MayHaveLeft(f.Answer.Upstream.Timeline)
 }
 
-// followsUnlessInDoubt comes after divergedByPrimary. Only a divergence for which the record could not be read is still in doubt.
+// followsUnlessInDoubt comes after divergedByPrimary. Only a divergence for which the record could not be read is still
+// in doubt.
 func followsUnlessInDoubt(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, f.Record == nil || f.Record.Err == nil
 }
 
-// followsByRecord spares the question to the primary if the record knows that primary, and all local WAL is in its history.
-// Files that cannot be read end the verdict: PostgreSQL's start gives the better message.
+// followsByRecord spares the question to the primary if the record knows that primary, and all local WAL is in its
+// history. The WAL must have been read to its end, because the unread rest may lie past the switch point. Files that
+// cannot be read end the verdict: PostgreSQL's start gives the better message.
 func followsByRecord(_ rule, f Facts) (Result, bool) {
 	switch {
 	case f.Local == nil:
@@ -222,18 +246,20 @@ func followsByRecord(_ rule, f Facts) (Result, bool) {
 	return Result{Outcome: Follows}, known && !left && f.Local.LocalWAL.Read
 }
 
-// followsRecordedHistory accepts local WAL that was read to its end, and that the record's timeline continues. A record on
-// the local timeline may be from before a promotion.
+// followsRecordedHistory accepts local WAL that was read to its end, and that the record's timeline continues. A record
+// on the local timeline may be from before a promotion.
 func followsRecordedHistory(_ rule, f Facts) (Result, bool) {
 	if f.Local == nil {
 		return Result{Need: NeedLocal}, true
 	}
-	l := f.Local
-	if !l.Known || !l.LocalWAL.Read || l.Record == nil || l.End.Timeline == l.Record.History.Timeline {
+	local := f.Local
+	endIsKnown := local.Known && local.LocalWAL.Read
+	recordHasOtherTimeline := local.Record != nil && local.End.Timeline != local.Record.History.Timeline
+	if !endIsKnown || !recordHasOtherTimeline {
 		return Result{}, false
 	}
-	_, left := l.Record.DivergedAt(l.History, l.End)
-	return Result{Outcome: Follows}, !left && l.Record.History.Contains(l.End)
+	_, left := local.Record.DivergedAt(local.History, local.End)
+	return Result{Outcome: Follows}, !left && local.Record.History.Contains(local.End)
 }
 
 // divergedFromRecordedPrimary compares the local WAL with what the record knows of the promoted node's history.
@@ -244,8 +270,9 @@ func divergedFromRecordedPrimary(_ rule, f Facts) (Result, bool) {
 	return f.Local.divergedAt(f.Local.Record.DivergedFromPrimaryAt(f.Promoted, f.Local.History, f.Local.End))
 }
 
-// divergedByRecord compares the local WAL with the record's switch points. A node that is past one of them cannot follow,
-// whichever server answers.
+// divergedByRecord compares the local WAL with the record's switch points. A node that is past a switch point cannot
+// follow, whichever server answers. Example: n2 has left the timeline at LSN 200, and its pg_hba.conf refuses n1. The
+// record still shows that n1, with WAL up to LSN 300, has diverged.
 func divergedByRecord(_ rule, f Facts) (Result, bool) {
 	if f.Local == nil {
 		return Result{Need: NeedLocal}, true
@@ -272,13 +299,15 @@ func (l Local) divergedAt(at wal.Position, left, known bool) (Result, bool) {
 	if !left || !known {
 		return Result{}, false
 	}
-	return Result{Outcome: Diverged, Divergence: remote.Divergence{Left: at, Bytes: uint64(l.End.LSN - at.LSN)}}, true
+	divergence := remote.Divergence{Left: at, Bytes: uint64(l.End.LSN - at.LSN)}
+	return Result{Outcome: Diverged, Divergence: divergence}, true
 }
 
-// hasHistory reports whether the server has sent its history, or has another system identifier, so that there is nothing to
-// compare. A server that refuses the connection sends neither.
+// hasHistory reports whether the server has sent its history, or has another system identifier, so that there is
+// nothing to compare. A server that refuses the connection sends neither.
 func (a Answer) hasHistory() bool {
-	return a.Err == nil && (a.Upstream.History.Timeline != 0 || a.Upstream.Foreign)
+	hasIdentifiedItself := a.Upstream.History.Timeline != 0 || a.Upstream.Foreign
+	return a.Err == nil && hasIdentifiedItself
 }
 
 // showsNoDivergence reports whether the two histories were compared, and the local WAL is in the server's.

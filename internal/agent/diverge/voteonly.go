@@ -8,33 +8,44 @@ import (
 	"pgsqlms/internal/wal"
 )
 
-// TimelineToVoteFrom returns the timeline on which to start a diverged instance that PostgreSQL has refused to start, and whether
-// it should be started at all. failure is the error of that start.
+// TimelineToVoteFrom returns the timeline on which to start a diverged instance that PostgreSQL has refused to start,
+// and whether it should be started at all. failure is the error of that start.
 //
-// Once a diverged standby has fetched the history file of the new timeline, PostgreSQL targets that one and gives up ("requested
-// timeline is not a child of this server's history"). But while there is no primary, an election may wait for this node's vote,
-// and nothing can be rejoined. The timeline is the one on which its WAL ends, so that the vote leaves nothing out.
+// Example: n2 begins timeline 6 at LSN 200. n3 has replayed timeline 5 up to LSN 300, and fetches the new history file.
+// From then on PostgreSQL targets timeline 6, and refuses to start n3 ("requested timeline is not a child of this
+// server's history"). n2 is lost, and the election waits for the vote of n3. No rejoin is possible without a primary,
+// so the wait would not end.
 //
-// Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that restore_command
-// has delivered to the failed start, PostgreSQL keeps only that of its target.
+// The result is the timeline on which the node's WAL ends, so that the vote leaves nothing out.
 func (j *Judge) TimelineToVoteFrom(ctx context.Context, failure error) (wal.Timeline, bool) {
-	if !errors.As(failure, new(*datadir.StartupError)) || !j.Conf.SyncGuard || !j.Req.Notify.Present() || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
+	refusedByPostgreSQL := errors.As(failure, new(*datadir.StartupError))
+	if !refusedByPostgreSQL || !j.Req.Notify.Present() {
+		return 0, false
+	}
+
+	// An election waits for a vote only with the guard, without a primary, and with synchronous replication.
+	if !j.Conf.SyncGuard || len(j.Peers.CurrentPrimaries(ctx)) > 0 {
 		return 0, false
 	}
 	local := j.readFiles(ctx)
 	if !local.Known || !local.LocalWAL.Read || !local.Record.Synchronous() {
 		return 0, false
 	}
+
+	// Unlike refusedTimelines, this takes the newest history file for the target even behind a gap. Of the files that
+	// restore_command has delivered to the failed start, PostgreSQL keeps only the file of its target.
 	newest, err := j.DB.NewestTimeline()
 	if err != nil {
 		return 0, false
 	}
 	target, err := j.Server.History(newest)
-	return local.End.Timeline, err == nil && !target.Contains(local.LocalWAL.Replayed) && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
+	cannotReachTarget := err == nil && !target.Contains(local.LocalWAL.Replayed)
+	return local.End.Timeline, cannotReachTarget && !j.Server.MayBeBackup() && !j.primaryAnswers(ctx)
 }
 
-// primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of none while one runs, and a diverged
-// standby that connects to it could confirm commits that it lacks.
+// primaryAnswers reports whether primary_conninfo leads to a primary. Pacemaker may know of no primary while one runs.
+// Example: n2 is wrongly reported as fenced, and the diverged n3 is started for its vote. n3 would connect to n2, and
+// could confirm commits that it lacks.
 func (j *Judge) primaryAnswers(ctx context.Context) bool {
 	s, err := j.firstServer(ctx)
 	return err == nil && s.Primary
