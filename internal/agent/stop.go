@@ -70,7 +70,7 @@ func (a *agent) handOver(ctx context.Context) {
 	}
 }
 
-// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, the unbroken streaming, and being
+// withdraw is the last step of every stop. It takes back what other nodes could rely on: the vote, the current record, and being
 // the target of a switchover.
 func (a *agent) withdraw(ctx context.Context) {
 	defer a.Background.Wait()
@@ -84,7 +84,7 @@ func (a *agent) withdraw(ctx context.Context) {
 	})
 	_ = parallel.Both(func() { a.Ballots.Withdraw(ctx) }, func() error {
 		if !a.Req.RestartsWithoutPrimary() {
-			a.Records.MarkBroken(ctx)
+			a.Records.MarkOutdated(ctx)
 		}
 		return nil
 	})

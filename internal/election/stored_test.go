@@ -70,25 +70,25 @@ func addBallot(t *testing.T, q *Question, node, ballot string) {
 
 // An election among n1, n2 and n3, which all hold the same WAL. The first voter is the candidate.
 func TestAnElectionDoubtsItsRecord(t *testing.T) {
-	const recordIsCurrent, broken, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
+	const current, outdated, older = " stored=5.1 for=n2:1 unbroken=yes", " stored=5.1 for=n2:1", ""
 	for name, c := range map[string]struct {
 		keeping SyncMode
 		votes   map[string]string
 		want    string
 		term    Term
 	}{
-		"both have run all along":             {Prefer, map[string]string{"n2": recordIsCurrent, "n3": recordIsCurrent}, "every acknowledged commit is there", 0},
-		"one has":                             {Prefer, map[string]string{"n2": recordIsCurrent, "n3": broken}, "every acknowledged commit is there", 1},
-		"both were stopped":                   {Prefer, map[string]string{"n2": broken, "n3": broken}, "waits for n1; n1 may have acknowledged commits", 0},
-		"n1 cannot have gone on alone":        {Strict, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
-		"nor with the administrator's list":   {Fixed, map[string]string{"n2": broken, "n3": broken}, "every acknowledged commit is there", 1},
-		"the last primary votes":              {Prefer, map[string]string{"n2": broken, "n1": broken}, "every acknowledged commit is there", 1},
-		"it has voted for the absent node":    {Prefer, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3", 0},
-		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": recordIsCurrent, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
-		"a vote was not stored":               {Fixed, map[string]string{"n2": recordIsCurrent, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
-		"an older agent is believed":          {Prefer, map[string]string{"n2": broken, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 1},
-		"a voter has followed another site":   {Fixed, map[string]string{"n2": broken, "n1": broken, "n3": broken + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
-		"a silent candidate has a later term": {Fixed, map[string]string{"n2": broken, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3; n3 may have begun a timeline", 0},
+		"both have run all along":             {Prefer, map[string]string{"n2": current, "n3": current}, "every acknowledged commit is there", 0},
+		"one has":                             {Prefer, map[string]string{"n2": current, "n3": outdated}, "every acknowledged commit is there", 1},
+		"both were stopped":                   {Prefer, map[string]string{"n2": outdated, "n3": outdated}, "waits for n1; n1 may have acknowledged commits", 0},
+		"n1 cannot have gone on alone":        {Strict, map[string]string{"n2": outdated, "n3": outdated}, "every acknowledged commit is there", 1},
+		"nor with the administrator's list":   {Fixed, map[string]string{"n2": outdated, "n3": outdated}, "every acknowledged commit is there", 1},
+		"the last primary votes":              {Prefer, map[string]string{"n2": outdated, "n1": outdated}, "every acknowledged commit is there", 1},
+		"it has voted for the absent node":    {Prefer, map[string]string{"n2": outdated, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3", 0},
+		"a voter has seen a later revision":   {Prefer, map[string]string{"n2": current, "n3": " stored=5.2 for=n2:1 unbroken=yes"}, "n3 has stored a later record", 0},
+		"a vote was not stored":               {Fixed, map[string]string{"n2": current, "n3": " stored=5.1 unbroken=yes"}, "waits for n1 or n3", 0},
+		"an older agent is believed":          {Prefer, map[string]string{"n2": outdated, "n3": older}, "n2 holds the most WAL of n2 and n3: 0/100 on timeline 1.", 1},
+		"a voter has followed another site":   {Fixed, map[string]string{"n2": outdated, "n1": outdated, "n3": outdated + " outside=yes"}, "outside the cluster has sent WAL to n3", 0},
+		"a silent candidate has a later term": {Fixed, map[string]string{"n2": outdated, "n1": " stored=5.1 for=n2:2,n3:1"}, "waits for n3; n3 may have begun a timeline", 0},
 	} {
 		q := Question{
 			Record: recordOf(t, "serial=5 timeline=1 node=n1 revision=1 sync=n1:1:n2,n3"), Guard: true,
@@ -163,25 +163,25 @@ func TestATimelineThatTheClusterHasLeft(t *testing.T) {
 // n4 has returned on a timeline of its own, and n5 is absent. The candidate is n2.
 func TestAnAbandonedTimelineHoldsUpNoElection(t *testing.T) {
 	const (
-		olderAgent      = "timeline=5 lsn=0/300 from=1@0/100"
-		broken          = olderAgent + " stored=5.1 for=n2:1"
-		recordIsCurrent = broken + " unbroken=yes"
-		abandoned       = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
-		later           = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		olderAgent = "timeline=5 lsn=0/300 from=1@0/100"
+		outdated   = olderAgent + " stored=5.1 for=n2:1"
+		current    = outdated + " unbroken=yes"
+		abandoned  = "timeline=2 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
+		later      = "timeline=7 lsn=0/200 from=1@0/100 stored=5.1 for=n2:1"
 	)
 	for name, c := range map[string]struct {
 		rule           string
 		n1, n2, n3, n4 string
 		waits          bool
 	}{
-		"the standbys have run all along":        {"1:n2,n3", "", recordIsCurrent, recordIsCurrent, abandoned, false},
-		"the primary votes":                      {"1:n2,n3", broken, broken, broken, abandoned, false},
-		"the timeline has a higher number":       {"1:n2,n3", broken, broken, broken, later, true},
-		"the absent nodes were enough to elect":  {"1:n2,n3", "", broken, broken, abandoned, true},
-		"n4 and n5 were enough to elect":         {"1:n4,n5", broken, broken, broken, abandoned, true},
-		"the others do not settle the record":    {"1:n2,n3,n4", "", recordIsCurrent, recordIsCurrent, abandoned, true},
-		"n4 has voted for n5":                    {"1:n2,n3", broken, broken, broken, abandoned + ",n5:1", true},
-		"an older agent may have voted for them": {"1:n3", broken, broken, olderAgent, abandoned, true},
+		"the standbys have run all along":        {"1:n2,n3", "", current, current, abandoned, false},
+		"the primary votes":                      {"1:n2,n3", outdated, outdated, outdated, abandoned, false},
+		"the timeline has a higher number":       {"1:n2,n3", outdated, outdated, outdated, later, true},
+		"the absent nodes were enough to elect":  {"1:n2,n3", "", outdated, outdated, abandoned, true},
+		"n4 and n5 were enough to elect":         {"1:n4,n5", outdated, outdated, outdated, abandoned, true},
+		"the others do not settle the record":    {"1:n2,n3,n4", "", current, current, abandoned, true},
+		"n4 has voted for n5":                    {"1:n2,n3", outdated, outdated, outdated, abandoned + ",n5:1", true},
+		"an older agent may have voted for them": {"1:n3", outdated, outdated, olderAgent, abandoned, true},
 	} {
 		q := Question{
 			Record: recordOf(t, "serial=5 timeline=5 node=n1 from=1@0/100 revision=1 sync=n1:"+c.rule), Guard: true,

@@ -35,10 +35,10 @@ func IsUnrecorded(record *election.Record, t wal.Timeline) bool {
 	return record != nil && len(record.Next) == 0 && t > record.History.Timeline
 }
 
-// OutsideServer returns the server in primary_conninfo, and whether it is a foreign primary or passes on the WAL of
+// ForeignServer returns the server in primary_conninfo, and whether it is a foreign primary or passes on the WAL of
 // one. The cluster must have no primary, so any primary is foreign. unrecorded says that this node is on a timeline
 // which the record does not explain.
-func (rk *Keeper) OutsideServer(ctx context.Context, unrecorded bool) (server remote.Server, foreign bool) {
+func (rk *Keeper) ForeignServer(ctx context.Context, unrecorded bool) (server remote.Server, foreign bool) {
 	server, _ = rk.DB.FirstServer(ctx)
 	if server.Primary || !unrecorded || server.Address == "" {
 		return server, server.Primary
@@ -64,7 +64,7 @@ func (rk *Keeper) detectForeignPrimary(
 
 	// The cluster has a primary of its own, which ends an earlier finding.
 	if len(cluster.Promoted(rk.Req.Instance)) > 0 {
-		rk.State.Update(func(st *State) { st.OutsideSeen = 0 })
+		rk.State.Update(func(st *State) { st.ForeignSeen = 0 })
 		_, err := rk.Store(ctx, func(s election.Stored) election.Stored {
 			s.FollowsForeignPrimary = false
 			return s
@@ -86,13 +86,13 @@ func (rk *Keeper) detectForeignPrimary(
 	if mistaken, err := rk.mayBeTakenForStandby(ctx, record, t); mistaken || err != nil {
 		return false, err
 	}
-	server, foreign := rk.OutsideServer(ctx, IsUnrecorded(record, t))
+	server, foreign := rk.ForeignServer(ctx, IsUnrecorded(record, t))
 	rk.State.Update(func(st *State) {
-		if st.OutsideSeen++; !foreign {
-			st.OutsideSeen = 0
+		if st.ForeignSeen++; !foreign {
+			st.ForeignSeen = 0
 		}
 	})
-	if rk.State.Get().OutsideSeen < foreignMonitors {
+	if rk.State.Get().ForeignSeen < foreignMonitors {
 		return false, nil
 	}
 	rk.Log.Infof("this standby follows the server at %s, which the cluster has not promoted: "+

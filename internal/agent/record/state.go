@@ -37,7 +37,7 @@ type State struct {
 	// MayBeUnstored is set after the loss of the state file: no failure of that write is known, and none is ruled out.
 	MayBeUnstored bool `json:"maybeUnstored,omitempty"`
 
-	OutsideSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a foreign primary
+	ForeignSeen int `json:"outsideSeen,omitempty"` // consecutive monitors that found a foreign primary
 
 	// When a primary could not read its system identifier for the record.
 	SystemUnreadAt time.Time `json:"systemUnread,omitzero"`

@@ -17,14 +17,14 @@ import (
 // releaseShare is the share of a stop's time for what the primary has to know of it.
 const releaseShare = 0.2
 
-// MarkBroken withdraws the claim that this node's record is current, because its instance is down. The primary then no
+// MarkOutdated withdraws the claim that this node's record is current, because its instance is down. The primary then no
 // longer needs the node's confirmation, except for the majority. For the majority, the node publishes what it has
 // stored.
 //
 // Example: n3 is stopped, and misses that n2 replaces n1. If n3 still claimed a current record after its start, an
 // election would take its word that there was no promotion. And as long as the claim stands, a primary may have to wait
 // for n3 before it changes its list.
-func (rk *Keeper) MarkBroken(ctx context.Context) {
+func (rk *Keeper) MarkOutdated(ctx context.Context) {
 	if rk.Req.Node() == "" {
 		return
 	}
@@ -68,7 +68,7 @@ func (rk *Keeper) FollowWhileStopped(ctx context.Context) {
 		}
 	}
 	if rk.Stored().Record.Synchronous() {
-		rk.MarkBroken(ctx)
+		rk.MarkOutdated(ctx)
 	}
 }
 

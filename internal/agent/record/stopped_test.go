@@ -45,7 +45,7 @@ func TestWhenAStopTakesANodeOutOfTheMajority(t *testing.T) {
 		cluster.ClusterState = agenttest.ThreeNodes(c.state)
 		agenttest.NextAction(a, "stop", "master_uname=a", "slave_uname="+c.standbys, "stop_uname=b")
 		a.Records.ReleaseIfNeeded(t.Context())
-		a.Records.MarkBroken(t.Context())
+		a.Records.MarkOutdated(t.Context())
 		assert.Equal(t, c.counts, a.Records.Stored().InMajority, name)
 		known, err := a.Records.Published(t.Context())
 		require.NoError(t, err)

@@ -51,7 +51,7 @@ func (sy *Keeper) keepList(
 	record, begins := recordOfTimeline(present, self, history, have)
 	flushedLSNs := flushed(status.Standbys, history.Parent().End)
 	flushedLSNs[self] = status.Current.LSN // the rule of a primary that is alone names the primary itself
-	record, rulesChanged := record.Keep(have, change.Want, sy.heldSince(ctx, record, have), flushedLSNs)
+	record, rulesChanged := record.Keep(have, change.Want, sy.inForceSince(ctx, record, have), flushedLSNs)
 	identified := sy.Records.Identify(ctx, &record)
 	majorityChanged := sy.keepMajority(ctx, &record, status)
 	contentChanged := begins || rulesChanged
@@ -134,9 +134,9 @@ func aloneSince(r election.Record, now time.Time) uint64 {
 	return r.AloneSince
 }
 
-// heldSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up to
+// inForceSince returns an LSN from which commits have waited for the current list. Once enough standbys have flushed up to
 // that LSN, the record drops its older rules. Zero keeps the older rules.
-func (sy *Keeper) heldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+func (sy *Keeper) inForceSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
 	at := sy.Records.LastSeen().RuleInForceAt
 	if at == 0 || !record.Alone() || have.IsAlone() {
 		return at

@@ -82,7 +82,7 @@ func TestAPrimaryIsAloneInTheRecordUntilAStandbyIsUnbroken(t *testing.T) {
 	for published, want := range map[string]wal.LSN{"stored=5.3 agent=": 0, "stored=5.3 unbroken=yes agent=": 0x100, "": 0x100} {
 		a, _, r := agenttest.MonitoredWith(t, "b", "serial=5 timeline=1 node=b revision=3 sync=b:1:b", map[string]string{"a stored-pgsqld": published})
 		a.Remember(func(m *assembly.ActionState) { m.RuleInForceAt = 0x100 })
-		assert.Equal(t, want, a.List.HeldSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
+		assert.Equal(t, want, a.List.InForceSince(t.Context(), r, election.Rule{Primary: "b", Need: 1, Of: []string{"a"}}), published)
 	}
 }
 

@@ -17,8 +17,8 @@ func (sy *Keeper) Confirmed(ctx context.Context, record election.Record, have el
 	return sy.confirmed(ctx, record, have, want)
 }
 
-func (sy *Keeper) HeldSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
-	return sy.heldSince(ctx, record, have)
+func (sy *Keeper) InForceSince(ctx context.Context, record election.Record, have election.Rule) wal.LSN {
+	return sy.inForceSince(ctx, record, have)
 }
 
 // KeepList is keepList for the primary that the record names.

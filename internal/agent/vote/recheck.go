@@ -76,7 +76,7 @@ func (v *Voter) refuseLivePrimary(
 	}
 	asking, cancel := context.WithTimeout(ctx, wait)
 	defer cancel()
-	server, foreign := v.Records.OutsideServer(asking, unrecorded && t.OldPrimary == "")
+	server, foreign := v.Records.ForeignServer(asking, unrecorded && t.OldPrimary == "")
 	if !foreign {
 		return nil
 	}
